@@ -35,8 +35,8 @@ def problems(machines, also_without_lease=False, log="acts"):
     found = []
     for before, after in zip(all_spans, all_spans[1:]):
         if after.begin <= before.end:
-            found.append(
-                f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}")
+            found.append(f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: "
+                         f"{before} and {after}")
     with_lease = [s for s in all_spans if s.epoch != "-"] if also_without_lease else all_spans
     for before, after in zip(with_lease, with_lease[1:]):
         if epoch_number(after.epoch) <= epoch_number(before.epoch):

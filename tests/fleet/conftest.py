@@ -61,9 +61,11 @@ DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "moni
 DISABLE = f"for u in {' '.join(DISABLED)}; do systemctl disable $u || [ $u = mariadb.socket ]; done"
 DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
 REMOVE_CONFIG = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
-DROP_SCHEMA = ("DROP DATABASE IF EXISTS galera_lease; " + "; ".join(
-    f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")) + \
-    "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost")
+DROP_SCHEMA = (
+    "DROP DATABASE IF EXISTS galera_lease; "
+    + "; ".join(f"DROP ROLE IF EXISTS galera_lease_{role}"
+                for role in ("reader", "operator", "sidecar", "controller"))
+    + "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost")
 
 
 def install_certificate(machine, authority):
@@ -79,10 +81,8 @@ def install_ssh_keys(machines):
     first = machines[0]
     ssh = first.root / "root/.ssh"
     host_key = (first.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()
-    subprocess.run([
-        "chroot",
-        str(first.root), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519"],
-                   check=True)
+    subprocess.run(["chroot", str(first.root), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f",
+                    "/root/.ssh/id_ed25519"], check=True)
     shutil.copy(ssh / "id_ed25519.pub", ssh / "authorized_keys")
     (ssh / "known_hosts").write_text("".join(f"{m.address} {host_key}" for m in machines))
     for machine in machines[1:]:
@@ -215,10 +215,8 @@ def builds(request, tmp_path_factory):
     package."""
     given = os.environ.get("GALERA_LEASE_FLEET_PACKAGE")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        started = {
-            "package":
-            pool.submit(pathlib.Path, given) if given else pool.submit(product.build,
-                                                                       tmp_path_factory.mktemp("package"))}
+        started = {"package": pool.submit(pathlib.Path, given) if given
+                   else pool.submit(product.build, tmp_path_factory.mktemp("package"))}
         if any("built_for_opt" in test.fixturenames for test in request.session.items):
             started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"),
                                          "/opt/lease")

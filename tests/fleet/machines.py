@@ -31,8 +31,8 @@ def is_of_release(root):
 
 def make_base(directory):
     """Makes the base system that all machines start from."""
-    assert not directory.exists() or is_of_release(
-        directory), f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
+    assert not directory.exists() or is_of_release(directory), \
+        f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
     command(str(DEBIAN), "make", str(directory), RELEASE, *PACKAGES)
 
 
@@ -107,24 +107,20 @@ class Machine:
         self.cgroup.mkdir(exist_ok=True)
         with open(self.dir / "console", "ab") as console:
             # With --keep-unit, nspawn creates the machine's cgroups below its own.
-            self.nspawn = subprocess.Popen([
-                "sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"',
-                str(self.cgroup), "systemd-nspawn", "--quiet", "--boot", "--directory",
-                str(self.root), "--machine", self.label, "--register=no", "--keep-unit",
-                f"--network-namespace-path=/run/netns/{self.label}", "--resolv-conf=off", "--timezone=off",
-                "--link-journal=no", "--console=pipe"],
-                                           env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY":
-                                                "1"}, stdin=subprocess.DEVNULL, stdout=console,
-                                           stderr=console, start_new_session=True)
+            self.nspawn = subprocess.Popen(
+                ["sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"', str(self.cgroup), "systemd-nspawn",
+                 "--quiet", "--boot", "--directory", str(self.root), "--machine", self.label, "--register=no",
+                 "--keep-unit", f"--network-namespace-path=/run/netns/{self.label}", "--resolv-conf=off",
+                 "--timezone=off", "--link-journal=no", "--console=pipe"],
+                env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}, stdin=subprocess.DEVNULL,
+                stdout=console, stderr=console, start_new_session=True)
 
     def wait_up(self):
         end = time.monotonic() + BOOT_S
         while self.run("systemctl is-system-running",
                        check=False).stdout.strip() not in ("running", "degraded"):
-            assert (time.monotonic() < end), (
-                f"{self.name} does not come up: "
-                f"{(self.dir / 'console').read_text(errors='replace')[-2000:]}"
-            )
+            assert time.monotonic() < end, \
+                f"{self.name} does not come up: {(self.dir / 'console').read_text(errors='replace')[-2000:]}"
             time.sleep(0.1)
 
     def run(self, text, check=True, timeout=180):
@@ -135,14 +131,13 @@ class Machine:
             return subprocess.CompletedProcess(text, 255, "", "off")
         # Enter a cgroup of the machine, so that the command's children belong to the machine.
         scope = self.cgroup / "payload/visitor.scope"
-        enter = (f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n -p '
-                 '-C -r -w env -i ' \
-                'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb '
-                'LANG=C.UTF-8 sh -c "$0"')
+        enter = (f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n '
+                 '-p -C -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin '
+                 'HOME=/root TERM=dumb LANG=C.UTF-8 sh -c "$0"')
         done = subprocess.run(["sh", "-c", enter, text], capture_output=True, text=True, timeout=timeout,
                               check=False)
-        assert (not check or done.returncode
-                == 0), (f"{self.name}: {text}: exit {done.returncode}\n{done.stdout}{done.stderr}")
+        assert not check or done.returncode == 0, \
+            f"{self.name}: {text}: exit {done.returncode}\n{done.stdout}{done.stderr}"
         return done
 
     def off(self):

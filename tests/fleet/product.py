@@ -17,17 +17,16 @@ def install_section():
         if code:
             blocks[-1].append(line.strip())
         last_was_code = code
-    assert len(
-        blocks
-    ) == 3, f"README.md: the install section has {len(blocks)} blocks of commands, and not three: {blocks}"
+    assert len(blocks) == 3, \
+        f"README.md: the install section has {len(blocks)} blocks of commands, and not three: {blocks}"
     return blocks
 
 
 def build(directory):
     """Runs the section's build command, with another output directory."""
     shutil.rmtree(directory, ignore_errors=True)
-    subprocess.run(["sh", "-c", f'{install_section()[0][0]} "$0"',
-                    str(directory)], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["sh", "-c", f'{install_section()[0][0]} "$0"', str(directory)], cwd=ROOT, check=True,
+                   stdout=subprocess.DEVNULL)
     return next(directory.glob("galera-lease_*.deb"))
 
 
@@ -37,11 +36,11 @@ def install_from_clone(directory, prefix):
     subprocess.run(["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin],
                    cwd=ROOT, check=True)
     git = ["git", "-C", origin, "-c", "user.name=test", "-c", "user.email=test@test.invalid"]
-    for args in ([*git, "init", "--quiet"], [*git, "add",
-                                             "."], [*git, "commit", "--quiet", "--message=snapshot"],
-                 ["git", "clone", "--quiet", origin.as_uri(), "src"], [
-                     "meson", "setup", "build", "src", "-Dtests=false", "-Ddebug=false", "-Doptimization=g",
-                     f"--prefix={prefix}"],
+    for args in ([*git, "init", "--quiet"], [*git, "add", "."],
+                 [*git, "commit", "--quiet", "--message=snapshot"],
+                 ["git", "clone", "--quiet", origin.as_uri(), "src"],
+                 ["meson", "setup", "build", "src",
+                  "-Dtests=false", "-Ddebug=false", "-Doptimization=g", f"--prefix={prefix}"],
                  ["meson", "install", "-C", "build", "--destdir", directory / "root"]):
         subprocess.run(["nice", *args], cwd=directory, check=True, stdout=subprocess.DEVNULL)
     return directory / "root"
@@ -54,6 +53,6 @@ def next_version(package, directory):
     control = tree / "DEBIAN/control"
     control.write_text("".join(line if not line.startswith("Version: ") else line.replace("\n", "+later1\n")
                                for line in control.read_text().splitlines(keepends=True)))
-    subprocess.run(["dpkg-deb", "--root-owner-group", "-b",
-                    str(tree), str(later)], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["dpkg-deb", "--root-owner-group", "-b", str(tree), str(later)], check=True,
+                   stdout=subprocess.DEVNULL)
     return later

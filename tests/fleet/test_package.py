@@ -121,10 +121,8 @@ def test_reinstalled_host_rejoins(hosts):
     leader, machine = hosts.leader(), hosts.followers()[0]
     machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
     try:
-        machine.run(
-            "cd && dpkg --install build-deb/galera-lease_*.deb && scp -rp "
-            f"{leader.address}:/etc/galera-lease /etc/"
-        )
+        machine.run("cd && dpkg --install build-deb/galera-lease_*.deb "
+                    f"&& scp -rp {leader.address}:/etc/galera-lease /etc/")
         output = machine.run("galera-lease enable").stdout
         hosts.wait_complete()
     finally:
@@ -153,10 +151,8 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
         machine.run(f"{program} disable")
         assert_blocked(machine)
     finally:
-        machine.run(
-            "systemctl disable --now galera-lease@cmon; rm -rf /opt/lease "
-            "/usr/local/lib/systemd/system/galera-lease@.service"
-        )
+        machine.run("systemctl disable --now galera-lease@cmon; "
+                    "rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service")
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
     hosts.wait_complete()
 

@@ -10,10 +10,10 @@ from sql_session import Session
 
 CREATE_BRAKE = ("CREATE DATABASE IF NOT EXISTS app",
                 "CREATE TABLE IF NOT EXISTS app.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB")
-DDL_COUNT = "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
-    ", ".join(f"'Com_{word}'" for word in ("create_db", "create_table", "create_user", "create_role",
-                                           "create_view", "create_function", "create_procedure",
-                                           "create_trigger", "alter_user", "grant", "grant_role")))
+DDL_COMMANDS = ("create_db", "create_table", "create_user", "create_role", "create_view", "create_function",
+                "create_procedure", "create_trigger", "alter_user", "grant", "grant_role")
+DDL_COUNT = ("SELECT SUM(variable_value) FROM information_schema.global_status "
+             "WHERE variable_name IN ({})".format(", ".join(f"'Com_{name}'" for name in DDL_COMMANDS)))
 
 
 def create_brake(node):
@@ -63,9 +63,8 @@ def kill_sessions(nodes):
 @contextlib.contextmanager
 def update_trigger(group, table, condition, action):
     """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
-    group.lab.nodes[0].query(
-        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} FOR EACH ROW "
-        f"IF {condition} THEN {action}; END IF")
+    group.lab.nodes[0].query(f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} "
+                             f"FOR EACH ROW IF {condition} THEN {action}; END IF")
     try:
         yield
     finally:

@@ -55,5 +55,6 @@ if __name__ == "__main__":
     listener = socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=64)
     print("ready", flush=True)
     while True:
-        threading.Thread(target=serve_quietly, args=(listener.accept()[0], sys.argv[2],
-                                                     pathlib.Path(sys.argv[3])), daemon=True).start()
+        threading.Thread(target=serve_quietly,
+                         args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
+                         daemon=True).start()

@@ -19,18 +19,16 @@ import pymysql
 from certificates import Authority
 from freezer import freeze
 
-BUILD = pathlib.Path(
-    os.environ.get("GALERA_LEASE_BUILD",
-                   pathlib.Path(__file__).resolve().parents[2] / "build"))
+BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD",
+                                    pathlib.Path(__file__).resolve().parents[2] / "build"))
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 START_NICE = 10  # nice value of a node until it is synced
 TUNED_TIMEOUTS = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
                   "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
-DEFAULT_TIMEOUTS = (((
-    "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;evs.install_timeout=PT7.5S;"
-    # without evs.inactive_check_period, which can be set only at start
-    "evs.join_retrans_period=PT1S")))
+# Without evs.inactive_check_period, which can be set only at start.
+DEFAULT_TIMEOUTS = ("evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;"
+                    "evs.install_timeout=PT7.5S;evs.join_retrans_period=PT1S")
 
 if pymysql.VERSION < (1,):  # on Debian 11, "with connection" gives a cursor and leaves the connection open
     pymysql.connections.Connection.__enter__ = lambda connection: connection
@@ -60,12 +58,11 @@ class Node:
         """The server arguments that all kinds of start share."""
         # A starting server removes the temporary tables in its tmpdir. In /tmp it would remove those of other
         # running servers.
-        args = [
-            *self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
-            f"--tmpdir={self.dir}", "--binlog-format=ROW", "--default-storage-engine=InnoDB",
-            "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M", "--innodb-log-file-size=16M",
-            "--innodb-flush-log-at-trx-commit=1", "--wsrep-on=ON",
-            "--wsrep-provider=/usr/lib/galera/libgalera_smm.so"]
+        args = [*self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
+                f"--tmpdir={self.dir}", "--binlog-format=ROW", "--default-storage-engine=InnoDB",
+                "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M", "--innodb-log-file-size=16M",
+                "--innodb-flush-log-at-trx-commit=1", "--wsrep-on=ON",
+                "--wsrep-provider=/usr/lib/galera/libgalera_smm.so"]
         if self.lab.binlog and binlog:
             args += [f"--log-bin={self.binlog}/b", "--log-slave-updates", f"--server-id={self.index}"]
         return args
@@ -74,18 +71,16 @@ class Node:
         options = (
             f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
         )
-        args = [
-            *self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
-            f"--log-error={self.dir}/error.log", f"--bind-address={self.address}", "--port=3306",
-            "--skip-name-resolve", "--performance-schema=off", "--wsrep-sst-method=rsync",
-            f"--wsrep-node-name={self.name}", f"--wsrep-node-address={self.address}",
-            f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
-            "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://" +
-            ("" if bootstrap else ",".join(n.address for n in self.lab.nodes))]
+        args = [*self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
+                f"--log-error={self.dir}/error.log", f"--bind-address={self.address}",
+                "--port=3306", "--skip-name-resolve", "--performance-schema=off", "--wsrep-sst-method=rsync",
+                f"--wsrep-node-name={self.name}", f"--wsrep-node-address={self.address}",
+                f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
+                "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://"
+                + ("" if bootstrap else ",".join(n.address for n in self.lab.nodes))]
         if tls:  # offered, not required
-            args += [
-                f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem",
-                f"--ssl-key={self.dir}/tls.key"]
+            args += [f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem",
+                     f"--ssl-key={self.dir}/tls.key"]
         else:
             args.append("--skip-ssl")  # newer servers would generate a certificate
         if bootstrap:
@@ -148,10 +143,9 @@ class Node:
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
         words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
         pairs = [option.replace(" ", "").split("=") for option in options.split(";")]
-        return [
-            f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} = "
-            f"{words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
-            for name, value in pairs]
+        return [f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} "
+                f"= {words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
+                for name, value in pairs]
 
     def set_provider(self, options):
         for statement in self.provider_statements(options):
@@ -168,8 +162,8 @@ class Node:
                            "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')"))
         except pymysql.MySQLError:
             return False
-        return rows.get("wsrep_cluster_status") == "Primary" and rows.get(
-            "wsrep_local_state_comment") == "Synced"
+        return (rows.get("wsrep_cluster_status") == "Primary"
+                and rows.get("wsrep_local_state_comment") == "Synced")
 
     def cluster_size(self):
         try:
@@ -343,10 +337,8 @@ class Lab:
         end = time.monotonic() + timeout
         while not self.is_complete():
             if time.monotonic() > end:
-                raise TimeoutError(
-                    f"the cluster is not whole within {timeout} s: "
-                    f"{[node.cluster_size() for node in self.nodes]}"
-                )
+                raise TimeoutError(f"the cluster is not complete within {timeout} s: "
+                                   f"{[node.cluster_size() for node in self.nodes]}")
             time.sleep(0.1)
         for node in self.nodes:
             node.restore_priority()

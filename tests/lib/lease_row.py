@@ -17,10 +17,9 @@ def is_marked(group):
 
 
 def pulse(group):
-    return _node(group).query_retry(
-        "SELECT auto_increment FROM information_schema.tables "
-        "WHERE table_schema = 'galera_lease' "
-        "AND table_name = CONCAT('pulse_', MD5(%s))", (group.lease,))[0][0]
+    sql = ("SELECT auto_increment FROM information_schema.tables "
+           "WHERE table_schema = 'galera_lease' AND table_name = CONCAT('pulse_', MD5(%s))")
+    return _node(group).query_retry(sql, (group.lease,))[0][0]
 
 
 def alarms(group):

@@ -2,7 +2,7 @@
 import json
 import re
 
-from sidecars import wait_for
+from sidecars import wait_for, wait_value
 from webclient import http_request
 
 HTTP_PORT = 8008
@@ -53,6 +53,5 @@ def read_dashboard(member):
 
 def wait_dashboard(member):
     """Waits until the dashboard has also read the history."""
-    return wait_for(
-        "the history", lambda: (lambda s: s
-                                if s["history_read_s"] is not None else None)(read_dashboard(member)), 5)
+    return wait_value("the history", lambda: read_dashboard(member),
+                      lambda s: s["history_read_s"] is not None, 5)

@@ -31,12 +31,11 @@ def sample_config(member, release):
     """The release's sample configuration, with the settings that every user must change, and a fixed ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
-    values = {
-        "name": f'"{member.group.lease}"', "member": f'"{member.name}"', "address":
-        f'"{member.node.address}"', "endpoints": "(" + ", ".join(f'"unix:{n.socket}"'
-                                                                 for n in nodes) + ")", "user": '"sidecar"',
-        "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"', "run_dir":
-        f'"{member.run}"', "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
+    values = {"name": f'"{member.group.lease}"', "member": f'"{member.name}"',
+              "address": f'"{member.node.address}"',
+              "endpoints": "(" + ", ".join(f'"unix:{n.socket}"' for n in nodes) + ")", "user": '"sidecar"',
+              "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"',
+              "run_dir": f'"{member.run}"', "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
     for name, value in values.items():
         text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _: f"{name} = {value};", text, count=1)
         assert found == 1, name

@@ -19,7 +19,7 @@ def write(driver):
     """Writes the counts if this run has any traces. Several runs may write at the same time."""
     if not _edges:
         return
-    lines = [f"edge {a} {b} {n}" for (a, b), n in sorted(_edges.items())] + [
-        f"reason {r} {n}" for r, n in sorted(_reasons.items())]
+    lines = [f"edge {a} {b} {n}" for (a, b), n in sorted(_edges.items())]
+    lines += [f"reason {r} {n}" for r, n in sorted(_reasons.items())]
     (BUILD / "coverage").mkdir(exist_ok=True)
     (BUILD / "coverage" / f"{driver}.{os.getpid()}").write_text("\n".join(lines) + "\n")

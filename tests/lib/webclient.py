@@ -51,8 +51,8 @@ def http_request(node, address, path, method="GET", headers=None, tls=None, time
     with connect_from(node, address, timeout) as plain:
         connection = plain
         if tls:
-            connection = ssl.create_default_context(cafile=str(tls)).wrap_socket(
-                plain, server_hostname=address[0])
+            context = ssl.create_default_context(cafile=str(tls))
+            connection = context.wrap_socket(plain, server_hostname=address[0])
         lines = [f"{method} {path} HTTP/1.1", f"Host: {address[0]}", "Connection: close"]
         lines += [f"{k}: {v}" for k, v in (headers or {}).items()]
         connection.sendall(("\r\n".join(lines) + "\r\n\r\n").encode())

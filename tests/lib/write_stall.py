@@ -36,8 +36,8 @@ def prepare(lab):
                         "WHERE table_schema = 'stall' AND table_name = 'witness'"):
         first.query_retry("CREATE DATABASE IF NOT EXISTS stall")
         for table in ("brake", "huge", "witness"):
-            first.query_retry(
-                f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)")
+            first.query_retry(f"CREATE TABLE IF NOT EXISTS stall.{table} "
+                              "(id BIGINT PRIMARY KEY AUTO_INCREMENT)")
     catch_up(lab)
 
 

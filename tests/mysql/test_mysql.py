@@ -36,9 +36,9 @@ def server(request):
         number = port.getsockname()[1]
         port.close()
         (directory / "users.sql").write_text(USERS.format(method))
-        mysqld = [
-            os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root", f"--datadir={directory}/data",
-            f"--log-error={directory}/error.log", "--innodb-flush-method=nosync"]
+        mysqld = [os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root",
+                  f"--datadir={directory}/data", f"--log-error={directory}/error.log",
+                  "--innodb-flush-method=nosync"]
         subprocess.run([*mysqld, "--initialize-insecure"], check=True)
         process = subprocess.Popen([*mysqld, *options, f"--socket={directory}/socket", "--mysqlx=OFF",
                                     "--bind-address=127.0.0.1", f"--port={number}",

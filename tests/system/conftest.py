@@ -129,8 +129,8 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
-    assert all(s <= bound for s in stalls.values()
-               ), f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
+    assert all(s <= bound for s in stalls.values()), \
+        f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
 
 
 def check_events(group, node, lines):

@@ -65,26 +65,28 @@ def test_check_passes_on_healthy_lease(healthy):
 # Each row has a setting for the running first node, how to undo it, and the expected finding. A group is
 # applied at once, so that one check finds all of it. A setting that is not a statement is a Galera option.
 # (evs.inactive_check_period cannot be set.)
-WRONG_SETTINGS = [[
-    ("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times", "up to 3450ms", 'ttl = "7s"'),
-    ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ",
-     "SET GLOBAL wsrep_provider_"),
-    ("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1", "WARN",
-     "setting", "innodb_flush_log_at_trx_commit is 2", "innodb_flush_log_at_trx_commit = 1"),
-    ("SET GLOBAL wait_timeout = 10", "SET GLOBAL wait_timeout = 28800", "WARN", "setting",
-     "wait_timeout is 10 s", "28800"),
-    ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "WARN", "quorum", "read_only is on",
-     "read_only = 0"),
-    ("GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
-     "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar", "WARN", "rights", "rights on epoch",
-     "REVOKE"),
-    ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
-     "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights",
-     "EXECUTE on hold", "init")],
-                  [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times",
-                    "leaves no time to retry", "evs.join_retrans_period"),
-                   ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
-                    "wsrep_desync is ON", "wsrep_desync = OFF")],]
+WRONG_SETTINGS = [
+    [("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times",
+      "up to 3450ms", 'ttl = "7s"'),
+     ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ",
+      "SET GLOBAL wsrep_provider_"),
+     ("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1",
+      "WARN", "setting", "innodb_flush_log_at_trx_commit is 2", "innodb_flush_log_at_trx_commit = 1"),
+     ("SET GLOBAL wait_timeout = 10", "SET GLOBAL wait_timeout = 28800", "WARN", "setting",
+      "wait_timeout is 10 s", "28800"),
+     ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "WARN", "quorum", "read_only is on",
+      "read_only = 0"),
+     ("GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
+      "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar", "WARN", "rights", "rights on epoch",
+      "REVOKE"),
+     ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
+      "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights",
+      "EXECUTE on hold", "init")],
+    [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times", "leaves no time to retry",
+      "evs.join_retrans_period"),
+     ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
+      "wsrep_desync is ON", "wsrep_desync = OFF")],
+]
 
 
 def test_check_reports_wrong_server_settings(healthy):
@@ -120,8 +122,8 @@ def test_check_reports_wrong_check_hook_result(healthy):
     follower = next(m for m in healthy.members if m is not leader)
     for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
                                  (leader, "exit 3", "nothing runs, but this member leads"),
-                                 (leader, "echo odd; exit 9", "odd"), (follower, "sleep 60",
-                                                                       "no answer within check_budget")):
+                                 (leader, "echo odd; exit 9", "odd"),
+                                 (follower, "sleep 60", "no answer within check_budget")):
         # this changes only what check reads; the sidecar does not reload
         member.hook["check"] = hook_script(member, "hook", answer + "\n")
         member.write_config()
@@ -137,8 +139,8 @@ def test_check_reports_hook_config_errors(group):
     group.init()
     use_sockets(member)
     conf = member.state / "process.conf"
-    assert CheckReport(member).has_finding(
-        "OK", "config", "no mistakes") and not CheckReport(member).has_finding("FAIL", "hooks", "")
+    assert (CheckReport(member).has_finding("OK", "config", "no mistakes")
+            and not CheckReport(member).has_finding("FAIL", "hooks", ""))
     conf.write_text("COMAND=/usr/sbin/cmon\n")
     assert CheckReport(member).has_finding("FAIL", "hooks",
                                            f"{conf} does not set COMMAND, although line 1 seems to try",
@@ -156,9 +158,9 @@ def test_check_shows_output_of_exited_controller(group):
     group.init()
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
-        wait_for(
-            "its output", lambda log=log: CheckReport(member).has_finding(
-                "WARN", "members", "controller: no licence", fix=f"read {log}"), 30)
+        wait_for("its output",
+                 lambda log=log: CheckReport(member).has_finding("WARN", "members", "controller: no licence",
+                                                                 fix=f"read {log}"), 30)
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
 
@@ -247,9 +249,8 @@ def test_check_fails_without_quorum(healthy):
         for node in healthy.lab.nodes:
             node.heal()
     assert report.code == FAIL
-    assert all(
-        report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
-                           fix="bring the other nodes back") for e in member.endpoints)
+    assert all(report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
+                                  fix="bring the other nodes back") for e in member.endpoints)
     assert report.has_finding("OK", "times", "ttl 6s")  # checks that need no quorum still run
 
 
@@ -329,15 +330,14 @@ def test_check_reports_dropped_schema_objects(group, lab):
     member = group.add(1)
     group.init()
     use_sockets(member)
-    for drop, topic, text in (("DROP TABLE galera_lease.event", "schema",
-                               "1 part(s) are missing: TABLE event"),
-                              ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema",
-                               "1 part(s) are missing: TRIGGER lease_moves_epoch"),
-                              ("DROP USER galera_lease_owner@localhost", "lease",
-                               "the lease cannot be read: "), ("DROP VIEW galera_lease.lease_and_epoch",
-                                                               "lease", "the lease cannot be read: "),
-                              ("DROP PROCEDURE galera_lease.hold", "rights",
-                               "EXECUTE on hold"), ("DROP ROLE galera_lease_sidecar", "schema", "")):
+    for drop, topic, text in (
+            ("DROP TABLE galera_lease.event", "schema", "1 part(s) are missing: TABLE event"),
+            ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema",
+             "1 part(s) are missing: TRIGGER lease_moves_epoch"),
+            ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
+            ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
+            ("DROP PROCEDURE galera_lease.hold", "rights", "EXECUTE on hold"),
+            ("DROP ROLE galera_lease_sidecar", "schema", "")):
         assert not CheckReport(member).has_finding("FAIL", topic, text), drop
         lab.nodes[0].query(drop)
         try:

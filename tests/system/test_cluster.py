@@ -49,13 +49,12 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     def late_events():
         done = other.cli("history", "--json")  # refused while the view changes
         events = json.loads(done.stdout) if done.returncode == 0 else []
-        during_cut = {
-            e["what"] for e in events
-            if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
+        during_cut = {e["what"] for e in events
+                      if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
         return {"demoting", "stopped"} <= during_cut and events
     events = wait_for("its late events", late_events, 20)
-    assert (event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1) \
-        <= event_time(events, other.name, "acquired"))
+    assert (event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1)
+            <= event_time(events, other.name, "acquired"))
 
 
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")

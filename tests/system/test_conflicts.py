@@ -209,10 +209,9 @@ def test_allow_writer_locks_no_other_lease(held_lease, lab):
 
 
 def add_requests(node, lease_name, count, asked_days, finished_days="NULL"):
-    node.query(
-        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
-        f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, "
-        f"UTC_TIMESTAMP() - INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
+    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
+               f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, UTC_TIMESTAMP() "
+               f"- INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
 
 
 def count_requests(node, lease_name):

@@ -39,10 +39,8 @@ def wait_controller(group, epoch):
 
 @pytest.mark.deep
 def test_loop_across_hosts_is_reported_and_clears(group):
-    members = [
-        add_http_member(group, 1, restarts=1),
-        add_http_member(group, 2, restarts=1),
-        add_http_member(group, 3, priority=0)]
+    members = [add_http_member(group, 1, restarts=1), add_http_member(group, 2, restarts=1),
+               add_http_member(group, 3, priority=0)]
     group.init().start()
     hosts = []
     for epoch in (1, 2, 3):

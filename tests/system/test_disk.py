@@ -81,8 +81,8 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     assert small_disk.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
     fill_disk(small_disk.state)
     refused = small_disk.cli("unhold", "--timeout", "30s")
-    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (refused.stdout,
-                                                                                            refused.stderr)
+    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, \
+        (refused.stdout, refused.stderr)
     log_offset = len(small_disk.log_text())
     small_disk.cli("step-down", "--no-wait")
     wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)

@@ -50,13 +50,12 @@ def test_drifted_member_is_reported_and_ranked_last(group):
              lambda: list_comment(first, second).endswith("Accepting heartbeats."), 10)
     assert second.status()["drift"] == ""
     # A new member does not compete until it has checked that its name is unique.
-    wait_for("the third member", lambda: list_comment(first, third).endswith("Accepting heartbeats."),
-             10)
+    wait_for("the third member", lambda: list_comment(first, third).endswith("Accepting heartbeats."), 10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
-    assert view_comment(third, second) == expected and "differs" not in list_comment(
-        first, third) and "differs" not in list_comment(second, first)
+    assert (view_comment(third, second) == expected and "differs" not in list_comment(first, third)
+            and "differs" not in list_comment(second, first))
     wait_for("its own status", lambda: second.status()["drift"] == "cmon.cnf differs from the leader's.", 10)
     assert "drift:      cmon.cnf differs from the leader's." in second.cli("status").stdout
     # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are
@@ -90,9 +89,8 @@ def test_drifted_member_does_not_lead_with_require_match(group):
     first.start()
     assert group.wait_leader(15) is first
     start_follower(second)
-    reason = (
-        "Its files are not known to match the leader's: it does not lead. cmon.cnf differs from the leader's."
-    )
+    reason = ("Its files are not known to match the leader's: it does not lead. "
+              "cmon.cnf differs from the leader's.")
     wait_for("its reason", lambda: list_comment(first, second).endswith(reason), 10)
     refused = second.cli("switchover", "--to", second.name, "--reason", "x")
     assert (refused.returncode == 1

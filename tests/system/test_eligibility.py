@@ -19,14 +19,13 @@ def wait_member_reads(member, count):
     """Waits until the member has read the member table COUNT times. It writes its status after each read."""
     for _ in range(count):
         before = status_mtime(member)
-        wait_for("another read of the members", lambda before=before: status_mtime(member) not in
-                 (None, before), 10)
+        wait_for("another read of the members",
+                 lambda before=before: status_mtime(member) not in (None, before), 10)
 
 
 def heartbeat(node, member):
-    rows = node.query(
-        "SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s AND name = %s",
-        (member.group.lease, member.name))
+    rows = node.query("SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s "
+                      "AND name = %s", (member.group.lease, member.name))
     return rows[0] if rows else (None, 0)
 
 
@@ -52,8 +51,8 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
             wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()],
                      10)
             shutil.rmtree(member.run)  # as a reboot leaves it
-            member.endpoints = [f"unix:{lagging.socket}"] + [
-                f"{n.address}:3306" for n in lab.nodes if n is not lagging]
+            member.endpoints = [f"unix:{lagging.socket}"] + [f"{n.address}:3306"
+                                                             for n in lab.nodes if n is not lagging]
             member.start()
             wait_for("a follower", lambda: member.role() == "follower", 10)
             wait_member_reads(member, 2)
@@ -117,9 +116,8 @@ def test_switchover_to_dead_member_is_refused(three):
     wait_for("its silence", lambda: "Not seen since" in leader.cli("list").stdout, 15)
     time.sleep(TTL)  # the leader uses its own clock, and waits longer
     refused = other.cli("switchover", "--to", dead.name)
-    assert (refused.returncode == 1
-            and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout), (refused.stdout
-                                                                                           + refused.stderr)
+    assert (refused.returncode == 1 and f"refused: {dead.name} is not alive: last seen at 20"
+            in refused.stdout), refused.stdout + refused.stderr
     assert f"Alive and able to lead: {other.name}\n" in refused.stdout
     assert three.leader() is leader and len(three.observer.spans()) == 1
 

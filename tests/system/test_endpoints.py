@@ -23,11 +23,8 @@ def proxied(group):
     member = group.add(1)
     mode = group.dir / "mode"
     mode.write_text("pass")
-    proxy = subprocess.Popen(
-        [*member.node.inside(), sys.executable,
-         str(PROXY), "3399",
-         str(member.node.socket),
-         str(mode)], stdout=subprocess.PIPE, text=True)
+    proxy = subprocess.Popen([*member.node.inside(), sys.executable, str(PROXY), "3399",
+                              str(member.node.socket), str(mode)], stdout=subprocess.PIPE, text=True)
     assert proxy.stdout.readline() == "ready\n"
     member.endpoints = ["127.0.0.1:3399"] + [f"{n.address}:3306" for n in group.lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
@@ -98,9 +95,8 @@ def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
     group.wait_leader(10)
     proxied.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
     proxied.start()
-    wait_for(
-        "a follower",
-        lambda: proxied.status().get("holder") == leader.name and in_use(proxied) == proxied.endpoints[:1], 8)
+    wait_for("a follower", lambda: proxied.status().get("holder") == leader.name
+             and in_use(proxied) == proxied.endpoints[:1], 8)
     proxied.set_mode("silent")
     wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 10, strict=True)
     proxied.set_mode("pass")
@@ -152,8 +148,8 @@ def test_verbs_write_through_writable_endpoint(group):
 
     def newest_is_from(node):
         """Each node uses its own auto-increment offset."""
-        newest = max(
-            n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, client.node))
+        newest = max(n.query("SELECT MAX(id) FROM galera_lease.request")[0][0]
+                     for n in (leader.node, client.node))
         step, first = node.query("SELECT @@auto_increment_increment, @@auto_increment_offset")[0]
         return step > 1 and (newest - first) % step == 0
 

@@ -26,10 +26,8 @@ def cgroup_mount_point():
 def without_environment(ticker, ticks, *options):
     """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because
     other users cannot reach the path. The name at the end lets the cleanup find the process."""
-    return " ".join([
-        "env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH",
-        str(ticker), "/dev/fd/3", *options,
-        str(ticks)])
+    return " ".join(["env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH", str(ticker), "/dev/fd/3", *options,
+                     str(ticks)])
 
 
 def as_user(command):
@@ -38,13 +36,13 @@ def as_user(command):
 
 # What the controller's command does, as a shell script.
 FORMS = {
-    "su":
-    lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}", "daemon":
-    lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}", "login":
-    lambda ticker, ticks, cgroup:
-    f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}", "all":
-    lambda ticker, ticks, cgroup:
-    f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &",}
+    "su": lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}",
+    "daemon": lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}",
+    "login": lambda ticker, ticks, cgroup:
+        f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}",
+    "all": lambda ticker, ticks, cgroup:
+        f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &",
+}
 
 
 @pytest.fixture
@@ -102,8 +100,6 @@ def run_failover(group, ticker, form, cgroup, end, options):
     FAULTS[end](group, leader)
     group.wait_leader(20, other_than=leader)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
-
-
     # The fixture checks that the controllers did not overlap, and that no process is left.
 
 
@@ -212,10 +208,8 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     m.write_config()
     subprocess.run(["chown", "-R", f"{uid}:{uid}", str(m.dir), str(group.dir / "m1-password")], check=True)
     wrapper = group.dir / "limited"
-    wrapper.write_text(
-        f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit --nproc=40:40 "
-        f"{m.binary} \"$@\"\n"
-    )
+    wrapper.write_text(f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit "
+                       f"--nproc=40:40 {m.binary} \"$@\"\n")
     wrapper.chmod(0o755)
     m.binary = wrapper
     m.start()

@@ -74,12 +74,11 @@ def test_controller_stops_in_long_flow_control(three, lab):
     create_brake(lab.nodes[0])
     with applier_held(lab, other.index):
         # A few dozen write sets fill the queue. Then no node can commit.
-        filler = subprocess.Popen([
-            "mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={leader.node.socket}",
-            "--force", "-e",
-            "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill (id INT PRIMARY KEY "
-            "AUTO_INCREMENT);"
-            + "INSERT INTO app.fill VALUES ();" * 400], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        filler = subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert",
+                                   f"--socket={leader.node.socket}", "--force", "-e",
+                                   "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill "
+                                   "(id INT PRIMARY KEY AUTO_INCREMENT);" + "INSERT INTO app.fill VALUES ();"
+                                   * 400], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_stopped(three, 2 * TTL)
         assert "reason=deadline" in leader.log_text()
     filler.wait(60)
@@ -98,11 +97,10 @@ def long_ddl(node, seconds):
         cursor.execute("CREATE DATABASE IF NOT EXISTS app")
         cursor.execute("CREATE OR REPLACE TABLE app.long_ddl (id INT PRIMARY KEY, x VARBINARY(1) NOT NULL)")
         cursor.execute("INSERT INTO app.long_ddl VALUES " + ", ".join(f"({i}, 'x')" for i in range(rows)))
-    return subprocess.Popen([
-        "mariadb", "--no-defaults", "--skip-ssl-verify-server-cert", f"--socket={node.socket}", "-e",
-        f"ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS ({work.replace(chr(39) + 'x' + chr(39), 'x')}) "
-        "STORED"
-    ])
+    return subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert",
+                             f"--socket={node.socket}", "-e",
+                             "ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS "
+                             f"({work.replace(chr(39) + 'x' + chr(39), 'x')}) STORED"])
 
 
 @pytest.mark.deep
@@ -137,10 +135,8 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
     group.start()
     first, second = group.members
     for m in group.members:
-        wait_for(
-            "its report",
-            lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"),
-            15)
+        wait_for("its report", lambda m=m: "no quorum" in m.status().get("why_not_leader", "")
+                 or m.status().get("last_error"), 15)
         assert m.role() in ("boot", "follower")
     assert_exits_within(second, 4)
     for node in lab.nodes:
@@ -164,10 +160,8 @@ def wrap_guardian(environment, member):
     (libexec / "galera-lease-launch").symlink_to(LIBEXEC / "galera-lease-launch")
     (libexec / "galera-lease-process").symlink_to(LIBEXEC / "galera-lease-process")
     guardian = libexec / "galera-lease-guardian"
-    guardian.write_text(
-        f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} "
-        f"{LIBEXEC}/galera-lease-guardian \"$@\"\n"
-    )
+    guardian.write_text(f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} "
+                        f"{LIBEXEC}/galera-lease-guardian \"$@\"\n")
     guardian.chmod(0o755)
     member.options["libexec_dir"] = str(libexec)
 
@@ -186,8 +180,8 @@ def test_wall_clock_jump_does_not_affect_lease(group):
         offset = m.dir / "offset"
         offset.write_text("0\n")
         offsets.append(offset)
-        m.environment = {
-            "LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"), "WALLCLOCK_OFFSET": str(offset)}
+        m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"),
+                         "WALLCLOCK_OFFSET": str(offset)}
         wrap_guardian(m.environment, m)
     group.init().start()
     leader = group.wait_leader(10)

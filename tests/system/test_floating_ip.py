@@ -60,15 +60,14 @@ class Net:
         for host in (self.a, self.b):
             host.configure()
         self.arp_log = directory / "heard"
-        self.watcher = subprocess.Popen(
-            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
-            stdout=open(self.arp_log, "wb"))
+        self.watcher = subprocess.Popen(self.neighbour.inside("/usr/bin/python3",
+                                                              str(ROOT / "tests/lib/arpwatch.py")),
+                                        stdout=open(self.arp_log, "wb"))
         wait_for("the ARP watcher", lambda: self.arp_log.read_text().startswith("ready"), 5)
 
     def announced(self, host, address="10.9.8.100"):
-        return {
-            line.split()[0] for line in self.arp_log.read_text().splitlines()[1:]
-            if line.split()[1:] == [address, host.mac]}
+        return {line.split()[0] for line in self.arp_log.read_text().splitlines()[1:]
+                if line.split()[1:] == [address, host.mac]}
 
     def cached_mac(self, address="10.9.8.100"):
         """The MAC in the neighbour's cache. Reading it sends no request."""
@@ -172,14 +171,11 @@ def test_leading_zero_is_refused(net):
     assert "10.9.8.56" not in net.a.ip("-o", "addr", "show")
 
 
-@pytest.mark.parametrize("address, interface, text", [("", "eth0", "not an IPv4 address"),
-                                                      ("fd00::1", "eth0", "not an IPv4 address"),
-                                                      ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
-                                                      ("10.9.8", "eth0", "not an IPv4 address"),
-                                                      ("10.9.8.100", "", "not a valid interface"),
-                                                      ("10.9.8.100", "-all", "not a valid interface"),
-                                                      ("10.9.8.300", "eth0", "10.9.8.300"),
-                                                      ("10.9.8.100", "eth7", "cannot be added to eth7")])
+@pytest.mark.parametrize("address, interface, text", [
+    ("", "eth0", "not an IPv4 address"), ("fd00::1", "eth0", "not an IPv4 address"),
+    ("10.9.8.100/24/1", "eth0", "not an IPv4 address"), ("10.9.8", "eth0", "not an IPv4 address"),
+    ("10.9.8.100", "", "not a valid interface"), ("10.9.8.100", "-all", "not a valid interface"),
+    ("10.9.8.300", "eth0", "10.9.8.300"), ("10.9.8.100", "eth7", "cannot be added to eth7")])
 def test_invalid_config_adds_no_address(net, address, interface, text):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
@@ -202,9 +198,8 @@ def test_address_moves_with_leader(three, tmp_path):
         m.start()
 
     def carriers():
-        return [
-            m for m in three.members
-            if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")]
+        return [m for m in three.members
+                if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")]
 
     first = three.wait_leader(20)
     assert carriers() == [first]

@@ -140,8 +140,7 @@ def test_guard_refuses_unsafe_session(lease, lab):
 
 @pytest.mark.parametrize("autocommit", [0, 1])
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_nothing_commits_after_guard_error(
-        lease, lab, snapshot, autocommit):
+def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
     """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, even the
     current epoch can get an error."""
     controller = Session(lab.nodes[0])
@@ -172,10 +171,8 @@ def test_guard_refuses_statement_in_trigger(lease, lab):
     """Users may call guard() from their own triggers. There it refuses the statement, as in earlier
     versions."""
     session = Session(lab.nodes[0])
-    assert (session(
-        "CREATE TRIGGER app.own BEFORE INSERT ON app.job FOR EACH ROW CALL "
-        f"galera_lease.guard('{lease.name}', NEW.v)"
-    ) == ())
+    assert session("CREATE TRIGGER app.own BEFORE INSERT ON app.job "
+                   f"FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)") == ()
     assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_PARENT
     assert session("INSERT INTO app.job VALUES (1, 1)", "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1),)
@@ -223,8 +220,8 @@ def test_no_stale_commit_under_load(lease, lab, how):
     members = ["m2", "m1"]
     for cycle in range(10):
         epoch, end = lease.epoch, [time.monotonic() + 60]
-        threads = [
-            threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end)) for n in range(4)]
+        threads = [threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end))
+                   for n in range(4)]
         for thread in threads:
             thread.start()
         time.sleep(0.2)

@@ -93,8 +93,8 @@ def adapt_sample(sample, client_host, members):
     text = sample.read_text().replace(f"127.0.0.1:{FRONT_PORT}", f"{client_host.address}:{FRONT_PORT}")
     for m in members:
         text = text.replace(f"10.0.0.{m.node.index}:", f"{m.node.address}:")
-    assert text.count(client_host.address) == 1 and all(
-        text.count(m.node.address + ":") == 1 for m in members)
+    assert text.count(client_host.address) == 1 and all(text.count(m.node.address + ":") == 1
+                                                        for m in members)
     return text
 
 
@@ -144,5 +144,5 @@ def check_responses(responses, spans, leaders):
                        for before, after in zip(spans, spans[1:])), (sent, responder, spans)
     # The leaders answered in order, and an earlier one never returned.
     answered = [responder for _, _, responder in responses if responder in names]
-    assert [responder for i, responder in enumerate(answered)
-            if i == 0 or responder != answered[i - 1]] == [m.name for m in leaders]
+    assert ([responder for i, responder in enumerate(answered) if i == 0 or responder != answered[i - 1]]
+            == [m.name for m in leaders])

@@ -18,10 +18,9 @@ def pair(group):
         m.health = m.dir / "health"
         m.health.write_text("200 all is well")
         sinks.append(m.sink)
-        m.options |= {
-            "restarts": 2, "check_failures": 2, "health_url": m.sink.url(f"/file{m.health}"),
-            "health_text": "is well", "health_timeout": "300ms", "start_timeout": "1s", "http_listen":
-            f"{m.node.address}:{HTTP_PORT}"}
+        m.options |= {"restarts": 2, "check_failures": 2, "health_url": m.sink.url(f"/file{m.health}"),
+                      "health_text": "is well", "health_timeout": "300ms", "start_timeout": "1s",
+                      "http_listen": f"{m.node.address}:{HTTP_PORT}"}
     group.init()
     yield group
     for end in sinks:
@@ -36,9 +35,9 @@ def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
-@pytest.mark.parametrize("answer, reason", [("500 all is well", "it answered 500"),
-                                            ("200 all is lost", "without the expected text"),
-                                            ("hang", "timed out")])
+@pytest.mark.parametrize("answer, reason",
+                         [("500 all is well", "it answered 500"),
+                          ("200 all is lost", "without the expected text"), ("hang", "timed out")])
 def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     first, second = pair.members
     first.start()
@@ -102,5 +101,5 @@ def test_slow_start_gets_grace_period(group):
     opens.touch()
     wait_for("a good answer", lambda: not m.status()["starting"], 20)
     wait_for("the history", lambda: " started " in m.cli("history").stdout, 10)
-    assert " starting " in m.cli("history").stdout and epochs(m) == [
-        1] and "reason=unhealthy" not in m.log_text()
+    assert (" starting " in m.cli("history").stdout and epochs(m) == [1]
+            and "reason=unhealthy" not in m.log_text())

@@ -10,7 +10,7 @@ from event_log import event_time
 from expected_events import (FINDS_TWIN, LEADS, MISSES_DEADLINE, THEN_HANDS_OVER, UNDISTURBED, expect_events,
                              stops)
 from observer import wait_watched
-from sidecars import wait_for
+from sidecars import wait_for, wait_value
 
 TTL = 6.0
 
@@ -30,10 +30,9 @@ def assert_in_order(events, *sequence):
             if (e["member"], e["what"]) == (member, what) and reason in e["reason"]:
                 break
         else:
-            raise AssertionError(
-                f"the history does not tell {member}, {what}, {reason} at its place: "
-                + "\n".join(f'{e["at"]} {e["member"]} {e["epoch"]} {e["what"]}: {e["reason"]} ({e["who"]})'
-                            for e in events))
+            raise AssertionError(f"{member}, {what}, {reason} is missing or out of order: "
+                                 + "\n".join(f'{e["at"]} {e["member"]} {e["epoch"]} {e["what"]}: '
+                                             f'{e["reason"]} ({e["who"]})' for e in events))
 
 
 def edit(group, sql):
@@ -42,9 +41,8 @@ def edit(group, sql):
 
 
 def alarms(group):
-    return [
-        what for what, in group.lab.nodes[0].causal("SELECT what FROM galera_lease.alarms WHERE lease = %s", (
-            group.lease,))]
+    return [what for what, in group.lab.nodes[0].causal(
+        "SELECT what FROM galera_lease.alarms WHERE lease = %s", (group.lease,))]
 
 
 @expect_events(UNDISTURBED)
@@ -54,17 +52,14 @@ def test_history_is_pruned_after_history_days(group):
     group.init()
     node = group.lab.nodes[0]
     for what, days, alarm in (("old", 8, False), ("young", 6, False), ("old alarm", 8, True)):
-        node.query(
-            "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, 'm1', "
-            "%s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)",
-            (group.lease, what, days, alarm))
+        node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, "
+                   "'m1', %s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)", (group.lease, what, days, alarm))
     member.start()
     group.wait_leader(10)
 
     def remaining():
-        return {
-            what
-            for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))}
+        return {what for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s",
+                                              (group.lease,))}
     wait_for("the pruning", lambda: "old" not in remaining(), 5)
     assert {"young", "old alarm", "acquired"} <= remaining()
 
@@ -86,8 +81,8 @@ def test_history_records_step_down(three):
     # A fast successor takes the lease before the old leader's release is confirmed.
     assert_in_order(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
                     (other.name, "leading", "free"))
-    assert event_time(events, leader.name, "stopped", epoch=1) <= event_time(events, other.name, "acquired",
-                                                                             epoch=2)
+    assert (event_time(events, leader.name, "stopped", epoch=1)
+            <= event_time(events, other.name, "acquired", epoch=2))
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
     assert table.startswith("AT") and "new disk" in table
@@ -104,15 +99,14 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     assert leader.cli("step-down").returncode == 0
     second = three.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(three.observer.spans()) == 2, 5)
-    wait_for("epoch 2 on all members",
-             lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10)
+    wait_for("epoch 2 on all members", lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members),
+             10)
     edit(three, "epoch = 1, counter = counter - 1")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
     wait_for("the next leader", lambda: len(three.observer.spans()) == 3, 4 * TTL)
     assert three.observer.spans()[-1][2] == 3
     wait_for("the alarm", lambda: "regression" in alarms(three), 5)
-    listed = wait_for("the list", lambda: (lambda out: out
-                                           if "ALARM" in out else None)(second.cli("list").stdout), 5)
+    listed = wait_value("the list", lambda: second.cli("list").stdout, lambda out: "ALARM" in out, 5)
     assert "regression" in listed
     assert "galera-lease alarm ack" in listed
     assert "regression" in [a["what"] for a in json.loads(second.cli("list", "--json").stdout)["alarms"]]
@@ -194,11 +188,9 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
     leader = group.add(1)
     group.init().start().wait_leader(10)
     node = group.lab.nodes[0]
-    node.query(
-        "CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
-        f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat THEN SIGNAL SQLSTATE '45000'; "
-        "END IF"
-    )
+    node.query("CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
+               f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat "
+               "THEN SIGNAL SQLSTATE '45000'; END IF")
     try:
         node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (last_role, group.lease))
         silent = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND seen_s > 4"
@@ -206,8 +198,8 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
         listed = leader.cli("list", "--long").stdout
         assert ("Acting as leader" if last_role == "leader" else "Not seen") in listed, listed
         refused = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone")
-        assert (refused.returncode == 1
-                and "renewed the lease just now" in refused.stderr), (refused.stdout + refused.stderr)
+        assert refused.returncode == 1 and "renewed the lease just now" in refused.stderr, \
+            refused.stdout + refused.stderr
         short = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone", "--timeout", "1s")
         assert short.returncode == 2 and "give --timeout 1700ms or more" in short.stderr, short.stderr
     finally:
@@ -231,9 +223,8 @@ def test_history_is_flushed_at_exit_after_outage(group):
 
     try:
         read_only(1)
-        wait_for(
-            "the stop", lambda: "event=stopped lease=%s member=%s reason=deadline" %
-            (group.lease, leader.name) in leader.log_text(), 10)
+        wait_for("the stop", lambda: "event=stopped lease=%s member=%s reason=deadline"
+                 % (group.lease, leader.name) in leader.log_text(), 10)
         time.sleep(1.1)  # at least one more try has failed
     finally:
         read_only(0)

@@ -19,9 +19,9 @@ TTL = 6.0
 
 
 def row(group, node=None):
-    return (node or group.lab.nodes[0]).causal(
-        "SELECT state, holder, ttl_ms, hold_until IS NOT NULL, hold_reason"
-        " FROM galera_lease.lease WHERE name = %s", (group.lease,))[0]
+    return (node or group.lab.nodes[0]).causal("SELECT state, holder, ttl_ms, hold_until IS NOT NULL, "
+                                               "hold_reason FROM galera_lease.lease WHERE name = %s",
+                                               (group.lease,))[0]
 
 
 @pytest.mark.deep

@@ -12,7 +12,7 @@ import pytest
 from freezer import freeze, frozen
 from member_http import HTTP_PORT, add_http_member, fetch, metrics, start_three_with_http, status_code
 from member_steps import hook_script, reload
-from sidecars import BUILD, boottime_ns, wait_for
+from sidecars import BUILD, boottime_ns, wait_for, wait_value
 from webclient import connect_from, http_request, read_reply
 
 TTL = 6.0
@@ -57,9 +57,8 @@ def test_leader_path_fails_before_demote_hook(group):
     # the sidecar may skip the shipped hook, but not a wrapper
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
-    m.environment = {
-        "LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
-        "LEADER_PROBE_PORT": str(HTTP_PORT), "LEADER_PROBE_LOG": str(log)}
+    m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
+                     "LEADER_PROBE_PORT": str(HTTP_PORT), "LEADER_PROBE_LOG": str(log)}
     group.init().start()
 
     def responses(*hooks):
@@ -81,8 +80,8 @@ def test_leader_path_fails_before_demote_hook(group):
     assert len(responses("promote")) >= 4 and set(responses("promote")) == {"promote 503"}
     assert len(responses("demote")) >= 4
     # The first demote runs at boot, maybe before the port is open.
-    assert responses("demote")[0] in ("demote 0", "demote 503") and set(responses("demote")[1:]) == {
-        "demote 503"}, responses("demote")
+    assert (responses("demote")[0] in ("demote 0", "demote 503")
+            and set(responses("demote")[1:]) == {"demote 503"}), responses("demote")
     assert set(responses("fence")) == {"fence 503"}
 
 
@@ -100,8 +99,7 @@ def test_leader_path_fails_when_loop_hangs(group):
             last_ok = boottime_ns()
             assert last_ok - began < 2 * TTL * 1e9
         assert group.observer.watched, "the controller was stopped before /leader said no"
-        health = wait_for("the report", lambda: (lambda r: r if r.status == 503 else None)
-                          (fetch(leader, "/health")), 5)
+        health = wait_value("the report", lambda: fetch(leader, "/health"), lambda r: r.status == 503, 5)
         assert health.body == "the sidecar's loop hangs\n"
         assert fetch(leader, "/redirect").status == 503
         assert json.loads(fetch(leader, "/status").body)["answers"] is False
@@ -178,8 +176,8 @@ def test_stalled_clients_do_not_block_others(group):
     assert found["galera_lease_http_connections"] <= 40
     assert rss_kb() - before < 4096
     assert m.status()["loop_stall_own_max_us"] < 300_000
-    assert found['galera_lease_loop_lateness_seconds_count'] - found[
-        'galera_lease_loop_lateness_seconds_bucket{le="0.25"}'] <= 1
+    assert (found['galera_lease_loop_lateness_seconds_count']
+            - found['galera_lease_loop_lateness_seconds_bucket{le="0.25"}'] <= 1)
     for connection in stalled:
         connection.close()
 
@@ -191,8 +189,8 @@ def test_tls_certificate_is_served_and_reloaded(group):
     authority.issue(cert, key, "http", address=m.node.address)
     for file in cert, key:  # as Windows saves them
         file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
-    m.options |= {
-        "http_listen": f"{m.node.address}:{HTTP_PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
+    m.options |= {"http_listen": f"{m.node.address}:{HTTP_PORT}", "http_tls_cert": str(cert),
+                  "http_tls_key": str(key)}
     group.init().start()
     group.wait_leader(10)
     wait_for("200 from /leader", lambda: fetch(m, "/leader", tls=authority.certificate).status == 200, 3)
@@ -216,10 +214,9 @@ def test_tls_certificate_is_served_and_reloaded(group):
 
 def test_busy_port_does_not_affect_lease(group):
     m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}")
-    blocker = subprocess.Popen([
-        *m.node.inside(), "python3", "-c", "import socket, time\n"
-        f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\nprint('ready', flush=True)\ntime.sleep(600)"],
-                               stdout=subprocess.PIPE)
+    blocker = subprocess.Popen([*m.node.inside(), "python3", "-c", "import socket, time\n"
+                                f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\n"
+                                "print('ready', flush=True)\ntime.sleep(600)"], stdout=subprocess.PIPE)
     blocker.stdout.readline()
     try:
         group.init().start()
@@ -257,19 +254,17 @@ def test_reports_follow_a_switchover(group):
     checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body,
                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
-    before = wait_for(
-        "a renewal", lambda: (lambda f: f if f["galera_lease_renewal_duration_seconds_count"] > 0 else None)
-        (metrics(leader)), 5)
+    before = wait_value("a renewal", lambda: metrics(leader),
+                        lambda f: f["galera_lease_renewal_duration_seconds_count"] > 0, 5)
     assert before['galera_lease_role{role="leader"}'] == 1 and before["galera_lease_leader"] == 1
     assert before["galera_lease_elections_total"] == 1 and before["galera_lease_epoch"] == 1
     assert 0 < before["galera_lease_remaining_seconds"] < TTL
-    assert before['galera_lease_renewals_total{outcome="confirmed"}'] == before[
-        "galera_lease_renewal_duration_seconds_count"] > 0
+    assert (before['galera_lease_renewals_total{outcome="confirmed"}']
+            == before["galera_lease_renewal_duration_seconds_count"] > 0)
     assert before['galera_lease_hook_duration_seconds_count{hook="promote"}'] == 1
     assert before["galera_lease_guardian_up"] == 1 and before["galera_lease_guardian_restarts_total"] == 0
-    wait_for(
-        "the endpoint", lambda: sum(v for k, v in metrics(leader).items()
-                                    if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
+    wait_for("the endpoint", lambda: sum(v for k, v in metrics(leader).items()
+                                         if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
     assert leader.cli("switchover", "--to", other.name, "--reason", "x").returncode == 0
     wait_for("200 from the new leader", lambda: status_code(other, "/leader") == 200, 10)
     for m in group.members:

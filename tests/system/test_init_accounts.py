@@ -38,8 +38,8 @@ def test_init_leaves_foreign_account_unchanged(group, lab):
         done = member.cli("init", "--socket", str(member.node.socket))
         return done, before == execute(root, "SHOW CREATE USER other@localhost")
 
-    member.config.write_text(
-        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n")
+    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");',
+                                        'user = "other";']) + "\n")
     done, same = init("GRANT SELECT ON app.* TO other@localhost")
     assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
     # now it looks like ours, but has another password
@@ -58,13 +58,13 @@ def test_init_changes_password_only_on_request(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
-    member.config.write_text(
-        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n")
+    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");',
+                                        'user = "shared";']) + "\n")
 
     def login():
-        return execute(
-            root,
-            "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'")
+        return execute(root,
+                       "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv "
+                       "WHERE User = 'shared'")
 
     def init(*args):
         before = login()
@@ -84,8 +84,8 @@ def test_init_changes_password_only_on_request(group, lab):
     assert done.returncode == 0 and not same, done.stderr
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
-    member.config.write_text("\n".join(
-        t for t in member.config.read_text().splitlines() if not t.startswith("password_file")) + "\n")
+    member.config.write_text("\n".join(t for t in member.config.read_text().splitlines()
+                                       if not t.startswith("password_file")) + "\n")
     done, same = init()
     assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
     execute(root, "DROP USER shared@localhost")

@@ -51,8 +51,8 @@ def test_planned_stop_waits_for_slow_controller(group):
     assert (code == 0 and f"{leader.name}: done: the controller is stopped and the lease is given back"
             in output), output
     shown = re.findall(r"\rstopping the controller on (\w+): (\d+) s of at most (\d+) s", output)
-    assert {(name, most) for name, _, most in shown} == {
-        (leader.name, "30")} and int(shown[-1][1]) >= STOP_S - 2, output
+    assert ({(name, most) for name, _, most in shown} == {(leader.name, "30")}
+            and int(shown[-1][1]) >= STOP_S - 2), output
     assert group.wait_leader(10, other_than=leader) is target
     old, new = wait_for("the next controller", lambda: len(spans(group)) == 2 and spans(group), 10)
     assert (old[4] - started) / 1e9 >= STOP_S and old[4] < new[3]

@@ -71,8 +71,7 @@ def test_controller_stops_on_unknown_schema_version(group, lab, set_schema_versi
     kill_sessions(lab.nodes)
     wait_stopped(group, TTL + 1)
     for m in group.members:
-        wait_for("its report", lambda m=m: "schema has version 99" in m.status().get("last_error", ""),
-                 5)
+        wait_for("its report", lambda m=m: "schema has version 99" in m.status().get("last_error", ""), 5)
     time.sleep(TTL)
     assert group.leader() is None and all(m.process.poll() is None for m in group.members)
     assert "reason=deadline" in leader.log_text()
@@ -95,16 +94,17 @@ def release_by_hand(group):
     assert done.returncode == 0, done.stderr
 
 
-EDITS = {  # the edit made while no member leads, the follower's message, and the repair
-    "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'", "DELETE FROM galera_lease.lease "
-                                                                          "WHERE name = '{0}'"),
-                    "does not exist", run_init),
-    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter "
-                    "+ 1 WHERE name = '{0}'",), "silent for", None),
+# The edit made while no member leads, the follower's message, and the repair.
+EDITS = {
+    "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'",
+                     "DELETE FROM galera_lease.lease WHERE name = '{0}'"), "does not exist", run_init),
+    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, "
+                    "counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
     "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", run_init),
-    "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = "
-                       "'{0}'",), "silent for", None),
-    "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for", release_by_hand),
+    "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = '{0}'",),
+                      "silent for", None),
+    "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for",
+                   release_by_hand),
 }
 
 
@@ -134,11 +134,9 @@ def test_follower_takes_over_after_manual_edit(group, lab, what):
     edited = boottime_ns()
     for sql in statements:
         lab.nodes[0].query(sql.format(group.lease))
-    wait_for(
-        "its report", lambda: message in "".join([
-            follower.status().get("why_not_leader", ""),
-            follower.status().get("last_error", ""),
-            follower.log_text()]), 10)
+    wait_for("its report",
+             lambda: message in "".join([follower.status().get("why_not_leader", ""),
+                                         follower.status().get("last_error", ""), follower.log_text()]), 10)
     time.sleep(1)
     assert follower.process.poll() is None and follower.role() == "follower"
     if repair:

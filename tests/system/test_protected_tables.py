@@ -136,21 +136,18 @@ def test_protect_table_refuses_bad_arguments(lease, lab):
 
 
 def test_protection_is_restored_after_rename(lease, lab):
-    root, triggers = (
-        lease.root[0],
-        "SELECT event_object_table, COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'app' "
-        "GROUP BY 1"
-    )
+    root = lease.root[0]
+    triggers = ("SELECT event_object_table, COUNT(*) FROM information_schema.triggers "
+                "WHERE trigger_schema = 'app' GROUP BY 1")
     root("DROP TABLE IF EXISTS app.moved, app.old", "CREATE TABLE app.moved (i INT PRIMARY KEY)",
          f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')")
 
     def call(what, table, *lease_name):
-        return root(
-            f"CALL galera_lease.{what}_table('app', '{table}'{''.join(f', {name!r}' for name in lease_name)})"
-        )
+        return root(f"CALL galera_lease.{what}_table('app', "
+                    f"'{table}'{''.join(f', {name!r}' for name in lease_name)})")
     assert call("protect", "moved", lease.name) == ()
-    assert root("RENAME TABLE app.moved TO app.old") == () and root("INSERT INTO app.old VALUES (1)") not in (
-        (), SIGNAL)
+    assert (root("RENAME TABLE app.moved TO app.old") == ()
+            and root("INSERT INTO app.old VALUES (1)") not in ((), SIGNAL))
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (1)") == SIGNAL
     assert root(triggers) == (("old", 3),)
     # Like a tool for online schema changes, replace the table with a new one.

@@ -25,10 +25,9 @@ def hand_over_and_back(group, rounds=1):
     for _ in range(2 * rounds):
         leader = group.wait_leader(30)
         other = next(m for m in group.members if m is not leader)
-        wait_for(
-            "the end of the follower's back-off", lambda: other.role() == "follower" and leader.node.query(
-                "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s",
-                (group.lease, other.name)) == ((1,),), 30)
+        wait_for("the end of the follower's back-off", lambda: other.role() == "follower"
+                 and leader.node.query("SELECT priority > 0 FROM galera_lease.member WHERE lease = %s "
+                                       "AND name = %s", (group.lease, other.name)) == ((1,),), 30)
         run_verb(other, "switchover", "--to", other.name, "--reason", "its turn")
         assert group.wait_leader(30, other_than=leader) is other
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)

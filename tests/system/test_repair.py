@@ -17,21 +17,26 @@ RELEASE = "galera-lease release --i-stopped-it"
 
 # The edit, and the columns that release reports as repaired. Each edit keeps all members from leading.
 LOCKS_OUT = {
-    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"), "epoch_of_a_free_row":
-    (f"epoch = {2 ** 63 - 1}", "epoch"), "epoch_below_the_last_limit":
-    (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"), "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
-    "counter_of_a_free_row": (f"counter = {LIMIT + 1}",
-                              "counter"), "state_empty": ("state = 'nonsense'", "state"), "free_with_a_nonce":
-    (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}",
-     "state, ttl_ms"), "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"), "holder":
-    ("holder = 'm1\\n'", "holder"), "holder_blank": (f"{HELD}, holder = ' '", "holder"), "target":
-    ("target = '-x'", "target"), "ttl_zero": ("ttl_ms = 0", "ttl_ms"), "ttl_of_a_day":
-    (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"), "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
+    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"),
+    "epoch_of_a_free_row": (f"epoch = {2 ** 63 - 1}", "epoch"),
+    "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"),
+    "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
+    "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
+    "state_empty": ("state = 'nonsense'", "state"),
+    "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}", "state, ttl_ms"),
+    "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"),
+    "holder": ("holder = 'm1\\n'", "holder"),
+    "holder_blank": (f"{HELD}, holder = ' '", "holder"),
+    "target": ("target = '-x'", "target"),
+    "ttl_zero": ("ttl_ms = 0", "ttl_ms"),
+    "ttl_of_a_day": (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"),
+    "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
     "hold_for_ever": (f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
-                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""), "everything":
-    (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', target = ' ', "
-     "ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
-     "epoch, counter, state, holder, target, ttl_ms, mark"),}
+                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""),
+    "everything": (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', "
+                   "target = ' ', ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
+                   "epoch, counter, state, holder, target, ttl_ms, mark"),
+}
 # The members recover from these by themselves.
 HARMLESS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
@@ -185,9 +190,8 @@ def test_release_fixes_damaged_epoch_table(editable):
 
 def test_release_keeps_stop_and_retirement(editable):
     key = (editable.group.lease,)
-    editable.edit(
-        f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', stop_reason = '\\0', "
-        "retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
+    editable.edit(f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', "
+                  "stop_reason = '\\0', retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
     assert "repaired: epoch, counter" in editable.release().stdout
     assert editable.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
     assert editable.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
@@ -213,9 +217,8 @@ def test_damage_on_released_schema_needs_init(editable):
     released = LATEST.tree() / "usr/local/bin/galera-lease"
     subprocess.run([released, "init", "--config", member.config, "--socket", editable.node.socket],
                    check=True)
-    editable.node.query(
-        "INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
-        "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
+    editable.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
+                        "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
     first = editable.lead()
     wait_for("its cleanup", lambda: editable.value("SUM(what = 'old')", "event") == 0, 10)
     member.terminate()

@@ -23,8 +23,8 @@ def restart_with(lab):
             node.signal(signal.SIGSTOP)  # freeze all first, so that they recover together
         for node in lab.nodes:
             node.kill()
-        labmodule.Node._server = lambda self, binlog=True: server(self, binlog) + (options or {}).get(
-            self.index, [])
+        labmodule.Node._server = lambda self, binlog=True: (
+            server(self, binlog) + (options or {}).get(self.index, []))
         lab.start_cluster()
         lab.wait_trusted()
 
@@ -55,9 +55,8 @@ def assert_no_leader(group, reason, verdict):
 
 def members_match(lab):
     """Compares only the member rows, because the lease is renewed between two reads."""
-    return len({
-        node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
-        for node in lab.nodes}) == 1
+    return len({node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
+                for node in lab.nodes}) == 1
 
 
 @pytest.mark.parametrize("engine",
@@ -84,8 +83,8 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     for index in (1, 2, 3):
         group.add(index)
     group.init()
-    restart_with({
-        1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]})
+    restart_with({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"],
+                  3: ["--binlog-do-db=app"]})
     group.start()
     wait_for("a reason in every log",
              lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
@@ -131,8 +130,8 @@ def split(three, lab):
 @pytest.mark.full
 def test_new_cluster_must_be_confirmed(three, split):
     leader, reason = three.leader(), "the lease belongs to cluster"
-    by_sockets = [
-        f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))]
+    by_sockets = [f"unix:{n.socket}"
+                  for n in (split.node, *(m.node for m in three.members if m is not split))]
 
     # With other endpoints it is a member of the lease, but does not lead: its controller would work on the
     # node of the other cluster.

@@ -27,11 +27,9 @@ SLOW = {  # how to make a role last: which hook sleeps, and when
 def slow_claims(group):
     """Yields a function that delays every claim of the group's lease in the database."""
     node = group.lab.nodes[0]
-    yield lambda: node.query(
-        "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease FOR EACH ROW "
-        f"IF NEW.name = '{group.lease}' AND OLD.state = 'free' AND NEW.state = 'held' THEN DO SLEEP(1.2); "
-        "END IF"
-    )
+    yield lambda: node.query("CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease "
+                             f"FOR EACH ROW IF NEW.name = '{group.lease}' AND OLD.state = 'free' "
+                             "AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF")
     group.end()
     node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
 
@@ -63,10 +61,9 @@ def enter_role(group, role, slow_claims):
                                  (group.lease,))
     wait_for(role, lambda: first.role() == role, 10)
     if role == "follower":  # it may not have read the member table yet, and writes no row before that
-        wait_for(
-            "its row",
-            lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s",
-                                      (group.lease, first.name)), 10)
+        wait_for("its row",
+                 lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s",
+                                           (group.lease, first.name)), 10)
     if role in ("promoting", "acquiring"):
         group.members[1].start()
     return first
@@ -139,9 +136,9 @@ def test_first_thawed_process_stops_controller(group, first):
     for index in (1, 2):
         member = group.add(index)
         if first == "sidecar":  # its demote hook would race with the detection of the lost lease
-            member.hook["demote"] = hook_script(
-                member, "demote", "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
-                f"exec {member.hook['demote']} \"$@\"\n")
+            member.hook["demote"] = hook_script(member, "demote",
+                                                "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
+                                                f"exec {member.hook['demote']} \"$@\"\n")
     group.init().start()
     leader = group.wait_leader(10)
     wait_watched(group)

@@ -24,22 +24,17 @@ SUPPORTED = {
         "--wsrep-osu-method=RSU", "--wsrep-trx-fragment-size=1",
         "--sql-mode=ORACLE,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"],
     "limits": [
-        "--log-bin=b",
-        "--innodb-strict-mode=OFF",
-        "--sql-mode=ANSI_QUOTES,TRADITIONAL",
-        "--character-set-server=utf8mb4",
-        "--collation-server=utf8mb4_unicode_520_ci",
-        "--max-connections=10",
+        "--log-bin=b", "--innodb-strict-mode=OFF", "--sql-mode=ANSI_QUOTES,TRADITIONAL",
+        "--character-set-server=utf8mb4", "--collation-server=utf8mb4_unicode_520_ci", "--max-connections=10",
         # Galera itself does not start with these:
-        "SET GLOBAL innodb_force_primary_key = ON",
-        "SET GLOBAL sql_safe_updates = 1",
-        "SET GLOBAL sql_select_limit = 1",
-        "SET GLOBAL max_join_size = 1",
+        "SET GLOBAL innodb_force_primary_key = ON", "SET GLOBAL sql_safe_updates = 1",
+        "SET GLOBAL sql_select_limit = 1", "SET GLOBAL max_join_size = 1",
         "SET GLOBAL max_statement_time = 0.001"],
     "passwords": [*PASSWORD_PLUGINS, "--default-password-lifetime=1", "--disconnect-on-expired-password=ON"],
     "init_connect": [
         "--init-connect=SET NAMES latin1, autocommit=0, sql_mode='ANSI_QUOTES', completion_type=2; SET "
-        "SESSION TRANSACTION READ ONLY"],}
+        "SESSION TRANSACTION READ ONLY"],
+}
 
 
 @pytest.mark.parametrize("name", SUPPORTED)
@@ -62,28 +57,32 @@ def test_lease_works_with_server_options(start_cluster, group, name):
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
 
 
-RENEWED = (
-    "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, acquired_at, "
-    "renewed_at) ON galera_lease.lease"
-)
+RENEWED = ("UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, "
+           "acquired_at, renewed_at) ON galera_lease.lease")
 INIT = "init"
-CAUSES = {  # the damage, its undo, the reported reason, and the advice
-    "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1", "ALTER USER sidecar@localhost "
-                                                                            "WITH MAX_UPDATES_PER_HOUR 0",
+# The damage, its undo, the reported reason, and the advice.
+CAUSES = {
+    "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1",
+                "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 0",
                 "has exceeded the 'max_updates_per_hour' resource", "MAX_UPDATES_PER_HOUR 0"),
-    "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT "
-                                                            "UNLOCK", "this account is locked", "ACCOUNT UNLOCK"),
-    "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE", "ALTER USER sidecar@localhost IDENTIFIED "
-                                                                f"BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
+    "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT UNLOCK",
+               "this account is locked", "ACCOUNT UNLOCK"),
+    "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE",
+                f"ALTER USER sidecar@localhost IDENTIFIED BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
                 "You must SET PASSWORD", "PASSWORD EXPIRE NEVER"),
-    "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''", "init_connect command failed", "fix init_connect"),
+    "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''",
+                     "init_connect command failed", "fix init_connect"),
     "read_only": ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "read-only", "read_only = 0"),
-    "reject": ("SET GLOBAL wsrep_reject_queries = 'ALL'", "SET GLOBAL wsrep_reject_queries = 'NONE'", "WSREP has not yet prepared node",
-               "wsrep_reject_queries = NONE"),
-    "right": (f"REVOKE {RENEWED} FROM galera_lease_sidecar", INIT, "UPDATE command denied", "galera-lease init"),
-    "role": ("REVOKE galera_lease_sidecar FROM sidecar@localhost", INIT, "SELECT command denied", "galera-lease init"),
-    "owner": ("DROP USER galera_lease_owner@localhost", INIT, "galera_lease_owner@localhost", "galera-lease init"),
-    "table": ("DROP TABLE galera_lease.schema_version", INIT, "schema_version' doesn't exist", "galera-lease init"),
+    "reject": ("SET GLOBAL wsrep_reject_queries = 'ALL'", "SET GLOBAL wsrep_reject_queries = 'NONE'",
+               "WSREP has not yet prepared node", "wsrep_reject_queries = NONE"),
+    "right": (f"REVOKE {RENEWED} FROM galera_lease_sidecar", INIT, "UPDATE command denied",
+              "galera-lease init"),
+    "role": ("REVOKE galera_lease_sidecar FROM sidecar@localhost", INIT, "SELECT command denied",
+             "galera-lease init"),
+    "owner": ("DROP USER galera_lease_owner@localhost", INIT, "galera_lease_owner@localhost",
+              "galera-lease init"),
+    "table": ("DROP TABLE galera_lease.schema_version", INIT, "schema_version' doesn't exist",
+              "galera-lease init"),
 }
 
 
@@ -91,8 +90,8 @@ def assert_same_cause(member, reason, action):
     """Every verb gives this reason for the missing leader, and the same first step."""
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
-    for verb, output in ("status", status.stdout), ("list", listed.stdout + listed.stderr), ("check",
-                                                                                             checked.stdout):
+    for verb, output in (("status", status.stdout), ("list", listed.stdout + listed.stderr),
+                         ("check", checked.stdout)):
         assert reason in output and any("do:" in line and action in line
                                         for line in output.splitlines()), f"{verb}: {output}"
     assert listed.returncode in (1, 3, 4) and checked.returncode == 2, checked.stdout
@@ -157,12 +156,11 @@ def test_init_refuses_binlog_filter(start_cluster, group, option):
         refused = member.cli("init", "--socket", str(server.socket))
         assert (refused.returncode == 1 and "binlog_ignore_db or binlog_do_db" in refused.stderr
                 and "restart the server" in refused.stderr), refused.stderr
-    assert server.query("SELECT table_name FROM information_schema.tables WHERE table_schema = 'galera_lease'"
-                        ) == (("schema_lock",),)
+    assert server.query("SELECT table_name FROM information_schema.tables "
+                        "WHERE table_schema = 'galera_lease'") == (("schema_lock",),)
     assert server.query("SELECT COUNT(*) FROM galera_lease.schema_lock") == ((0,),)
-    assert server.query(
-        "SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' OR User = 'sidecar'",
-        ()) == ((0,),)
+    assert server.query("SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' "
+                        "OR User = 'sidecar'", ()) == ((0,),)
 
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
@@ -177,9 +175,8 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, right):
     if not right:
         server.query("REVOKE BINLOG ADMIN ON *.* FROM dba@localhost")
     sql = run_ok(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
-    ran = subprocess.run([
-        "mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba",
-        f"--password={PASSWORD}"], input=sql, capture_output=True, text=True)
+    ran = subprocess.run(["mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba",
+                          f"--password={PASSWORD}"], input=sql, capture_output=True, text=True)
     assert ran.returncode == (0 if right else 1), ran.stderr
     output = run_ok(member, "init", "--socket", str(server.socket)) if right else "lease "
     assert output.startswith("lease "), output  # nothing was left to do
@@ -203,11 +200,11 @@ def test_init_lists_missing_privileges(start_cluster, group):
 
     def refused(lacks):
         output = member.cli(*as_dba)
-        assert (output.returncode == 1
-                and f"it lacks {lacks}. Nothing was changed" in output.stderr), output.stderr
+        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, \
+            output.stderr
     refused("SUPER, UPDATE ON mysql.*")
-    assert server.query(
-        "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'") == ((0,),)
+    assert server.query("SELECT COUNT(*) FROM information_schema.tables "
+                        "WHERE table_schema = 'galera_lease'") == ((0,),)
     server.query("SET GLOBAL log_bin_trust_function_creators = 1")
     server.query("GRANT UPDATE ON mysql.* TO dbas")
     run_ok(member, *as_dba)

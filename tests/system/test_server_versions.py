@@ -24,9 +24,8 @@ def test_init_accepts_this_server(group):
 
 @pytest.mark.parametrize("body, message", [
     ("DO galera_lease.not_on_this_server()", "not_on_this_server does not exist"),
-    ("SET NEW.name = (SELECT MIN(name) FROM galera_lease.epoch), "
-     "NEW.epoch = (SELECT epoch FROM galera_lease.epoch WHERE name = NEW.name)",
-     "stale controller can commit"),
+    ("SET NEW.name = (SELECT MIN(name) FROM galera_lease.epoch), NEW.epoch = (SELECT epoch "
+     "FROM galera_lease.epoch WHERE name = NEW.name)", "stale controller can commit"),
 ], ids=["fails", "accepts"])
 def test_init_reports_broken_guard(group, body, message):
     member = group.add(1)

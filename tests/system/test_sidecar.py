@@ -11,7 +11,7 @@ import pytest
 from expected_events import (FORCED, LEADS, SIDECAR_DIES, THEN_EXPIRES, THEN_RESUMES, UNDISTURBED,
                              expect_events, stops)
 from member_steps import hook_script
-from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for
+from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
 
 TTL = 6.0
 
@@ -74,14 +74,10 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
     wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
     # No sidecar was running to write the fence to the history when it happened.
-    history_sql = (
-        "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s ORDER BY at, "
-        "number"
-    )
-    wait_for(
-        "the fence in the history", lambda:
-        ("fenced", "sidecar-died", 1) in three.lab.nodes[0].causal(history_sql,
-                                                                   (three.lease, leader.name)), 5)
+    history_sql = ("SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s "
+                   "ORDER BY at, number")
+    wait_for("the fence in the history", lambda: ("fenced", "sidecar-died", 1)
+             in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name)), 5)
 
 
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
@@ -168,10 +164,10 @@ def test_dead_controller_is_restarted_then_released(group):
 def test_rogue_controller_is_stopped(three):
     follower = next(m for m in three.members if m is not three.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
-    environment = {
-        "GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": three.lease, "GALERA_LEASE_MEMBER":
-        follower.name, "GALERA_LEASE_STATEDIR": str(follower.state), "GALERA_LEASE_RUNDIR": str(follower.dir),
-        "GALERA_LEASE_EPOCH": "0", "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
+    environment = {"GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": three.lease,
+                   "GALERA_LEASE_MEMBER": follower.name, "GALERA_LEASE_STATEDIR": str(follower.state),
+                   "GALERA_LEASE_RUNDIR": str(follower.dir), "GALERA_LEASE_EPOCH": "0",
+                   "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
     rogue.write_text(f'COMMAND="{TICKER} {ticks}"\n')
     # It runs outside the controller's cgroup, as from a shell. The check hook must still find it.
     environment["GALERA_LEASE_LIBEXECDIR"] = str(LIBEXEC)  # the hook is not installed
@@ -243,8 +239,8 @@ def test_hung_demote_is_fenced_before_release(group):
     group.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(group.observer.spans()) == 2, 5)
     log = leader.log_text()
-    assert log.index("event=fence") < log.index("event=stopped lease=%s member=%s epoch=1" %
-                                                (group.lease, leader.name))
+    assert log.index("event=fence") < log.index("event=stopped lease=%s member=%s epoch=1"
+                                                % (group.lease, leader.name))
     assert re.search('event=hook-kill .* hook=demote .* why="its budget is used up"', log), log
 
 
@@ -262,10 +258,8 @@ def test_step_down_reports_lost_lease(group):
     leader.cli("step-down", "--no-wait")
     wait_for("the demote", lambda: leader.role() == "demoting", 5)
     query = leader.node.query
-    query(
-        "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 WHERE "
-        "name = %s",
-        (group.lease,))
+    query("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 "
+          "WHERE name = %s", (group.lease,))
     (outcome,) = wait_for("the outcome", lambda: next((row for row in query(
         "SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,)) if row[0]), None), 15)
     assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"
@@ -280,9 +274,8 @@ def test_check_exit_1_does_not_confirm_stop(group):
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
-    reason = wait_for(
-        "the explanation", lambda: (lambda w: w
-                                     if "exit code 1" in w else "")(m.status().get("why_not_leader", "")), 10)
+    reason = wait_value("the explanation", lambda: m.status().get("why_not_leader", ""),
+                        lambda w: "exit code 1" in w, 10)
     assert "3: nothing of it is left" in reason
     assert m.terminate() == 1
     assert "It has started no controller" in m.log_text() and m.starts() == []
@@ -342,10 +335,8 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     parts = m.dir / "promote.d"
     parts.mkdir()
     (parts / "10-process").write_text(f"#!/bin/sh\nexec {m.hook['promote']}\n")
-    (parts / "20-slow").write_text(
-        f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\necho $! >{m.dir}/forked\necho $$ "
-        f">{m.dir}/hook\nwait\n"
-    )
+    (parts / "20-slow").write_text(f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\n"
+                                   f"echo $! >{m.dir}/forked\necho $$ >{m.dir}/hook\nwait\n")
     for part in parts.iterdir():
         part.chmod(0o755)
     m.hook["promote"] = str(parts)

@@ -28,11 +28,11 @@ def migrating(group, lab):
     member.upgrade, member.steps = member.dir / "upgrade", member.dir / "steps"
     member.steps.touch()
     clients = [f"mariadb --no-defaults --skip-ssl -uroot --socket={node.socket}" for node in lab.nodes[1:]]
-    migrate = write_script(
-        member.dir / "migrate", f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
-        f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
-    member.hook["promote"] = write_script(
-        member.dir / "promote", f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
+    migrate = write_script(member.dir / "migrate",
+                           f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
+                           f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
+    member.hook["promote"] = write_script(member.dir / "promote",
+                                          f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
     member.command = write_script(member.dir / "controller",
                                   f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n")
     yield member

@@ -58,8 +58,8 @@ def test_controller_stays_stopped_until_start(group):
     assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
     assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
     shown = json.loads(second.cli("list", "--json").stdout)
-    assert shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"][
-        "confirmed"] and not shown["retired"]
+    assert (shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"]["confirmed"]
+            and not shown["retired"])
     wait_for("their rows", lambda: second.cli("list").stdout.count("The lease is stopped.") == 2, 10)
     assert "galera-lease start" in second.cli("status").stdout
     assert "WARN  members: the lease is stopped" in second.cli("check").stdout

@@ -29,9 +29,9 @@ class SidecarView:
         return f"CALL galera_lease.{procedure}({', '.join(map(self.db.escape, (self.name, *arguments)))})"
 
     def write(self, kind):
-        got = execute(
-            self.db, f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} "
-            f"WHERE name = '{self.name}'")
+        got = execute(self.db,
+                      f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} "
+                      f"WHERE name = '{self.name}'")
         assert got in ((), SIGNAL)
         return got == ()
 
@@ -71,8 +71,8 @@ def test_stopped_lease_rejects_claims(sidecar, held_lease):
     assert sidecar.call("retire", "m1") == ((0,),)
     sidecar.call("release_stopped", 7, "its host is off")
     held_lease.init()
-    assert sidecar.row("state") == (
-        "free",) and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set()
+    assert (sidecar.row("state") == ("free",)
+            and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set())
     assert sidecar.call("start") == ((1,),) and sidecar.call("start") == ((0,),)
     assert sidecar.accepted_writes() == set(WRITES)
     assert sidecar.rows("what, reason", "event") == [
@@ -85,9 +85,9 @@ def test_renewal_of_stopped_lease_requests_step_down(sidecar):
     sidecar.call("stop", "upgrade")
     assert sidecar.write("renew") and sidecar.write("renew")
     assert sidecar.rows("action, epoch, why", "request") == [expected]
-    execute(
-        sidecar.db, "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
-        f"WHERE lease = '{sidecar.name}'")
+    execute(sidecar.db,
+            "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
+            f"WHERE lease = '{sidecar.name}'")
     assert sidecar.write("renew")
     assert sidecar.rows("action, epoch, why", "request") == [expected, expected]
     sidecar.call("start")

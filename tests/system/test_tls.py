@@ -69,9 +69,9 @@ def disable_tls(group, node):
     node.wait_synced()
 
 
-@pytest.mark.parametrize("damage, expected", [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
-                                              (use_unknown_authority, "issuer"),
-                                              (disable_tls, "the server does not support it")],
+@pytest.mark.parametrize("damage, expected",
+                         [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
+                          (use_unknown_authority, "issuer"), (disable_tls, "the server does not support it")],
                          ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
 def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
     bad, good = tls_lab.nodes[1:]
@@ -89,8 +89,8 @@ def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
     member.options.pop("controller_endpoint")
     member.write_config()
     alone = member.cli("list", "--timeout", "5s", inside=True)
-    assert alone.returncode != 0 and bad.address in alone.stderr and expected.lower() in alone.stderr.lower(
-    ), alone.stderr
+    assert (alone.returncode != 0 and bad.address in alone.stderr
+            and expected.lower() in alone.stderr.lower()), alone.stderr
 
 
 @pytest.mark.deep

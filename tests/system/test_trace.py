@@ -112,8 +112,8 @@ def test_trace_converts_to_scenario(group):
     assert code == 0, err
     path = group.dir / "scenario.txt"
     path.write_text(out)
-    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite",
-                             str(path)], capture_output=True, text=True)
+    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite", str(path)],
+                            capture_output=True, text=True)
     assert played.returncode == 0, played.stderr
     roles = re.findall("NOTE note=role from=([a-z]+) to=|NOTE note=role from=([a-z]+) role=([a-z]+)",
                        path.read_text())

@@ -78,8 +78,8 @@ def test_every_verb_answers_in_json(three):
     code, answer, stderr, _ = call(leader, "init", "--socket", str(leader.node.socket))
     assert code == OK and answer["lease"] == three.lease, stderr
     code, answer, stderr, _ = call(other, "hold")
-    assert code == OK and answer["done"] and answer["member"] == leader.name and answer["outcome"].startswith(
-        "done"), stderr
+    assert (code == OK and answer["done"] and answer["member"] == leader.name
+            and answer["outcome"].startswith("done")), stderr
     code, answer, stderr, _ = call(other, "unhold")
     assert code == OK and answer["done"], stderr
     code, answer, stderr, _ = call(other, "unhold")
@@ -121,9 +121,9 @@ def test_every_verb_fails_quickly_without_quorum(group):
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in database_verbs():
             extra = ["--socket", str(member.node.socket)] if verb == "init" else []
-            assert_fails_quickly(
-                member, verb, 5, UNREACHABLE,
-                "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "", *extra)
+            assert_fails_quickly(member, verb, 5, UNREACHABLE,
+                                 "has no quorum: nobody can lead until the quorum is back" if verb != "init"
+                                 else "", *extra)
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -161,10 +161,9 @@ def test_timeout_leaves_request_write_uncertain(three):
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
         client = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
                                   stderr=subprocess.PIPE, text=True)
-        wait_for(
-            "its call", lambda: member.node.query(
-                "SELECT id FROM information_schema.processlist WHERE state LIKE 'Waiting for%' "
-                "AND info LIKE 'INSERT INTO galera_lease.request%'"), 3)
+        wait_for("its call", lambda: member.node.query("SELECT id FROM information_schema.processlist "
+                                                       "WHERE state LIKE 'Waiting for%' AND info LIKE "
+                                                       "'INSERT INTO galera_lease.request%'"), 3)
         member.node.signal(signal.SIGSTOP)
         _, stderr = client.communicate(timeout=10)
         member.node.signal(signal.SIGCONT)
@@ -188,9 +187,8 @@ def test_request_survives_death_of_its_node(group, endpoints):
     wait_for("a follower", lambda: other.role() == "follower", 10)
     client = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    wait_for(
-        "its claim", lambda: leader.node.query(
-            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
+    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s "
+                                                    "AND claimed_by <> ''", group.lease), 5)
     other.node.kill()
     out, stderr = client.communicate(timeout=20)
     if endpoints == 2:
@@ -213,9 +211,8 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
     group.wait_leader(15)
     client = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    wait_for(
-        "its claim", lambda: leader.node.query(
-            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease), 5)
+    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s "
+                                                    "AND claimed_by <> ''", group.lease), 5)
     asked.node.signal(signal.SIGSTOP)
     try:
         out, stderr = client.communicate(timeout=30)
@@ -243,10 +240,9 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     try:
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
-            client = subprocess.Popen([
-                BINARY, "release", "--i-stopped-it", "--reason", "it looks gone", "--config", other.config,
-                "--timeout", "20s" if catches_up else "3s"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                      text=True)
+            client = subprocess.Popen([BINARY, "release", "--i-stopped-it", "--reason", "it looks gone",
+                                       "--config", other.config, "--timeout", "20s" if catches_up else "3s"],
+                                      stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
             if catches_up:
                 time.sleep(2.5)  # longer than the lease is watched
                 assert client.poll() is None
@@ -256,8 +252,8 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     finally:
         other.node.set_provider("gcs.fc_limit=16")
     assert client.returncode == FAILED, (out, stderr)
-    assert ("its sidecar is alive"
-            if catches_up else "it is unknown whether the leader is alive") in stderr, (out, stderr)
+    assert ("its sidecar is alive" if catches_up
+            else "it is unknown whether the leader is alive") in stderr, (out, stderr)
     assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s",
                              group.lease) == ((0,),)
     time.sleep(1)
@@ -297,7 +293,8 @@ def test_status_gives_reason_for_not_leading(group):
     booting = wait_for("its boot", lambda: asked(one, "boot"), 5)
     assert booting["why_not_leader"] == "It is making sure that its controller is stopped."
     slow.unlink()
-    wait_for("the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10)
+    wait_for("the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"),
+             10)
     group.wait_leader(15)
     assert asked(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
@@ -330,12 +327,10 @@ def test_old_member_rows_do_not_hide_live_members(group):
     for index in (1, 2):
         group.add(index)
     group.init()
-    group.members[0].node.query(
-        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
-        "SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
-        "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL 1 DAY FROM "
-        "galera_lease.seq_1_to_200",
-        (group.lease,))
+    group.members[0].node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, "
+                                "epoch_seen, role, seen_at) SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
+                                "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL "
+                                "1 DAY FROM galera_lease.seq_1_to_200", (group.lease,))
     group.start()
     leader = group.wait_leader(20)
     other = next(m for m in group.members if m is not leader)
@@ -390,10 +385,10 @@ def test_watch_continues_after_endpoint_loss(three):
 
 def test_watch_redraws_on_terminal(three):
     wait_for("three rows", lambda: "Total: 3 controller(s)" in three.members[0].cli("list").stdout, 5)
-    done = subprocess.run([
-        "script", "-qec",
-        f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config {three.members[0].config}",
-        "/dev/null"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=20)
+    done = subprocess.run(["script", "-qec",
+                           f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config "
+                           f"{three.members[0].config}", "/dev/null"],
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=20)
     screens = done.stdout.split("\033[H\033[J")
     assert screens[0].strip() == "" and len(screens) > 2
     assert all("Total: 3 controller(s)" in s for s in screens[1:-1])

@@ -153,16 +153,13 @@ class Guest:
         for end in ("in", "out"):
             (self.dir / f"qmp.{end}").unlink(missing_ok=True)
             os.mkfifo(self.dir / f"qmp.{end}")
-        self.process = subprocess.Popen([
-            *self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none",
-            "-serial", "stdio", "-nic", "user,model=e1000", *options, "-action", "watchdog=reset",
-            "-no-reboot", "-kernel",
-            str(KERNEL / "vmlinuz"), "-initrd",
-            str(self.dir / "initrd"), "-append",
-            "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check", "-chardev",
-            f"pipe,id=qmp,path={self.dir}/qmp", "-mon", "chardev=qmp,mode=control"], cwd=self.dir,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=subprocess.STDOUT)
+        self.process = subprocess.Popen(
+            [*self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none",
+             "-serial", "stdio", "-nic", "user,model=e1000", *options, "-action", "watchdog=reset",
+             "-no-reboot", "-kernel", str(KERNEL / "vmlinuz"), "-initrd", str(self.dir / "initrd"),
+             "-append", "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
+             "-chardev", f"pipe,id=qmp,path={self.dir}/qmp", "-mon", "chardev=qmp,mode=control"],
+            cwd=self.dir, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         threading.Thread(target=self._listen, daemon=True).start()
         threading.Thread(target=self._note_events, daemon=True).start()
         wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None,
@@ -180,8 +177,8 @@ class Guest:
             for line in lines:
                 output = json.loads(line)
                 if "event" in output:  # use QEMU's time stamp, because this thread may be late
-                    age = time.time(
-                    ) - output["timestamp"]["seconds"] - output["timestamp"]["microseconds"] / 1e6
+                    stamp = output["timestamp"]
+                    age = time.time() - stamp["seconds"] - stamp["microseconds"] / 1e6
                     self.events.setdefault(output["event"], time.monotonic() - age)
 
     def type(self, command):

@@ -63,9 +63,8 @@ class Member:
             raise AssertionError(f"{error}\n{self.log()}") from None
 
     def wait_leader(self, armed=True):
-        return self.wait_status(
-            "a leader",
-            lambda s: s["role"] == "leader" and not s["starting"] and s["watchdog"]["armed"] == armed)
+        return self.wait_status("a leader", lambda s: s["role"] == "leader" and not s["starting"]
+                                and s["watchdog"]["armed"] == armed)
 
     def signal_both(self, name):
         """Freezes both processes first, so that neither reacts to the other's death."""

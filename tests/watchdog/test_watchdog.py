@@ -19,17 +19,14 @@ def test_orderly_exit_never_resets(member, guest):
     # A new guardian, a reload that cannot switch it off, and a hold that outlasts the ttl.
     guest.run(f"kill -9 {first['guardian_pid']}")
     guest.run(f"cp {member.dir}/conf /conf; sed -i '/^watchdog/d' {member.dir}/conf; kill -HUP {member.pid}")
-    member.wait_status(
-        "the reload", lambda s: s["reload"] != first["reload"] and s["guardian_pid"] not in
-        (0, first["guardian_pid"]))
+    member.wait_status("the reload", lambda s: s["reload"] != first["reload"]
+                       and s["guardian_pid"] not in (0, first["guardian_pid"]))
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
     member.wait_status("a long time-out",
                        lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
-    guest.run(
-        f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; ip route del "
-        f"{guest.node.address}",
-        30)
+    guest.run(f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; "
+              f"ip route del {guest.node.address}", 30)
     member.cli("unhold")
     member.wait_status("a short time-out",
                        lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
