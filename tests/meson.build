@@ -3,6 +3,8 @@
 first = 1
 last = -1
 
+inc_tests = include_directories('.')
+
 subdir('lib')
 subdir('unit')
 subdir('integration')

@@ -3,6 +3,5 @@ import pytest
 
 @pytest.fixture
 def directory(tmp_path):
-    """A folder whose parents other users cannot change. pytest's folders are in /tmp, which is sticky and
-    owned by root."""
+    """A directory whose parents other users cannot change: /tmp is sticky, and root owns it."""
     return tmp_path

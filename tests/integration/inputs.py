@@ -1,8 +1,7 @@
-"""Helpers for the bad-input tests: a valid configuration to modify, and a call of --check-config.
-
-The tests run as root, because some cases need files of another user."""
+"""Helpers for the bad-input tests: a valid configuration to modify, and a call of --check-config."""
 import os
 
+import pytest
 from program import ROOT, run
 
 HOOK = str(ROOT / "hooks/process")
@@ -33,15 +32,24 @@ def check(directory, text):
     return code, err.replace(str(path), "CONF").replace(str(directory), "DIR").splitlines()
 
 
-def write(path, mode, owner=0, text="#!/bin/sh\n"):
+def give(path, owner):
+    """Skips the test if it cannot give a file to another user."""
+    if owner is None:
+        return
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    os.chown(path, owner, owner, follow_symlinks=False)
+
+
+def write(path, mode, owner=None, text="#!/bin/sh\n"):
     path.write_text(text)
     path.chmod(mode)
-    os.chown(path, owner, owner)
+    give(path, owner)
     return path
 
 
-def mkdir(path, mode, owner=0):
+def mkdir(path, mode, owner=None):
     path.mkdir()
     path.chmod(mode)
-    os.chown(path, owner, owner)
+    give(path, owner)
     return path

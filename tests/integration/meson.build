@@ -11,14 +11,26 @@ test('hook_process', executable('test_hook_process', 'test_hook_process.c',
   depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]),
   suite: 'integration', timeout: 60, priority: first)
-test('http_client', executable('test_http_client', 'test_http_client.c',
+test('http_client', executable('test_http_client', 'test_http_client.c', include_directories: inc_tests,
     dependencies: [http_client_dep, util_dep, dep_cmocka]),
   suite: 'integration')
 test('webhook', executable('test_webhook', 'test_webhook.c',
     dependencies: [notify_dep, http_client_dep, dep_cmocka],
     c_args: '-DRECEIVER="@0@"'.format(source_root / 'tests/lib/receiver.py')),
   suite: 'integration')
-test('log_as_root', unit_programs['log'], args: '--as-root', suite: 'integration')
+test('start_check', executable('test_start_check', 'test_start_check.c', include_directories: inc_tests,
+    dependencies: [daemon_dep, dep_cmocka]),
+  suite: 'integration')
+test('units', executable('test_units', 'units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c',
+    include_directories: inc_tests, dependencies: [units_dep, dep_cmocka]),
+  env: {'HOOK': source_root / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
+  depends: exe_unit, suite: 'integration', timeout: 90)
+
+# The cases of these unit tests that need root.
+foreach name : ['guardian', 'hook', 'log']
+  test(name + '_as_root', unit_programs[name], args: '--as-root', suite: 'integration',
+    env: unit_tests[name].get('env', {}), depends: unit_tests[name].get('depends', []))
+endforeach
 
 # The Python and Node.js of Debian 11 are too old for these.
 need_new_tools = ['dashboard_texts', 'mutant_refresh']

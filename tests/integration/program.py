@@ -3,9 +3,13 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 # With AddressSanitizer, the leak check takes longer than a run that only reports an error. The parser tests,
 # the verb tests and the fuzzer check for leaks instead.

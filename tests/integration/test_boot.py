@@ -4,7 +4,7 @@ import re
 import subprocess
 import time
 
-from program import BINARY, BUILD, VALID_CONFIG
+from program import BINARY, BUILD, VALID_CONFIG, needs_root
 
 DELAY_S = 1.5
 STORED_S = 6.0  # seconds that were left when the state file was written
@@ -80,6 +80,7 @@ def previous_incarnation(directory, wrapper=()):
     return re.findall(r"incarnation=(\w+)", start_line[0])
 
 
+@needs_root
 def test_incarnation_of_another_boot_is_ignored(tmp_path):
     """A persistent run_dir is part of the disk image. A clone must not take the name of the running original
     (R10)."""

@@ -3,7 +3,7 @@ message."""
 import os
 
 import pytest
-from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, mkdir, write
+from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, give, mkdir, write
 from program import VALID_CONFIG, run
 
 
@@ -60,7 +60,7 @@ def hook_link_of_another_in_sticky_directory(d):
     write(d / "safe", 0o755)
     mkdir(d / "sticky", 0o1777)
     (d / "sticky/hook").symlink_to(d / "safe")
-    os.chown(d / "sticky/hook", NOBODY, NOBODY, follow_symlinks=False)
+    give(d / "sticky/hook", NOBODY)
 
 
 def hook_dangling(d):

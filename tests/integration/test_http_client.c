@@ -17,6 +17,7 @@
 #include "http/client.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "lib/as_root.h"
 
 #define MS UINT64_C(1000000)
 
@@ -86,5 +87,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_lookups_do_not_pile_up)};
 
+    as_root_require();
     return cmocka_run_group_tests(tests, hang_lookups, NULL);
 }

@@ -13,7 +13,9 @@ import tempfile
 import time
 
 import pytest
-from program import BINARY, BUILD, VALID_CONFIG, ROOT
+from program import BINARY, BUILD, VALID_CONFIG, ROOT, needs_root
+
+pytestmark = needs_root
 
 NOBODY, OTHER = 65534, 4711
 SECRET = "the-password-of-the-database"

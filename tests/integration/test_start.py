@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from program import BINARY, BUILD, VALID_CONFIG, run
+from program import BINARY, BUILD, VALID_CONFIG, needs_root, run
 
 GUARDIAN, LAUNCHER = "galera-lease-guardian", "galera-lease-launch"
 
@@ -90,6 +90,7 @@ def test_crashing_guardian_does_not_flood_the_log(sidecar, text, expected):
     assert len(lines) == 1 and expected in lines[0], lines
 
 
+@needs_root
 def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
     """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a
     sidecar that may be the leader."""
@@ -120,6 +121,7 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
         0] and "Free some space in run_dir" in lines[0], lines
 
 
+@needs_root
 def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
     """The sidecar warns, and still starts."""
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
@@ -160,6 +162,7 @@ def test_trace_overwrites_no_other_file(sidecar):
     assert (directory / "trace.1").read_text() == "of somebody\n" and not (directory / "trace").exists()
 
 
+@needs_root
 def test_full_trace_disk_does_not_prevent_the_start(sidecar):
     """A wrong path is an error, and the sidecar does not start. A full disk does not prevent the start."""
     config, directory = sidecar[0], sidecar[0].parent / "full"

@@ -51,7 +51,6 @@ unit_tests = {
   'shipped': {'deps': [hook_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': source_root / 'hooks'},
     'depends': [exe_launch, exe_process]},
-  'start_check': {'deps': [daemon_dep]},
   'state': {'deps': [state_dep],
     'sources': ['state/main.c', 'state/fixture.c', 'state/text.c', 'state/disk.c', 'state/saver.c',
       'state/machine.c'],
@@ -61,10 +60,6 @@ unit_tests = {
     'sources': ['trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c',
       'trace_file/replay.c'],
     'link_args': ['-Wl,--wrap=write']},
-  'units': {'deps': [units_dep],
-    'sources': ['units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c'],
-    'env': {'HOOK': source_root / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
-    'depends': [exe_unit], 'timeout': 90},
   'utf8': {'deps': [util_dep]},
   'watchdog': {'deps': [device_dep, page_dep, dep_threads],
     'sources': ['test_watchdog.c', '../../sidecar/guardian/watchdog.c'],
@@ -75,7 +70,7 @@ unit_programs = {}
 foreach name, t : unit_tests
   program = executable('test_' + name, t.get('sources', ['test_' + name + '.c']),
     dependencies: t['deps'] + [dep_cmocka],
-    c_args: t.get('c_args', []), link_args: t.get('link_args', []))
+    include_directories: inc_tests, c_args: t.get('c_args', []), link_args: t.get('link_args', []))
   test(name, program, suite: 'unit', env: t.get('env', {}), depends: t.get('depends', []),
     timeout: t.get('timeout', 30))
   unit_programs += {name: program}

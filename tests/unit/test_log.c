@@ -20,6 +20,7 @@
 
 #include "util/journal.h"
 #include "util/log.h"
+#include "lib/as_root.h"
 
 #define FLOOD 3000 /* lines: more than any of the buffers takes */
 
@@ -110,11 +111,9 @@ static void test_full_socket_does_not_block(void **state)
 }
 
 /* Another user's pipe cannot be reopened, so the log checks for space before it writes. */
-static void test_full_pipe_of_another_user_does_not_block(void **state)
+static void test_full_pipe_of_another_user_does_not_block_as_root(void **state)
 {
     (void)state;
-    if (geteuid() != 0)
-        skip(); /* only root can switch to another user */
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
     dup2(fds[1], STDERR_FILENO);
     assert_int_equal(seteuid(65534), 0);
@@ -204,11 +203,10 @@ int main(int argc, char **argv)
         T(test_full_socket_does_not_block),
         T(test_file_is_written_in_order),
         T(test_full_journal_does_not_block),
+        T(test_full_pipe_of_another_user_does_not_block_as_root),
     };
-    const struct CMUnitTest root_tests[] = {T(test_full_pipe_of_another_user_does_not_block)};
 
     signal(SIGPIPE, SIG_IGN);
-    if (argc > 1 && strcmp(argv[1], "--as-root") == 0)
-        return cmocka_run_group_tests(root_tests, NULL, NULL);
+    as_root_select_tests(argc, argv);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "util/format.h"
 
 static char directory[64];
 static const char *server_user;
@@ -109,6 +110,7 @@ int fixture_setup(void **state)
     (void)state;
 
     server_user = getuid() == 0 ? "mysql" : getpwuid(getuid())->pw_name;
+    setenv("PATH", FORMAT(4096, "%s:/usr/sbin", getenv("PATH")), 1); /* only root has mariadbd in it */
     strcpy(directory, "/tmp/galera-lease-live-XXXXXX");
     if (!mkdtemp(directory))
         return -1;

@@ -1,9 +1,11 @@
 #include "fixture.h"
+#include "lib/as_root.h"
 
-int main(void)
+int main(int argc, char **argv)
 {
     int failed;
 
+    as_root_select_tests(argc, argv);
     if (group_set_up(NULL) != 0)
         return 1;
     failed = deadline_tests() + sidecar_tests() + kill_tests() + orphan_tests() + resources_tests();

@@ -57,7 +57,7 @@ static int run_orphan(void)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-static void test_orphan_kills_recorded_cgroup(void **state)
+static void test_orphan_kills_recorded_cgroup_as_root(void **state)
 {
     char name[64], cgroup[CGROUP_PATH_MAX];
 
@@ -94,7 +94,7 @@ static void test_orphan_fails_without_proof(void **state)
 int orphan_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        FIXTURE_TEST(test_orphan_kills_recorded_cgroup),
+        FIXTURE_TEST(test_orphan_kills_recorded_cgroup_as_root),
         FIXTURE_TEST(test_orphan_fails_without_proof),
     };
 

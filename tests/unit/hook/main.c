@@ -1,9 +1,11 @@
 #include "fixture.h"
+#include "lib/as_root.h"
 
-int main(void)
+int main(int argc, char **argv)
 {
     int failed;
 
+    as_root_select_tests(argc, argv);
     if (set_up(NULL) != 0)
         return 1;
     failed = contract_tests() + directory_tests() + backup_tests() + tree_tests() + termination_tests();

@@ -205,7 +205,7 @@ static void freeze(const char *cgroup, bool frozen)
 }
 
 /* A frozen cgroup holds the new process, so that the test can kill it before its first instruction. */
-static void test_promote_survives_kill_at_fork(void **state)
+static void test_promote_survives_kill_at_fork_as_root(void **state)
 {
     char cgroup[CGROUP_PATH_MAX], path[512];
     const char *name = strrchr(base_dir, '/') + 1;
@@ -269,7 +269,7 @@ int tree_tests(void)
         cmocka_unit_test(test_tree_is_lost_without_both_supervisors),
         cmocka_unit_test(test_promote_fails_while_tree_runs),
         cmocka_unit_test(test_controller_survives_output_without_reader),
-        cmocka_unit_test(test_promote_survives_kill_at_fork),
+        cmocka_unit_test(test_promote_survives_kill_at_fork_as_root),
         cmocka_unit_test(test_output_does_not_delay_kill),
         cmocka_unit_test(test_lost_part_does_not_hide_running_part),
     };

@@ -8,6 +8,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "lib/as_root.h"
 
 struct unit_set set;
 char run_dir[64];
@@ -104,5 +105,6 @@ bool file_exists(const char *name)
 
 int main(void)
 {
+    as_root_require();
     return (driver_tests() + health_tests() + shape_tests()) != 0;
 }

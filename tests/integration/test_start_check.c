@@ -12,6 +12,7 @@
 
 #include "daemon/start_check.h"
 #include "util/executable.h"
+#include "lib/as_root.h"
 
 #define TEST(f)         cmocka_unit_test_setup_teardown(f, setup, teardown)
 #define FILL(directory) "! cat /dev/zero 2>/dev/null >" directory "/fill"
@@ -186,5 +187,6 @@ int main(void)
         TEST(test_links_are_followed),
     };
 
+    as_root_require();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
