@@ -18,7 +18,7 @@ def read_notices(path):
 
 def test_notify_gets_roles_and_alarms_in_order(group):
     """The hook gets every role change without gaps, and an alarm."""
-    log = group.dir / "heard"
+    log = group.dir / "notices"
     for i in (1, 2):
         m = group.add(i)
         m.options["notify"] = write_script(

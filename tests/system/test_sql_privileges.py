@@ -5,8 +5,8 @@ import pytest
 from sql_leases import ROLES
 from sql_session import execute, login
 
-# Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
+# Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 MATRIX = [
     *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
       for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch",
@@ -34,9 +34,8 @@ MATRIX = [
     ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) VALUES ('x', 'ack', 1, 'x', "
-     "NOW())",
-     "", NO_TABLE),
+    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) "
+     "VALUES ('x', 'ack', 1, 'x', NOW())", "", NO_TABLE),
     ("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
      "sidecar", NO_TABLE),
     ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", NO_PROCEDURE),

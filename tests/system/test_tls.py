@@ -73,7 +73,7 @@ def disable_tls(group, node):
                          [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
                           (use_unknown_authority, "issuer"), (disable_tls, "the server does not support it")],
                          ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
-def test_bad_tls_endpoint_is_skipped(tls_lab, group, damage, expected):
+def test_bad_tls_endpoint_is_refused_and_skipped(tls_lab, group, damage, expected):
     bad, good = tls_lab.nodes[1:]
     member = add_remote_member(group)
     member.environment = {"MARIADB_TLS_DISABLE_PEER_VERIFICATION": "1"}  # newer connectors would obey it
