@@ -46,22 +46,12 @@ uint32_t device_driver_expiries(enum device_driver driver)
     return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_OTHER].expiries;
 }
 
-/* ---------------------------------------------------------------- the mark */
-
-static void mark_path(const char *run_dir, char path[PATH_MAX])
-{
-    snprintf(path, PATH_MAX, "%s/" MARK, run_dir);
-}
-
 static bool is_marked(const char *run_dir, const char *device)
 {
-    char path[PATH_MAX], text[PATH_MAX];
+    char text[PATH_MAX];
 
-    mark_path(run_dir, path);
-    return fsio_read(path, text, sizeof text, NULL) >= 0 && strcmp(text, device) == 0;
+    return fsio_read(FSIO_PATH(run_dir, MARK), text, sizeof text, NULL) >= 0 && strcmp(text, device) == 0;
 }
-
-/* ---------------------------------------------------------------- the pretimeout */
 
 /*
  * A pretimeout, such as hpwdt's 9 s, panics the host that long before the reset. So it cannot stay on with
@@ -69,19 +59,15 @@ static bool is_marked(const char *run_dir, const char *device)
  */
 static void save_settings(const char *run_dir, const struct device_facts *facts)
 {
-    char path[PATH_MAX], text[32];
-
-    snprintf(path, sizeof path, "%s/" SETTINGS, run_dir);
-    snprintf(text, sizeof text, "%u %u", facts->timeout_s, facts->pretimeout_s);
     if (facts->pretimeout_s > 0)
-        fsio_replace(path, text, strlen(text), 0600, false);
+        fsio_printf(FSIO_PATH(run_dir, SETTINGS), 0600, "%u %u", facts->timeout_s, facts->pretimeout_s);
 }
 
 static void restore_settings(int fd, const char *run_dir)
 {
-    char path[PATH_MAX], text[32], *rest;
+    const char *path = FSIO_PATH(run_dir, SETTINGS);
+    char text[32], *rest;
 
-    snprintf(path, sizeof path, "%s/" SETTINGS, run_dir);
     if (fsio_read(path, text, sizeof text, NULL) < 0)
         return;
     int timeout_s = (int)strtol(text, &rest, 10);
@@ -193,7 +179,7 @@ enum device_state device_probe(const char *device, const char *run_dir, const st
     if (text[0] == '\0')
         return probe_undescribed(number, ret);
     read_facts(number, ret);
-    /* The times come first: every user can judge them, also while a sidecar has the device. */
+    /* The times come first: every user can check them, also while a sidecar has the device. */
     if (ret->times.min_timeout_s > feed_min_timeout_limit_s(lease, ret->times.expiries))
         return DEVICE_TOO_SLOW;
     if (access(device, W_OK) < 0)
@@ -265,10 +251,9 @@ static enum device_state find_min_timeout(int fd, uint32_t min_timeout_s, struct
 int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s, struct device_facts *facts,
                 enum device_state *ret_state)
 {
-    char mark[PATH_MAX];
+    const char *mark = FSIO_PATH(run_dir, MARK);
     bool inherited = is_marked(run_dir, device); /* already running: only the mark lets us feed it */
 
-    mark_path(run_dir, mark);
     if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
         *ret_state = DEVICE_UNMARKED;
         return -1;
@@ -292,22 +277,18 @@ int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s,
 
 void device_stop(int fd, const char *run_dir)
 {
-    char mark[PATH_MAX];
-
     restore_settings(fd, run_dir);
-    mark_path(run_dir, mark);
     if (write(fd, "V", 1) != 1)
         errno = 0; /* the device is gone */
     close(fd);
-    unlink(mark);
+    unlink(FSIO_PATH(run_dir, MARK));
 }
 
 void device_stop_orphaned(const char *run_dir)
 {
-    char mark[PATH_MAX], device[PATH_MAX];
+    char device[PATH_MAX];
 
-    mark_path(run_dir, mark);
-    if (fsio_read(mark, device, sizeof device, NULL) < 0)
+    if (fsio_read(FSIO_PATH(run_dir, MARK), device, sizeof device, NULL) < 0)
         return;
     int fd = open(device, O_WRONLY | O_CLOEXEC);
 

@@ -4,12 +4,12 @@
  *     galera-lease-launch [--cgroup DIR] [--with-parent PID] [--record FILE --report-fd N]
  *         [--page-fd N --epoch E] [--urgent yes | --nice N] [--seek-marked yes] -- /path/to/executable
  *
- * Own session, own cgroup, signals as a fresh process expects them. A promote hook also gets supervisors
- * above it (supervise.h), and the guardian's page is asked whether this epoch may still start anything. It
- * runs between fork and exec, where the threaded sidecar must not run code of its own.
+ * It gives the hook its own session and cgroup, and default signals. A promote hook also gets supervisors
+ * (supervise.h), and runs only if the guardian's page still allows this epoch to start. The sidecar has
+ * threads, so it cannot do this itself between fork and exec.
  */
 #include <errno.h>
-#include <fcntl.h>
+#include <libgen.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -27,39 +27,16 @@
 #include "guardian/supervise.h"
 #include "proc/child.h"
 #include "proc/priority.h"
-#include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/compat.h"
+#include "util/fsio.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 static _Noreturn void die(int code, const char *what, const char *detail)
 {
     fprintf(stderr, "galera-lease-launch: %s %s: %s\n", what, detail, strerror(errno));
     exit(code);
-}
-
-static int write_own_pid(const char *dir)
-{
-    char path[2048];
-
-    snprintf(path, sizeof path, "%s/cgroup.procs", dir);
-    _cleanup_(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
-
-    return fd >= 0 && write(fd, "0", 1) == 1 ? 0 : -1;
-}
-
-/* Creates the parent folder too, because a cleanup removes both. */
-static void recreate_cgroup(const char *dir)
-{
-    char parent[2048];
-
-    snprintf(parent, sizeof parent, "%s", dir);
-    char *slash = strrchr(parent, '/');
-
-    if (slash)
-        *slash = '\0';
-    mkdir(parent, 0755);
-    mkdir(dir, 0755);
 }
 
 /*
@@ -69,10 +46,16 @@ static void recreate_cgroup(const char *dir)
  */
 static void join_cgroup(const char *dir, bool starts)
 {
-    if (write_own_pid(dir) == 0)
+    const char *procs = FSIO_PATH(dir, "cgroup.procs");
+    char parent[PATH_MAX];
+
+    if (fsio_set(procs, "0") == 0)
         return;
-    recreate_cgroup(dir);
-    if (write_own_pid(dir) == 0)
+    snprintf(parent, sizeof parent, "%s", dir);
+    mkdir(dirname(parent), 0755); /* a cleanup removes both */
+    mkdir(dir, 0755);
+    errno = -fsio_set(procs, "0");
+    if (errno == 0)
         return;
     if (starts)
         die(CHILD_EXIT_SETUP, "cannot join", dir);
@@ -108,7 +91,7 @@ static void await_watchdog(const struct page *page)
     while (!current && page_read(page, &clock).state == PAGE_STATE_ARMED) {
         state = page_watchdog(page, &current);
         if (!current)
-            clocks_sleep(2000000);
+            clocks_sleep(2 * NS_PER_MS);
     }
     if (!current || state == DEVICE_ARMED || page->config.watchdog == PAGE_WATCHDOG_AUTOMATIC)
         return; /* if the lease is ending, page_may_start() refuses */
@@ -159,13 +142,6 @@ static void scan_marked(void)
 
     if (scan_list(&scan, pids, sizeof pids) == 0)
         setenv("GALERA_LEASE_MARKED", pids, 1);
-}
-
-static bool is_fence(void)
-{
-    const char *hook = getenv("GALERA_LEASE_HOOK");
-
-    return hook && strcmp(hook, "fence") == 0;
 }
 
 struct options {
@@ -238,7 +214,7 @@ int main(int argc, char *argv[])
         priority_raise_uninherited();
     else
         setpriority(PRIO_PROCESS, 0, o.nice); /* undo the supervisors' raised priority */
-    if (!is_fence())
+    if (strcmp(getenv_or_empty("GALERA_LEASE_HOOK"), "fence") != 0)
         priority_oom_unprotect(); /* any other hook may leave a controller running */
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);

@@ -1,5 +1,5 @@
 /*
- * galera-lease-guardian: stops the controller when the sidecar can't (R5).
+ * galera-lease-guardian: stops the controller when the sidecar cannot (R5).
  *
  *     galera-lease-guardian PAGE_FD LOCK_FD WAKE_FD NOTIFY_FD PARENT_PIDFD
  *     galera-lease-guardian --orphan LEASE [RUN_DIR STATE_DIR]        (orphan.h)
@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/signalfd.h>
 #include <sys/timerfd.h>
@@ -53,10 +54,21 @@ struct guardian {
 
 static void notify_sidecar(struct guardian *g)
 {
-    uint64_t one = 1;
+    eventfd_write(g->notify_fd, 1);
+}
 
-    if (write(g->notify_fd, &one, sizeof one) < 0)
-        errno = 0; /* the sidecar may be gone */
+/* Does not rely on wait_for_event(), which does not run during a fence. */
+static bool sidecar_has_died(const struct guardian *g)
+{
+    return g->parent_dead || poll(&(struct pollfd){.fd = g->parent_fd, .events = POLLIN}, 1, 0) > 0;
+}
+
+static void read_signal(struct guardian *g)
+{
+    struct signalfd_siginfo si;
+
+    if (read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
+        g->signalled = true;
 }
 
 static void on_line(void *userdata, const char *line)
@@ -130,16 +142,13 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
 
     controller_kill_wait(&ref, c->kill_budget_ns / 4);
     if (first) {
-        uint64_t now = clocks_boot_ns(), left = sub_u64(end, now);
+        uint64_t left = clocks_until_ns(end);
 
         fence_ns = left - min_u64(check_ns, left / 2);
     }
     *ret_fenced = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
-    if (first) {
-        uint64_t now = clocks_boot_ns();
-
-        check_ns = min_u64(check_ns, sub_u64(end, now));
-    }
+    if (first)
+        check_ns = min_u64(check_ns, clocks_until_ns(end));
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
     /* The check hook and our own view of the processes must both say "stopped". */
@@ -161,15 +170,8 @@ static void log_fence(const struct guardian *g, unsigned long long epoch, const 
 static void write_fence_record(const struct guardian *g, unsigned long long epoch, const char *reason,
                                time_t at)
 {
-    struct pollfd parent = {.fd = g->parent_fd, .events = POLLIN};
-    char path[PAGE_PATH_MAX + 16], text[96];
-
-    if (!g->parent_dead && poll(&parent, 1, 0) <= 0)
-        return;
-    int length = snprintf(text, sizeof text, "%llu %lld %s\n", epoch, (long long)at, reason);
-
-    snprintf(path, sizeof path, "%s/" PAGE_FENCE_FILE, g->page->config.run_dir);
-    int r = fsio_replace(path, text, (size_t)length, 0600, false);
+    const char *path = FSIO_PATH(g->page->config.run_dir, PAGE_FENCE_FILE);
+    int r = sidecar_has_died(g) ? fsio_printf(path, 0600, "%llu %lld %s\n", epoch, (long long)at, reason) : 0;
 
     if (r < 0)
         log_warning("history", "Cannot record the fence for the history. It is only in the log", NULL,
@@ -182,12 +184,8 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
  */
 static bool may_exit(struct guardian *g, enum hook_outcome checked)
 {
-    struct pollfd parent = {.fd = g->parent_fd, .events = POLLIN};
-    struct signalfd_siginfo si;
-
-    g->signalled = read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si || g->signalled;
-    return g->signalled && checked == HOOK_FAILED && (g->parent_dead || poll(&parent, 1, 0) > 0) &&
-           confirm_stop(g);
+    read_signal(g);
+    return g->signalled && checked == HOOK_FAILED && sidecar_has_died(g) && confirm_stop(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */
@@ -240,29 +238,25 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
 static void wait_for_event(struct guardian *g, uint64_t remaining_ns)
 {
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
-                           {.fd = g->parent_fd, .events = POLLIN},
+                           {.fd = g->parent_dead ? -1 : g->parent_fd, .events = POLLIN},
                            {.fd = g->signal_fd, .events = POLLIN},
                            {.fd = g->timer_fd, .events = POLLIN}};
-    uint64_t step = remaining_ns / 10 * 9 > STEP_MIN_NS ? remaining_ns / 10 * 9 : STEP_MIN_NS;
     struct itimerspec at = {0};
-    struct signalfd_siginfo si;
-    uint64_t count;
+    eventfd_t count;
 
     if (remaining_ns != UINT64_MAX)
-        at.it_value = clocks_timespec(step);
+        at.it_value = clocks_timespec(max_u64(remaining_ns / 10 * 9, STEP_MIN_NS));
     timerfd_settime(g->timer_fd, 0, &at, NULL);
-    if (g->parent_dead)
-        fds[1].fd = -1;
     if (poll(fds, 4, -1) < 0)
         return;
-    if (fds[0].revents && read(g->wake_fd, &count, sizeof count) < 0)
-        errno = 0;
-    if (fds[0].revents)
+    if (fds[0].revents) {
+        eventfd_read(g->wake_fd, &count);
         watchdog_wake(g->watchdog);
+    }
     if (fds[1].revents)
         g->parent_dead = true;
-    if (fds[2].revents && read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
-        g->signalled = true;
+    if (fds[2].revents)
+        read_signal(g);
 }
 
 static const char *fence_reason(const struct guardian *g, const struct page_view *view)
@@ -289,7 +283,7 @@ static void watch(struct guardian *g)
         }
         if (reason) {
             if (!page_begin_fence(g->page, &view))
-                continue; /* the sidecar was quicker: look again */
+                continue; /* the sidecar was quicker: read the page again */
             g->signalled = false;
             if (!fence(g, &view, reason))
                 return;
@@ -302,15 +296,17 @@ static void watch(struct guardian *g)
     }
 }
 
-static int open_signals(sigset_t *mask)
+static int open_signals(void)
 {
-    sigemptyset(mask);
-    sigaddset(mask, SIGTERM);
-    sigaddset(mask, SIGINT);
+    sigset_t mask;
+
+    sigemptyset(&mask);
+    sigaddset(&mask, SIGTERM);
+    sigaddset(&mask, SIGINT);
     signal(SIGHUP, SIG_IGN); /* a reload, meant for the sidecar */
-    sigprocmask(SIG_SETMASK, mask, NULL);
+    sigprocmask(SIG_SETMASK, &mask, NULL);
     signal(SIGPIPE, SIG_IGN);
-    return signalfd(-1, mask, SFD_CLOEXEC | SFD_NONBLOCK);
+    return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 /* Closes other inherited descriptors, so that the sidecar's connections do not outlive it. */
@@ -334,18 +330,17 @@ static void close_inherited_fds(char *const given[5])
 static int run_orphan(int argc, char *argv[])
 {
     const char *lease = argv[2];
-    char run_dir[PAGE_PATH_MAX], state_dir[PAGE_PATH_MAX];
 
-    snprintf(run_dir, sizeof run_dir, "/run/galera-lease/%s", lease);
-    snprintf(state_dir, sizeof state_dir, "/var/lib/galera-lease/%s", lease);
     journal_init(lease, JOURNAL_SOCKET);
-    return orphan_kill(lease, argc == 5 ? argv[3] : run_dir, argc == 5 ? argv[4] : state_dir);
+    if (argc == 5)
+        return orphan_kill(lease, argv[3], argv[4]);
+    return orphan_kill(lease, FSIO_PATH("/run/galera-lease", lease),
+                       FSIO_PATH("/var/lib/galera-lease", lease));
 }
 
 int main(int argc, char *argv[])
 {
     struct guardian g = {0};
-    sigset_t mask;
 
     log_set_nonblocking();
     if ((argc == 3 || argc == 5) && strcmp(argv[1], "--orphan") == 0)
@@ -370,7 +365,7 @@ int main(int argc, char *argv[])
     g.wake_fd = atoi(argv[3]);
     g.notify_fd = atoi(argv[4]);
     g.parent_fd = atoi(argv[5]);
-    g.signal_fd = open_signals(&mask);
+    g.signal_fd = open_signals();
     g.timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
     if (g.signal_fd < 0 || g.timer_fd < 0) {
         log_error("start", "The guardian has no file descriptor for signals or timers, and ends",

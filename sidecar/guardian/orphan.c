@@ -1,26 +1,22 @@
 #include "guardian/orphan.h"
 
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "controller/controller.h"
 #include "guardian/device.h"
 #include "util/cleanup.h"
+#include "util/fsio.h"
 #include "util/log.h"
 
-#define ROUND_NS   UINT64_C(1000000000)
+#define ROUND_NS   NS_PER_S
 #define TIMEOUT_NS (10 * ROUND_NS)
 
 /* The process that has the lease's lock is responsible for the controller. */
 static bool lock_is_held(const char *state_dir)
 {
-    char path[PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/lock", state_dir);
-    _cleanup_(closep) int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    _cleanup_(closep) int fd = open(FSIO_PATH(state_dir, "lock"), O_RDWR | O_CLOEXEC | O_NOFOLLOW);
 
     return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0;
 }

@@ -55,9 +55,7 @@ int page_create(const struct page_config *config, struct page **ret_page, int *r
 {
     _cleanup_(closep) int fd = memfd_create("galera-lease-page", MFD_CLOEXEC);
 
-    if (fd < 0)
-        return -errno;
-    if (ftruncate(fd, sizeof(struct page)) < 0)
+    if (fd < 0 || ftruncate(fd, sizeof(struct page)) < 0)
         return -errno;
     struct page *page = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 
@@ -79,9 +77,7 @@ struct page *page_unmap(struct page *page)
 
 static uint64_t deadline_bits(uint64_t deadline_ns)
 {
-    uint64_t us = deadline_ns / 1000;
-
-    return (us > 0 ? us : 1) << DEADLINE_SHIFT;
+    return max_u64(deadline_ns / 1000, 1) << DEADLINE_SHIFT;
 }
 
 static uint64_t next_generation(uint64_t word)

@@ -12,34 +12,31 @@
 #include <unistd.h>
 
 #include "proc/pidref.h"
-#include "util/macro.h"
+#include "util/cleanup.h"
 
-int guardian_process_init(struct guardian_process *k, const char *path, int page_fd, int lock_fd)
+int guardian_process_init(struct guardian_process *p, const char *path, int page_fd, int lock_fd)
 {
-    *k = (struct guardian_process){.path = path, .page_fd = page_fd, .lock_fd = lock_fd, .pidfd = -1};
-    k->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    k->notify_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    k->self_fd = pidref_open_pid(getpid());
-    return k->wake_fd < 0 || k->notify_fd < 0 || k->self_fd < 0 ? -errno : 0;
+    *p = (struct guardian_process){.path = path, .page_fd = page_fd, .lock_fd = lock_fd, .pidfd = -1};
+    p->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    p->notify_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    p->self_fd = pidref_open_pid(getpid());
+    return p->wake_fd < 0 || p->notify_fd < 0 || p->self_fd < 0 ? -errno : 0;
 }
 
-void guardian_process_deinit(struct guardian_process *k)
+void guardian_process_deinit(struct guardian_process *p)
 {
-    int *fds[] = {&k->wake_fd, &k->notify_fd, &k->self_fd, &k->pidfd};
-
-    for (unsigned i = 0; i < ARRAY_SIZE(fds); i++) {
-        if (*fds[i] >= 0)
-            close(*fds[i]);
-        *fds[i] = -1;
-    }
+    closep(&p->wake_fd);
+    closep(&p->notify_fd);
+    closep(&p->self_fd);
+    closep(&p->pidfd);
 }
 
 /* Our descriptors are close-on-exec. dup2 to a higher number gives the child a copy that stays open. */
 #define CHILD_FD_BASE 100
 
-int guardian_process_start(struct guardian_process *k)
+int guardian_process_start(struct guardian_process *p)
 {
-    int fds[] = {k->page_fd, k->lock_fd, k->wake_fd, k->notify_fd, k->self_fd};
+    int fds[] = {p->page_fd, p->lock_fd, p->wake_fd, p->notify_fd, p->self_fd};
     char text[5][12];
     char *argv[7] = {(char *)"galera-lease-guardian"};
     char stream[64];
@@ -74,45 +71,40 @@ int guardian_process_start(struct guardian_process *k)
     }
     if (fcntl(LAUNCHER_PROGRAM_FD, F_GETFD) >= 0)
         posix_spawn_file_actions_adddup2(&actions, LAUNCHER_PROGRAM_FD, LAUNCHER_PROGRAM_FD); /* stays open */
-    int r = posix_spawn(&pid, k->path, &actions, &attr, argv, envp);
+    int r = posix_spawn(&pid, p->path, &actions, &attr, argv, envp);
 
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attr);
     if (r != 0)
         return -r;
-    k->pid = pid;
-    k->pidfd = pidref_open_pid(pid);
-    if (k->pidfd < 0) {
+    p->pid = pid;
+    p->pidfd = pidref_open_pid(pid);
+    if (p->pidfd < 0) {
         r = errno;
-        guardian_process_kill(k);
+        guardian_process_kill(p);
     }
     return -r;
 }
 
-void guardian_process_wake(struct guardian_process *k)
+void guardian_process_wake(struct guardian_process *p)
 {
-    uint64_t one = 1;
-
-    if (write(k->wake_fd, &one, sizeof one) < 0)
-        errno = 0; /* the counter is full: the guardian wakes anyway */
+    eventfd_write(p->wake_fd, 1);
 }
 
-void guardian_process_kill(struct guardian_process *k)
+void guardian_process_kill(struct guardian_process *p)
 {
-    if (k->pid > 0)
-        kill(k->pid, SIGKILL);
-    guardian_process_reap(k);
+    if (p->pid > 0)
+        kill(p->pid, SIGKILL);
+    guardian_process_reap(p);
 }
 
-int guardian_process_reap(struct guardian_process *k)
+int guardian_process_reap(struct guardian_process *p)
 {
     int status = 0;
 
-    if (k->pid > 0)
-        waitpid(k->pid, &status, 0);
-    if (k->pidfd >= 0)
-        close(k->pidfd);
-    k->pid = 0;
-    k->pidfd = -1;
+    if (p->pid > 0)
+        waitpid(p->pid, &status, 0);
+    closep(&p->pidfd);
+    p->pid = 0;
     return status;
 }

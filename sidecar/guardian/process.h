@@ -20,15 +20,12 @@ struct guardian_process {
 };
 
 /* @page_fd and @lock_fd stay the caller's. 0 or negative errno. */
-int guardian_process_init(struct guardian_process *guardian_process, const char *path, int page_fd,
-                          int lock_fd);
-void guardian_process_deinit(struct guardian_process *guardian_process);
+int guardian_process_init(struct guardian_process *process, const char *path, int page_fd, int lock_fd);
+void guardian_process_deinit(struct guardian_process *process);
 
-int guardian_process_start(
-    struct guardian_process *guardian_process); /* 0, or negative errno and none runs */
-void guardian_process_wake(struct guardian_process *guardian_process);
+int guardian_process_start(struct guardian_process *process); /* 0, or negative errno and none runs */
+void guardian_process_wake(struct guardian_process *process);
 
 /* Call when pidfd is readable. Returns the waitpid() status; 0 if no guardian ran. */
-int guardian_process_reap(struct guardian_process *guardian_process);
-void guardian_process_kill(
-    struct guardian_process *guardian_process); /* for a new guardian that cannot be watched */
+int guardian_process_reap(struct guardian_process *process);
+void guardian_process_kill(struct guardian_process *process); /* for a new guardian that cannot be watched */

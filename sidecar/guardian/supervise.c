@@ -20,10 +20,9 @@
 #include "proc/pidref.h"
 #include "proc/priority.h"
 #include "proc/tree.h"
+#include "util/cleanup.h"
 #include "util/compat.h"
 #include "util/macro.h"
-
-enum { OUT_FD = 1 };
 
 struct supervisor {
     const char *run_dir;
@@ -83,12 +82,10 @@ static bool read_output(struct supervisor *s)
 {
     ssize_t n = s->hook_fd < 0 ? 0 : read(s->hook_fd, s->text, sizeof s->text);
 
-    if (n == 0 && s->hook_fd >= 0) {
-        close(s->hook_fd);
-        s->hook_fd = -1;
-    }
+    if (n == 0)
+        closep(&s->hook_fd);
     s->length = n > 0 ? (size_t)n : 0;
-    s->unread -= s->length < s->unread ? s->length : s->unread;
+    s->unread = sub_u64(s->unread, s->length);
     return n > 0;
 }
 
@@ -108,7 +105,7 @@ static void forward_output(struct supervisor *s, size_t limit)
                 return;
             taken += s->length;
         }
-        ssize_t n = write(OUT_FD, s->text, s->length);
+        ssize_t n = write(STDOUT_FILENO, s->text, s->length);
 
         if (n < 0 && errno == EAGAIN && !s->reported)
             return;
@@ -189,7 +186,7 @@ static void wait_for_event(struct supervisor *s)
                            {.fd = s->standby_fd, .events = POLLIN},
                            {.fd = s->reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
                            {.fd = waits ? -1 : s->hook_fd, .events = POLLIN},
-                           {.fd = waits ? OUT_FD : -1, .events = POLLOUT}};
+                           {.fd = waits ? STDOUT_FILENO : -1, .events = POLLOUT}};
 
     poll(fds, ARRAY_SIZE(fds), -1);
     if (fds[1].revents || fds[2].revents)
@@ -212,7 +209,7 @@ static void report_hook_exit(struct supervisor *s, bool has_children)
 static _Noreturn void run_supervisor(struct supervisor *s)
 {
     pin_in_memory();
-    fcntl(OUT_FD, F_SETFL, fcntl(OUT_FD, F_GETFL) | O_NONBLOCK);
+    fcntl(STDOUT_FILENO, F_SETFL, fcntl(STDOUT_FILENO, F_GETFL) | O_NONBLOCK);
     report(s);
     for (;;) {
         wait_for_event(s);

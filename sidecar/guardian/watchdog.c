@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "guardian/feed.h"
 #include "util/clocks.h"
 #include "util/log.h"
+#include "util/thread.h"
 
 #define STACK_SIZE ((size_t)64 * 1024)   /* locked in memory */
 #define PROBE_NS   UINT64_C(10000000000) /* a device may come and go */
@@ -23,7 +23,7 @@
 struct watchdog {
     struct page *page;
     struct page_clock clock;
-    pthread_t thread;
+    struct thread thread;
     atomic_bool ending;
     int wake_fd, notify_fd;
     int device_fd; /* -1: not open */
@@ -122,11 +122,11 @@ static void wait_for_event(struct watchdog *w, uint64_t ns)
     struct timespec time = clocks_timespec(ns);
     eventfd_t count;
 
-    if (ppoll(&fd, 1, ns == UINT64_MAX ? NULL : &time, NULL) > 0 && eventfd_read(w->wake_fd, &count) < 0)
-        errno = 0;
+    if (ppoll(&fd, 1, ns == UINT64_MAX ? NULL : &time, NULL) > 0)
+        eventfd_read(w->wake_fd, &count);
 }
 
-static void *watchdog_main(void *userdata)
+static void watchdog_main(void *userdata)
 {
     struct watchdog *w = userdata;
 
@@ -146,7 +146,7 @@ static void *watchdog_main(void *userdata)
             publish(w, &view, probe(w));
         }
         if (ending)
-            return NULL;
+            return;
         wait_for_event(w, w->published == DEVICE_USABLE ? PROBE_NS : RETRY_NS);
     }
 }
@@ -154,7 +154,6 @@ static void *watchdog_main(void *userdata)
 struct watchdog *watchdog_start(struct page *page, int notify_fd)
 {
     struct watchdog *w = page->config.watchdog == PAGE_WATCHDOG_OFF ? NULL : calloc(1, sizeof *w);
-    pthread_attr_t attr;
 
     if (!w)
         return NULL;
@@ -162,11 +161,8 @@ struct watchdog *watchdog_start(struct page *page, int notify_fd)
     w->notify_fd = notify_fd;
     w->device_fd = -1;
     w->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, STACK_SIZE);
-    int r = w->wake_fd < 0 ? errno : pthread_create(&w->thread, &attr, watchdog_main, w);
+    int r = w->wake_fd < 0 ? errno : -thread_start(&w->thread, watchdog_main, w, STACK_SIZE);
 
-    pthread_attr_destroy(&attr);
     if (r == 0)
         return w;
     log_error("watchdog", "Cannot start the watchdog's thread. The watchdog is not armed",
@@ -187,7 +183,7 @@ void watchdog_end(struct watchdog *w)
         return;
     atomic_store(&w->ending, true);
     watchdog_wake(w);
-    pthread_join(w->thread, NULL);
+    thread_end(&w->thread, THREAD_FOREVER);
     close(w->wake_fd);
     free(w);
 }

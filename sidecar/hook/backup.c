@@ -1,9 +1,11 @@
 #include "hook/backup.h"
 
+#include <limits.h>
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/cleanup.h"
 #include "util/macro.h"
 
 /* COPY is the word that file managers add. They put it before the extension (TYPE), such as ".sh". */
@@ -70,39 +72,31 @@ bool backup_parse_name(const char *name, char *ret_original)
     return copy;
 }
 
-static const char *file_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? slash + 1 : path;
-}
-
 static bool is_listed(char *const paths[], unsigned count, const char *name)
 {
     for (unsigned i = 0; i < count; i++)
-        if (paths[i] && strcmp(file_name(paths[i]), name) == 0)
+        if (paths[i] && strcmp(basename(paths[i]), name) == 0)
             return true;
     return false;
 }
 
+/* Like backup_parse_name(), for a path. */
+static bool parse_path(const char *path, char ret_original[NAME_MAX + 1])
+{
+    return strlen(basename(path)) <= NAME_MAX && backup_parse_name(basename(path), ret_original);
+}
+
 unsigned backup_filter(char *paths[], unsigned count)
 {
-    char original[256]; /* NAME_MAX and the NUL */
+    char original[NAME_MAX + 1];
     unsigned left = 0;
 
+    for (unsigned i = 0; i < count; i++)
+        if (parse_path(paths[i], original) && is_listed(paths, count, original))
+            free(steal_ptr(paths[i]));
     for (unsigned i = 0; i < count; i++) {
-        const char *name = file_name(paths[i]);
+        char *path = steal_ptr(paths[i]);
 
-        if (strlen(name) < sizeof original && backup_parse_name(name, original) &&
-            is_listed(paths, count, original)) {
-            free(paths[i]);
-            paths[i] = NULL;
-        }
-    }
-    for (unsigned i = 0; i < count; i++) {
-        char *path = paths[i];
-
-        paths[i] = NULL;
         if (path)
             paths[left++] = path;
     }
@@ -111,10 +105,10 @@ unsigned backup_filter(char *paths[], unsigned count)
 
 const char *backup_find_first(char *const paths[], unsigned count)
 {
-    char original[256];
+    char original[NAME_MAX + 1];
 
     for (unsigned i = 0; i < count; i++)
-        if (strlen(file_name(paths[i])) < sizeof original && backup_parse_name(file_name(paths[i]), original))
-            return file_name(paths[i]);
+        if (parse_path(paths[i], original))
+            return basename(paths[i]);
     return NULL;
 }

@@ -21,6 +21,7 @@
 #include "proc/cgroup.h"
 #include "proc/reap.h"
 #include "proc/tree.h"
+#include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
 
@@ -32,9 +33,9 @@ static const struct {
     const char *name;
     bool urgent;    /* runs with a raised priority */
     bool continues; /* the other parts of a folder run after one has failed */
-    bool splits;    /* each part gets a share of the budget, in case one hangs. A demote needs none: a fence
-                       follows */
-    bool optional;  /* is refused first when killed hooks pile up in the kernel */
+    bool
+        splits; /* each part gets a share of the budget, in case one hangs; after a demote, a fence follows */
+    bool optional; /* is refused first when killed hooks pile up in the kernel */
 } kinds[HOOK_KINDS] = {
     [HOOK_PROMOTE] = {"promote"},
     [HOOK_DEMOTE] = {"demote", .urgent = true, .continues = true},
@@ -60,6 +61,11 @@ const char *hook_outcome_name(enum hook_outcome outcome)
 static int by_name(const void *a, const void *b)
 {
     return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static int by_name_reversed(const void *a, const void *b)
+{
+    return by_name(b, a);
 }
 
 static int not_hidden(const struct dirent *e)
@@ -116,14 +122,8 @@ static int list_steps(struct hook_run *run, const char *path)
 
     if (r < 0)
         return r;
-    qsort(run->steps, run->count, sizeof run->steps[0], by_name);
-    if (run->kind == HOOK_DEMOTE || run->kind == HOOK_FENCE)
-        for (unsigned i = 0; i < run->count / 2; i++) {
-            char *other = run->steps[run->count - 1 - i];
-
-            run->steps[run->count - 1 - i] = run->steps[i];
-            run->steps[i] = other;
-        }
+    qsort(run->steps, run->count, sizeof run->steps[0],
+          run->kind == HOOK_DEMOTE || run->kind == HOOK_FENCE ? by_name_reversed : by_name);
     const char *backup = run->kind == HOOK_PROMOTE ? backup_find_first(run->steps, run->count) : NULL;
 
     if (backup) {
@@ -197,10 +197,7 @@ static int start_step(struct hook_run *run)
 
 const char *hook_step(const struct hook_run *run)
 {
-    const char *path = run->step < run->count ? run->steps[run->step] : NULL;
-    const char *slash = path ? strrchr(path, '/') : NULL;
-
-    return slash ? slash + 1 : path ? path : "-";
+    return run->step < run->count && run->steps[run->step] ? basename(run->steps[run->step]) : "-";
 }
 
 int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f,
@@ -236,11 +233,9 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
 
 static void close_child(struct child *c)
 {
-    const int fds[] = {c->out_fd, c->pidfd, c->report_fd};
-
-    for (unsigned i = 0; i < ARRAY_SIZE(fds); i++)
-        if (fds[i] >= 0)
-            close(fds[i]);
+    closep(&c->out_fd);
+    closep(&c->pidfd);
+    closep(&c->report_fd);
     *c = CHILD_NONE;
 }
 
@@ -316,8 +311,7 @@ static void close_report(struct child *standby)
     int status;
 
     child_ended(standby, &status);
-    close(standby->report_fd);
-    standby->report_fd = -1;
+    closep(&standby->report_fd);
 }
 
 /*

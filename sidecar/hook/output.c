@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "util/cleanup.h"
 #include "util/utf8.h"
 
 #define ROUNDS 4
@@ -25,13 +26,10 @@ void hook_output_read(struct hook_output *o, int *fd)
     for (unsigned round = 0; *fd >= 0 && round < ROUNDS; round++) {
         ssize_t n = read(*fd, buf, sizeof buf);
 
-        if (n < 0)
+        if (n == 0)
+            closep(fd);
+        if (n <= 0)
             return;
-        if (n == 0) {
-            close(*fd);
-            *fd = -1;
-            return;
-        }
         for (ssize_t i = 0; i < n; i++) {
             if (buf[i] == '\n' || o->length == HOOK_LINE_MAX - 1)
                 end_line(o);

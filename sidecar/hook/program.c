@@ -8,9 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BEGIN_MAX 256 /* what the kernel looks at */
+#include "util/cleanup.h"
+#include "util/macro.h"
 
-/* Another kind of program may have a handler of its own (binfmt_misc), so only text is judged. */
+#define BEGIN_MAX 256 /* what the kernel reads */
+
+/* Another kind of program may have a handler of its own (binfmt_misc), so only text is checked. */
 static bool is_text(const char *begin, size_t length)
 {
     for (size_t i = 0; i < length; i++)
@@ -48,23 +51,20 @@ static int check_interpreter(const char *path, char *line, char *reason, unsigne
 int program_check(const char *path, char *reason, unsigned size)
 {
     char begin[BEGIN_MAX + 1];
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     ssize_t length = fd < 0 ? -1 : read(fd, begin, BEGIN_MAX);
 
-    if (fd >= 0)
-        close(fd);
     if (length < 0) /* an unreadable file may still be executable */
         return 0;
     begin[length] = '\0';
-    if (strncmp(begin, "#!", 2) == 0) {
+    if (starts_with(begin, "#!")) {
         begin[strcspn(begin, "\n")] = '\0';
         return check_interpreter(path, begin + 2, reason, size);
     }
     const char *error =
-        length == 0                              ? "is empty"
-        : strncmp(begin, "\xef\xbb\xbf", 3) == 0 ? "begins with a byte-order mark: save it without one"
-        : strncmp(begin, "\xff\xfe#", 3) == 0 || strncmp(begin, "\xfe\xff", 2) == 0
-            ? "is UTF-16: save it as UTF-8"
+        length == 0                          ? "is empty"
+        : starts_with(begin, "\xef\xbb\xbf") ? "begins with a byte-order mark: save it without one"
+        : starts_with(begin, "\xff\xfe#") || starts_with(begin, "\xfe\xff") ? "is UTF-16: save it as UTF-8"
         : is_text(begin, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
                                          : NULL;
 
@@ -75,21 +75,17 @@ int program_check(const char *path, char *reason, unsigned size)
 
 int program_check_line_ends(const char *path, char *reason, unsigned size)
 {
-    FILE *f = fopen(path, "re");
-    char first[BEGIN_MAX], *line = NULL;
+    _cleanup_(fclosep) FILE *f = fopen(path, "re");
+    _cleanup_(freep) char *line = NULL;
+    char first[BEGIN_MAX];
     size_t capacity = 0;
     unsigned found = 0;
-
-    if (!f)
-        return 0;
-    bool shell = fgets(first, sizeof first, f) && strncmp(first, "#!", 2) == 0 &&
+    bool shell = f && fgets(first, sizeof first, f) && starts_with(first, "#!") &&
                  (strstr(first, "sh\n") || strstr(first, "sh "));
 
     for (unsigned number = 2; shell && !found && getline(&line, &capacity, f) > 0; number++)
         if (line[strspn(line, " \t")] != '#' && strstr(line, "\r\n"))
             found = number;
-    free(line);
-    fclose(f);
     if (found)
         snprintf(reason, size,
                  "line %u of %s has the line end of Windows, which the shell takes as a part of the last "

@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,13 +12,25 @@
 #include "hook/backup.h"
 #include "hook/hook.h"
 #include "hook/program.h"
+#include "util/fsio.h"
+
+#define REASON_MAX 1024
 
 static bool trusted_owner(const struct stat *st)
 {
     return st->st_uid == 0 || st->st_uid == geteuid();
 }
 
-#define REASON_MAX 1024
+/* Writes the reason. Returns HOOK_REFUSED. */
+__attribute__((format(printf, 3, 4))) static int refuse(char *reason, unsigned size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(reason, size, format, args);
+    va_end(args);
+    return HOOK_REFUSED;
+}
 
 /*
  * Other users can replace files in a writable folder. Root's sticky folders are safe: there only a file's
@@ -29,32 +42,26 @@ static int verify_dir(const char *path, char *reason, unsigned size)
 
     if (stat(path, &st) == 0 && trusted_owner(&st) &&
         (!(st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid == 0 && (st.st_mode & S_ISVTX))))
-        return 0;
-    snprintf(reason, size, "the folder %s can be written by others", path);
-    return 1;
+        return HOOK_GOOD;
+    return refuse(reason, size, "the folder %s can be written by others", path);
 }
 
-/* Prepends the target of the link @path to @todo, the rest of the walk. Returns 0, or 1 with a reason. */
+/* Prepends the target of the link @path to @todo, the rest of the walk. */
 static int follow_link(const char *path, char *todo, char *reason, unsigned size)
 {
     char target[PATH_MAX], rest[PATH_MAX];
     struct stat st;
     ssize_t length = readlink(path, target, sizeof target - 1);
 
-    if (length < 0 || lstat(path, &st) < 0) {
-        snprintf(reason, size, "%s: %s", path, strerror(errno));
-        return 1;
-    }
-    if (!trusted_owner(&st)) {
-        snprintf(reason, size, "the link %s belongs to another user", path);
-        return 1;
-    }
+    if (length < 0 || lstat(path, &st) < 0)
+        return refuse(reason, size, "%s: %s", path, strerror(errno));
+    if (!trusted_owner(&st))
+        return refuse(reason, size, "the link %s belongs to another user", path);
     target[length] = '\0';
     strcpy(rest, todo);
     if (snprintf(todo, PATH_MAX, "%s/%s", target, rest) < PATH_MAX)
-        return 0;
-    snprintf(reason, size, "%s: %s", path, strerror(ENAMETOOLONG));
-    return 1;
+        return HOOK_GOOD;
+    return refuse(reason, size, "%s: %s", path, strerror(ENAMETOOLONG));
 }
 
 /*
@@ -95,19 +102,13 @@ static int verify_file(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
-    if (stat(path, &st) < 0) { /* also catches link loops, so verify_parents() needs no limit */
-        snprintf(reason, size, "%s: %s", path, strerror(errno));
-        return 1;
-    }
-    if (!S_ISREG(st.st_mode) || access(path, X_OK) < 0) {
-        snprintf(reason, size, "%s is not an executable file", path);
-        return 1;
-    }
-    if (!trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH))) {
-        snprintf(reason, size, "%s must belong to root or the running user and be writable only by its owner",
-                 path);
-        return 1;
-    }
+    if (stat(path, &st) < 0) /* also catches link loops, so verify_parents() needs no limit */
+        return refuse(reason, size, "%s: %s", path, strerror(errno));
+    if (!S_ISREG(st.st_mode) || access(path, X_OK) < 0)
+        return refuse(reason, size, "%s is not an executable file", path);
+    if (!trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH)))
+        return refuse(reason, size,
+                      "%s must belong to root or the running user and be writable only by its owner", path);
     if (verify_parents(path, reason, size) != 0)
         return HOOK_REFUSED;
     if (program_check(path, reason, size) != 0)
@@ -117,37 +118,25 @@ static int verify_file(const char *path, char *reason, unsigned size)
 
 static int verify_part(const char *dir, const char *name, char *reason, unsigned size)
 {
-    char path[PATH_MAX], original[NAME_MAX + 1];
+    const char *path = FSIO_PATH(dir, name);
+    char original[NAME_MAX + 1];
 
-    snprintf(path, sizeof path, "%s/%s", dir, name);
     if (!backup_parse_name(name, original))
         return verify_file(path, reason, size);
-    char original_path[PATH_MAX];
-
-    snprintf(original_path, sizeof original_path, "%s/%s", dir, original);
-    bool has_original = access(original_path, F_OK) == 0;
-
-    snprintf(
-        reason, size,
-        has_original
-            ? "%s is named like a backup of %s, so it does not run: delete it or move it out of the folder"
-            : "%s is named like a backup, and there is no %s: rename it if it is the "
-              "hook, else move it out of the folder",
-        path, original);
-    return has_original ? HOOK_HAS_BACKUP : HOOK_REFUSED;
+    if (!fsio_exists(FSIO_PATH(dir, original)))
+        return refuse(reason, size,
+                      "%s is named like a backup, and there is no %s: rename it if it is the hook, "
+                      "else move it out of the folder",
+                      path, original);
+    snprintf(reason, size,
+             "%s is named like a backup of %s, so it does not run: delete it or move it out of the folder",
+             path, original);
+    return HOOK_HAS_BACKUP;
 }
 
-enum severity { SEVERITY_NONE, SEVERITY_SUSPICIOUS, SEVERITY_BACKUP, SEVERITY_UNUSABLE };
-
-static enum severity severity_of(int verdict)
-{
-    switch (verdict) {
-    case HOOK_GOOD: return SEVERITY_NONE;
-    case HOOK_SUSPICIOUS: return SEVERITY_SUSPICIOUS;
-    case HOOK_HAS_BACKUP: return SEVERITY_BACKUP;
-    default: return SEVERITY_UNUSABLE;
-    }
-}
+enum { UNUSABLE = 3 };
+static const int severity[] = {
+    [HOOK_SUSPICIOUS] = 1, [HOOK_HAS_BACKUP] = 2, [HOOK_REFUSED] = UNUSABLE, [HOOK_NO_PROGRAM] = UNUSABLE};
 
 /* Checks the parts in name order, so the same part is reported every time. */
 static int verify_parts(const char *dir, char *reason, unsigned size)
@@ -156,28 +145,24 @@ static int verify_parts(const char *dir, char *reason, unsigned size)
     int count = scandir(dir, &parts, NULL, alphasort), r = HOOK_GOOD;
     unsigned found = 0;
 
-    if (count < 0) {
-        snprintf(reason, size, "%s: %s", dir, strerror(errno));
-        return 1;
-    }
+    if (count < 0)
+        return refuse(reason, size, "%s: %s", dir, strerror(errno));
     for (int i = 0; i < count; i++) {
-        if (severity_of(r) < SEVERITY_UNUSABLE && parts[i]->d_name[0] != '.') {
+        if (severity[r] < UNUSABLE && parts[i]->d_name[0] != '.') {
             char part_reason[REASON_MAX];
-            int one = verify_part(dir, parts[i]->d_name, part_reason, sizeof part_reason);
+            int verdict = verify_part(dir, parts[i]->d_name, part_reason, sizeof part_reason);
 
-            if (severity_of(one) > severity_of(r)) {
+            if (severity[verdict] > severity[r]) {
                 snprintf(reason, size, "%s", part_reason); /* the first part with the worst verdict */
-                r = one;
+                r = verdict;
             }
-            found += one != HOOK_HAS_BACKUP;
+            found += verdict != HOOK_HAS_BACKUP;
         }
         free(parts[i]);
     }
     free(parts);
-    if (severity_of(r) < SEVERITY_UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX)) {
-        snprintf(reason, size, "the folder %s holds %s", dir, found == 0 ? "no hook" : "too many hooks");
-        return 1;
-    }
+    if (severity[r] < UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX))
+        return refuse(reason, size, "the folder %s holds %s", dir, found == 0 ? "no hook" : "too many hooks");
     return r;
 }
 

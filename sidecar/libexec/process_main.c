@@ -17,6 +17,7 @@
 #include "hook/hook.h"
 #include "libexec/process_hook.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/parse.h"
 
 static void print_last_line(const char *log)
@@ -42,11 +43,11 @@ static void print_last_line(const char *log)
 
 static int check(const struct command *c)
 {
-    const char *role = getenv("GALERA_LEASE_ROLE");
+    const char *role = getenv_or_empty("GALERA_LEASE_ROLE");
     char log[PATH_MAX];
 
     /* In the other roles the question is whether anything is left. */
-    if (role && strcmp(role, "leader") == 0 && process_main_died(c->run_dir)) {
+    if (strcmp(role, "leader") == 0 && process_main_died(c->run_dir)) {
         puts("the controller's main process has died, and has left other processes behind");
         return EXIT_FAILURE;
     }
@@ -93,7 +94,7 @@ static int fence(const struct command *c, uint64_t budget_ms)
 
 int main(int argc, char *argv[])
 {
-    const char *hook = argc > 1 ? argv[1] : "", *budget = getenv("GALERA_LEASE_BUDGET_MS");
+    const char *hook = argc > 1 ? argv[1] : "", *budget = getenv_or_empty("GALERA_LEASE_BUDGET_MS");
     const char *marked = getenv("GALERA_LEASE_MARKED");
     struct command c = command_from_environment();
     uint64_t budget_ms;
@@ -113,7 +114,7 @@ int main(int argc, char *argv[])
         printf("unknown hook %s\n", hook);
         return EXIT_FAILURE;
     }
-    if (!budget || parse_u64(budget, &budget_ms) < 0) {
+    if (parse_u64(budget, &budget_ms) < 0) {
         puts("GALERA_LEASE_BUDGET_MS must be a number of milliseconds. Nothing is stopped");
         return EXIT_FAILURE;
     }

@@ -5,109 +5,41 @@
  * was emptied, or the sidecar is older. Then we search the cgroup, the session that promote began, and the
  * marks in the environment. Each search alone can miss processes.
  */
-#include <errno.h>
-#include <fts.h>
-#include <glob.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "libexec/process_hook.h"
 #include "proc/cgroup.h"
 #include "proc/pidref.h"
+#include "proc/pids.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
 #define POLL_MS 20
 
-/* A set, because many programs treat a second SIGTERM as "exit at once". */
-struct pid_set {
-    pid_t *pids;
-    size_t count;
-    int signal; /* sent to each new member at once, because the rest of a search may hang; 0: none */
-    bool incomplete;
-};
-
-static void pid_set_free(struct pid_set *set)
-{
-    free(set->pids);
-}
-
 static void add_pid(pid_t pid, void *userdata)
 {
-    struct pid_set *set = userdata;
-
-    if (pid <= 1 || pid == getpid()) /* a cgroup lists a process of another pid namespace as 0 */
-        return;
-    for (size_t i = 0; i < set->count; i++)
-        if (set->pids[i] == pid)
-            return;
-    if (set->signal)
-        kill(pid, set->signal);
-    pid_t *grown = reallocarray(set->pids, set->count + 1, sizeof *grown);
-
-    if (!grown) {
-        set->incomplete = true;
-        return;
-    }
-    set->pids = grown;
-    set->pids[set->count++] = pid;
+    pids_add(userdata, pid);
 }
 
-static void add_listed(struct pid_set *set, const char *path)
-{
-    _cleanup_(fclosep) FILE *f = fopen(path, "re");
-    int pid;
-
-    if (!f && errno != ENOENT)
-        set->incomplete = true;
-    while (f && fscanf(f, "%d", &pid) == 1)
-        add_pid(pid, set);
-}
-
-static void add_children(struct pid_set *set, pid_t parent)
-{
-    char pattern[64];
-    glob_t threads = {0};
-
-    snprintf(pattern, sizeof pattern, "/proc/%d/task/*/children", (int)parent);
-    if (glob(pattern, GLOB_NOSORT, NULL, &threads) == 0)
-        for (size_t i = 0; i < threads.gl_pathc; i++)
-            add_listed(set, threads.gl_pathv[i]);
-    globfree(&threads);
-}
-
-static void add_cgroup(struct pid_set *set, const char *cgroup)
-{
-    FTS *walk = fts_open((char *[]){(char *)cgroup, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-
-    if (!walk) {
-        set->incomplete = true;
-        return;
-    }
-    for (const FTSENT *e; (e = fts_read(walk));)
-        if (strcmp(e->fts_name, "cgroup.procs") == 0)
-            add_listed(set, e->fts_path);
-    fts_close(walk);
-}
-
-static void add_matches(struct pid_set *set, struct scan scan)
+static void add_matches(struct pids *set, struct scan scan)
 {
     if (scan_each(&scan, add_pid, set) < 0)
         set->incomplete = true;
 }
 
-/* Sends @signal, unless it is 0, to what it finds. The marks come last, because that search can hang. */
+/*
+ * Sends @signal, unless it is 0, once to each process: many programs exit at once on a second SIGTERM. The
+ * marks come last, because that search can hang.
+ */
 static enum controller_state search(const struct command *c, const struct command_start *start, int signal)
 {
-    _cleanup_(pid_set_free) struct pid_set found = {.signal = signal};
+    _cleanup_(pids_free) struct pids found = {.signal = signal, .skipped = getpid()};
     struct command_marks marks;
 
     if (c->cgroup[0])
-        add_cgroup(&found, c->cgroup);
+        pids_add_cgroup(&found, c->cgroup);
     if (pidref_alive(start->first))
-        add_pid(pidref_pid(start->first), &found); /* it may not have begun its session yet */
+        pids_add(&found, pidref_pid(start->first)); /* it may not have begun its session yet */
     if (start->state != TREE_STOPPED)
         add_matches(&found, (struct scan){.session = command_session(start)});
     add_matches(&found, command_scan(c, &marks));
@@ -135,14 +67,13 @@ enum controller_state process_hook_probe(const struct command *c)
 /* Lists first and signals then: the children of an ending process move, and the walk would miss them. */
 static void terminate_tree(const struct tree *tree)
 {
-    _cleanup_(pid_set_free) struct pid_set below = {0};
+    _cleanup_(pids_free) struct pids below = {.skipped = getpid()};
 
     if (pidref_alive(tree->supervisor)) /* else the standby is killing the tree */
-        add_children(&below, pidref_pid(tree->supervisor));
+        pids_add_children(&below, pidref_pid(tree->supervisor));
     for (size_t i = 0; i < below.count; i++)
-        add_children(&below, below.pids[i]);
-    for (size_t i = 0; i < below.count; i++)
-        kill(below.pids[i], SIGTERM);
+        pids_add_children(&below, below.list[i]);
+    pids_signal(&below, SIGTERM);
 }
 
 static void signal_all(const struct command *c, int signal)

@@ -1,12 +1,10 @@
 /* The state of the units: from systemd if it answers, else from the records. */
-#include <limits.h>
 #include <string.h>
 
 #include "controller/controller.h"
 #include "controller/unit.h"
 #include "hook/hook.h"
 #include "libexec/unit_hook.h"
-#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
@@ -27,9 +25,9 @@ static void format_old_record(const struct unit_hook *h, const char *cgroup, cha
 
 static int save_old_record(const struct unit_hook *h)
 {
-    char path[PATH_MAX], wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+    const char *path = FSIO_PATH(h->run_dir, UNIT_OLD_RECORD);
+    char wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
 
-    snprintf(path, sizeof path, "%s/" UNIT_OLD_RECORD, h->run_dir);
     format_old_record(h, h->health.entries[0].cgroup, wanted);
     if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
         return 0;
@@ -38,16 +36,14 @@ static int save_old_record(const struct unit_hook *h)
 
 bool unit_hook_has_record(const struct unit_hook *h)
 {
-    _cleanup_(fclosep) FILE *record = NULL;
-    char path[PATH_MAX], wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+    const char *path = FSIO_PATH(h->run_dir, UNIT_OLD_RECORD);
+    char wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
 
-    snprintf(path, sizeof path, "%s/" UNIT_OLD_RECORD, h->run_dir);
     format_old_record(h, "", wanted);
     if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
         return false;
-    snprintf(path, sizeof path, "%s/" OLD_REMAINS, h->run_dir);
-    return record_open(h->run_dir, UNIT_RECORD, &record) == 0 ||
-           (wordlist_count(h->names) == 1 && access(path, F_OK) < 0);
+    return unit_has_record(h->run_dir) ||
+           (wordlist_count(h->names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, OLD_REMAINS)));
 }
 
 int unit_hook_refresh(struct unit_hook *h)
@@ -59,10 +55,7 @@ int unit_hook_refresh(struct unit_hook *h)
     r = health_save(&h->health, h->run_dir);
     if (r == 0)
         r = save_old_record(h);
-    if (r < 0)
-        snprintf(h->manager.error, sizeof h->manager.error, "%s cannot be written: %s", h->run_dir,
-                 strerror(-r));
-    return r;
+    return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
 }
 
 int unit_hook_report_unknown(const struct unit_hook *h)

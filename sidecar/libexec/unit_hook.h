@@ -28,6 +28,3 @@ int unit_hook_report_unknown(const struct unit_hook *hook);
 
 /* Stops all members, and waits for systemd until the manager's deadline. */
 void unit_hook_stop_members(struct unit_hook *hook);
-
-/* A variable of the hook contract, without GALERA_LEASE_; "" if it is not set. */
-const char *unit_hook_variable(const char *name);

@@ -20,16 +20,6 @@ static const struct {
     {"check", unit_hook_check},
 };
 
-const char *unit_hook_variable(const char *name)
-{
-    char key[64];
-
-    snprintf(key, sizeof key, "GALERA_LEASE_%s", name);
-    const char *value = getenv(key);
-
-    return value ? value : "";
-}
-
 /* The last member's disable leaves the units running, and ends the sidecar. */
 static int run_detached(const struct unit_hook *h, const char *hook)
 {
@@ -42,33 +32,34 @@ static int run_detached(const struct unit_hook *h, const char *hook)
 int main(void)
 {
     static struct unit_hook h;
+    const char *hook = getenv_or_empty("GALERA_LEASE_HOOK");
     uint64_t budget_ms = 0;
 
-    setvbuf(stdout, NULL, _IOLBF, 0);
+    setlinebuf(stdout);
     h.begun_ns = clocks_boot_ns();
     /* A sidecar of 0.1.0 sets only UNIT, and so may a script that wraps the hook. */
-    h.names = unit_hook_variable("UNITS");
-    if (!wordlist_has(h.names, unit_hook_variable("UNIT")))
-        h.names = unit_hook_variable("UNIT");
-    h.run_dir = unit_hook_variable("RUNDIR");
-    h.role = unit_hook_variable("ROLE");
-    h.reason = unit_hook_variable("REASON");
-    parse_u64(unit_hook_variable("EPOCH"), &h.epoch);
+    h.names = getenv_or_empty("GALERA_LEASE_UNITS");
+    if (!wordlist_has(h.names, getenv_or_empty("GALERA_LEASE_UNIT")))
+        h.names = getenv_or_empty("GALERA_LEASE_UNIT");
+    h.run_dir = getenv_or_empty("GALERA_LEASE_RUNDIR");
+    h.role = getenv_or_empty("GALERA_LEASE_ROLE");
+    h.reason = getenv_or_empty("GALERA_LEASE_REASON");
+    parse_u64(getenv_or_empty("GALERA_LEASE_EPOCH"), &h.epoch);
     if (wordlist_count(h.names) == 0) {
         puts("controller_unit is not set");
         return 1;
     }
-    if (!h.run_dir[0] || parse_u64(unit_hook_variable("BUDGET_MS"), &budget_ms) < 0) {
+    if (!h.run_dir[0] || parse_u64(getenv_or_empty("GALERA_LEASE_BUDGET_MS"), &budget_ms) < 0) {
         puts("GALERA_LEASE_RUNDIR or GALERA_LEASE_BUDGET_MS is not set: galera-lease runs this program as a "
              "hook");
         return 1;
     }
-    h.budget_ns = budget_ms * 1000000;
+    h.budget_ns = budget_ms * NS_PER_MS;
     if (unit_is_detached(h.run_dir))
-        return run_detached(&h, unit_hook_variable("HOOK"));
+        return run_detached(&h, hook);
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
-        if (strcmp(hooks[i].name, unit_hook_variable("HOOK")) == 0)
+        if (strcmp(hooks[i].name, hook) == 0)
             return hooks[i].run(&h);
-    printf("unknown hook %s\n", unit_hook_variable("HOOK"));
+    printf("unknown hook %s\n", hook);
     return 1;
 }

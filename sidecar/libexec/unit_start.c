@@ -11,9 +11,10 @@
 #include "systemd/startable.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 #include "util/wordlist.h"
 
-#define STALL_MAX_NS (UINT64_C(86400) * 1000000000) /* the largest stall_timeout */
+#define STALL_MAX_NS (86400 * NS_PER_S) /* the largest stall_timeout */
 
 static bool may_start(struct unit_hook *h)
 {
@@ -58,30 +59,21 @@ static int reset_members(struct unit_hook *h)
 
 static int write_files(struct unit_hook *h)
 {
-    char path[PATH_MAX], text[512];
-
     UNIT_SET_FOREACH (u, &h->set) {
         int r = u->persistent ? drop_in_stamp_timer(u) : 0;
 
-        if (r < 0) {
-            snprintf(h->manager.error, sizeof h->manager.error, TIMER_STAMPS " cannot be written: %s",
-                     strerror(-r));
-            return r;
-        }
+        if (r < 0)
+            return manager_fail(&h->manager, r, TIMER_STAMPS " cannot be written: %s", strerror(-r));
     }
-    snprintf(path, sizeof path, "%s/" UNIT_ENVIRONMENT, h->run_dir);
-    snprintf(text, sizeof text,
-             "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
-             "\nGALERA_LEASE_NONCE=%s\n",
-             unit_hook_variable("NAME"), unit_hook_variable("MEMBER"), h->epoch, unit_hook_variable("NONCE"));
-    int r = fsio_replace(path, text, strlen(text), 0600, false);
+    int r = fsio_printf(FSIO_PATH(h->run_dir, UNIT_ENVIRONMENT), 0600,
+                        "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
+                        "\nGALERA_LEASE_NONCE=%s\n",
+                        getenv_or_empty("GALERA_LEASE_NAME"), getenv_or_empty("GALERA_LEASE_MEMBER"),
+                        h->epoch, getenv_or_empty("GALERA_LEASE_NONCE"));
 
     if (r == 0)
         r = unit_gate_open(h->run_dir, h->epoch);
-    if (r < 0)
-        snprintf(h->manager.error, sizeof h->manager.error, "%s cannot be written: %s", h->run_dir,
-                 strerror(-r));
-    return r;
+    return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
 }
 
 static bool reaches_stopped(struct unit_hook *h, const char *names, enum dependencies_kind kind,

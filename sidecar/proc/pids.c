@@ -1,6 +1,7 @@
 #include "proc/pids.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fts.h>
 #include <signal.h>
 
@@ -24,11 +25,16 @@ bool pids_contain(const struct pids *pids, pid_t pid)
 void pids_add(struct pids *pids, pid_t pid)
 {
     /* A cgroup lists a process of another namespace as 0. */
-    if (pid <= 1 || pids->count == PIDS_MAX || pids_contain(pids, pid))
+    if (pid <= 1 || pid == pids->skipped || (pids->count == PIDS_MAX && !pids->signal) ||
+        pids_contain(pids, pid))
         return;
+    if (pids->signal)
+        kill(pid, pids->signal);
     if (!pids->list)
         pids->list = malloc(PIDS_MAX * sizeof *pids->list);
-    if (pids->list)
+    if (!pids->list)
+        pids->incomplete = true;
+    else if (pids->count < PIDS_MAX)
         pids->list[pids->count++] = pid;
 }
 
@@ -37,6 +43,8 @@ void pids_add_file(struct pids *pids, const char *path)
     _cleanup_(fclosep) FILE *f = fopen(path, "re");
     int pid;
 
+    if (!f && errno != ENOENT)
+        pids->incomplete = true;
     while (f && fscanf(f, "%9d", &pid) == 1)
         pids_add(pids, pid);
 }
@@ -45,8 +53,10 @@ void pids_add_cgroup(struct pids *pids, const char *cgroup)
 {
     FTS *tree = fts_open((char *[]){(char *)cgroup, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
 
-    if (!tree)
+    if (!tree) {
+        pids->incomplete = true;
         return;
+    }
     for (const FTSENT *e; (e = fts_read(tree));)
         if (e->fts_info == FTS_D)
             pids_add_file(pids, FSIO_PATH(e->fts_path, "cgroup.procs"));

@@ -9,6 +9,9 @@
 struct pids {
     pid_t *list; /* in the order in which they were added */
     size_t count;
+    bool incomplete; /* a list could not be read, or memory ran out */
+    int signal;      /* optional: sent to each new member at once, because the rest of a search may hang */
+    pid_t skipped;   /* optional: is never added */
 };
 
 void pids_free(struct pids *pids);

@@ -1,22 +1,21 @@
 #include "systemd/dependencies.h"
 
-#include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "util/cleanup.h"
+#include "util/fsio.h"
 #include "util/wordlist.h"
 
 /* The first sidecar writes this file, and later ones leave it as it is (daemon/directories.c). */
 static uint64_t first_use_us(const char *run_dir)
 {
-    char path[PATH_MAX];
     struct stat st;
 
-    snprintf(path, sizeof path, "%s/owner", run_dir);
-    return stat(path, &st) < 0 ? 0
-                               : (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
+    if (stat(FSIO_PATH(run_dir, "owner"), &st) < 0)
+        return 0;
+    return (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
 }
 
 static void add_requirements(char list[UNIT_SET_NAMES_SIZE], const struct unit_info *u)

@@ -225,10 +225,11 @@ int health_read(struct manager *m, const char *names, const char *run_dir, struc
     do {
         int r = unit_set_read(set, m, names);
 
-        if (r == 0 && (r = health_assess(set, run_dir, h)) < 0)
-            snprintf(m->error, sizeof m->error, "systemd does not use cgroup v2 here");
         if (r < 0)
             return r;
+        r = health_assess(set, run_dir, h);
+        if (r < 0)
+            return manager_fail(m, r, "systemd does not use cgroup v2 here");
     } while (h->state == HEALTH_PENDING && (++reads < 3 || clocks_boot_ns() < end) &&
              manager_await_change(m));
     return 0;

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <systemd/sd-bus.h>
@@ -22,14 +23,22 @@ struct call {
 
 static uint64_t left_us(const struct manager *m)
 {
-    uint64_t now = clocks_boot_ns();
-
-    return m->deadline_ns > now ? (m->deadline_ns - now) / 1000 : 0;
+    return clocks_until_ns(m->deadline_ns) / 1000;
 }
 
 void manager_close(struct manager *m)
 {
     m->bus = sd_bus_close_unref(m->bus); /* without a flush, which has no time limit */
+}
+
+int manager_fail(struct manager *m, int r, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(m->error, sizeof m->error, format, args);
+    va_end(args);
+    return r;
 }
 
 static int open_private(sd_bus **ret)
@@ -68,18 +77,14 @@ static int call_once(struct manager *m, const struct call *c, sd_bus_message **r
         r = sd_bus_message_append(request, c->second ? "ss" : "s", c->first, c->second);
     if (r >= 0)
         r = sd_bus_call(m->bus, request, left_us(m) + 1, &error, ret); /* 0 would mean 25 s */
-    if (r < 0)
-        snprintf(m->error, sizeof m->error, "%s", error.message ? error.message : strerror(-r));
-    return r < 0 ? r : 0;
+    return r < 0 ? manager_fail(m, r, "%s", error.message ? error.message : strerror(-r)) : 0;
 }
 
 /* systemd drops its connections when it executes itself anew. All our calls can be repeated. */
 static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
 {
-    if (access("/run/systemd/system", F_OK) < 0) {
-        snprintf(m->error, sizeof m->error, "this host was not booted with systemd");
-        return -EHOSTDOWN;
-    }
+    if (access("/run/systemd/system", F_OK) < 0)
+        return manager_fail(m, -EHOSTDOWN, "this host was not booted with systemd");
     for (;;) {
         int r = call_once(m, c, ret);
 
@@ -172,9 +177,7 @@ int manager_await_job(struct manager *m, const char *unit)
     int r;
 
     while ((r = manager_has_job(m, unit)) > 0)
-        if (!manager_await_change(m)) {
-            snprintf(m->error, sizeof m->error, "the job of %s has not ended in time", unit);
-            return -ETIMEDOUT;
-        }
+        if (!manager_await_change(m))
+            return manager_fail(m, -ETIMEDOUT, "the job of %s has not ended in time", unit);
     return r;
 }

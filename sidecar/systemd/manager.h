@@ -20,6 +20,10 @@ struct manager {
 
 void manager_close(struct manager *manager);
 
+/* Sets manager->error. Returns @r. */
+__attribute__((format(printf, 3, 4))) int manager_fail(struct manager *manager, int r, const char *format,
+                                                       ...);
+
 /* All properties of @unit, as a{sv}. */
 int manager_properties(struct manager *manager, const char *unit, sd_bus_message **ret);
 

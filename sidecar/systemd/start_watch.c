@@ -6,11 +6,10 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define SECOND_NS       UINT64_C(1000000000)
-#define TIMEOUT_NS      (5 * SECOND_NS)
-#define CHECK_NS        (10 * SECOND_NS)  /* a required service may have been stopped or started */
-#define READ_BLOCKED_NS (30 * SECOND_NS)  /* a unit may have been edited in place, without a daemon-reload */
-#define READ_NS         (600 * SECOND_NS) /* the same, while the units can start */
+#define TIMEOUT_NS      (5 * NS_PER_S)
+#define CHECK_NS        (10 * NS_PER_S)  /* a required service may have been stopped or started */
+#define READ_BLOCKED_NS (30 * NS_PER_S)  /* a unit may have been edited in place, without a daemon-reload */
+#define READ_NS         (600 * NS_PER_S) /* the same, while the units can start */
 
 /* Changes when a unit is installed, removed or masked. Each daemon-reload changes /run/systemd. */
 static uint64_t fingerprint_files(void)
@@ -22,7 +21,7 @@ static uint64_t fingerprint_files(void)
 
     for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
         if (stat(dirs[i], &st) == 0)
-            sum += (uint64_t)st.st_mtim.tv_sec * SECOND_NS + (uint64_t)st.st_mtim.tv_nsec;
+            sum += (uint64_t)st.st_mtim.tv_sec * NS_PER_S + (uint64_t)st.st_mtim.tv_nsec;
     return sum;
 }
 

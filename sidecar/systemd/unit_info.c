@@ -8,6 +8,7 @@
 
 #include "util/cleanup.h"
 #include "util/macro.h"
+#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 #define FIELD(name) offsetof(struct unit_info, name)
@@ -266,9 +267,8 @@ int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
         return r;
     r = read_properties(reply, &fresh);
     if (r < 0) {
-        snprintf(m->error, sizeof m->error, "its answer cannot be read: %s", strerror(-r));
         unit_info_free(&fresh);
-        return r;
+        return manager_fail(m, r, "its answer cannot be read: %s", strerror(-r));
     }
     unit_info_free(u);
     *u = fresh;
@@ -297,13 +297,11 @@ static void append_cgroup(char path[CGROUP_PATH_MAX], const char *name, size_t l
         "cgroup cpu cpuacct cpuset io blkio memory devices pids bpf-firewall "
         "bpf-devices bpf-foreign bpf-socket-bind bpf-restrict-network-interfaces";
     char stem[UNIT_NAME_SIZE];
-    size_t used = strlen(path);
 
     snprintf(stem, sizeof stem, "%.*s", (int)length, name);
-    bool reserved =
-        strchr("_.", stem[0]) || strncmp(stem, "cgroup.", 7) == 0 || wordlist_has(controllers, stem);
+    bool reserved = strchr("_.", stem[0]) || starts_with(stem, "cgroup.") || wordlist_has(controllers, stem);
 
-    snprintf(path + used, CGROUP_PATH_MAX - used, "/%s%s%s", reserved ? "_" : "", stem, suffix);
+    strbuf_append(path, CGROUP_PATH_MAX, "/%s%s%s", reserved ? "_" : "", stem, suffix);
 }
 
 int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])

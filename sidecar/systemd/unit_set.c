@@ -1,7 +1,6 @@
 #include "systemd/unit_set.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "util/macro.h"
@@ -18,14 +17,10 @@ static int add_units(struct unit_set *set, struct manager *m, const char *names)
     char name[UNIT_NAME_SIZE];
 
     WORDLIST_FOREACH (given, names) {
-        if (!unit_name_complete(given.word, name)) {
-            snprintf(m->error, sizeof m->error, "\"%s\" is not a valid unit name", given.word);
-            return -EINVAL;
-        }
-        if (set->count == UNIT_SET_MAX) {
-            snprintf(m->error, sizeof m->error, "a controller can have %d units at most", UNIT_SET_MAX);
-            return -E2BIG;
-        }
+        if (!unit_name_complete(given.word, name))
+            return manager_fail(m, -EINVAL, "\"%s\" is not a valid unit name", given.word);
+        if (set->count == UNIT_SET_MAX)
+            return manager_fail(m, -E2BIG, "a controller can have %d units at most", UNIT_SET_MAX);
         struct unit_info *u = &set->units[set->count];
         int r = unit_info_read(m, name, u);
 
@@ -44,8 +39,7 @@ int unit_set_read(struct unit_set *set, struct manager *m, const char *names)
     unit_set_free(set);
     if (wordlist_count(names) > 0)
         return add_units(set, m, names);
-    snprintf(m->error, sizeof m->error, "no unit is named");
-    return -EINVAL;
+    return manager_fail(m, -EINVAL, "no unit is named");
 }
 
 void unit_set_from_names(struct unit_set *set, const char *names)
