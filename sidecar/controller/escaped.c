@@ -13,7 +13,7 @@
 #include "util/fsio.h"
 #include "util/parse.h"
 
-/* Identities and inodes mean nothing in another boot. */
+/* Pidrefs and inodes mean nothing in another boot. */
 static const char *links_path(const char *run_dir, char ret[PATH_MAX])
 {
     char boot[CLOCKS_BOOT_ID_SIZE] = "";
@@ -44,7 +44,7 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
         pids_add(escaped, pids.list[i]);
 }
 
-/* Adds the processes of a note to @pids. False: none is left. */
+/* Adds the processes of a link to @pids. False: none is left. */
 static bool read_link(DIR *links, const char *name, struct pids *pids)
 {
     char scope[CGROUP_PATH_MAX] = "";
@@ -62,7 +62,7 @@ static bool read_link(DIR *links, const char *name, struct pids *pids)
     return true;
 }
 
-/* Also removes the notes of processes that have ended. False: none is left. */
+/* Also removes the links of processes that have ended. False: none is left. */
 static bool read_links(const char *run_dir, struct pids *pids)
 {
     char path[PATH_MAX];
@@ -96,7 +96,7 @@ static bool is_first_in_scope(uint64_t process, char ret_scope[CGROUP_PATH_MAX])
         return false;
     pids_add_cgroup(&pids, ret_scope);
     for (size_t i = 0; i < pids.count; i++) {
-        uint64_t other = pidref_from_pid(pids.list[i]); /* identities sort by start time */
+        uint64_t other = pidref_from_pid(pids.list[i]); /* pidrefs sort by start time */
 
         if (other != 0 && other < process)
             return false;

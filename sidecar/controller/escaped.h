@@ -5,9 +5,8 @@
  * Such a process is found as the unit's main process, or as a descendant of one of its processes. If it was
  * the first in its scope, the whole scope is followed, and so is a daemon that forks twice there.
  *
- * Each is noted as a symbolic link in a directory of run_dir, so that several processes can add notes without
- * a lock. A link to "-" is named after the process's identity, and a link to a scope after that scope's
- * inode.
+ * Each is recorded as a symbolic link in a directory of run_dir, so that several processes can add some
+ * without a lock. A link to "-" is named after the pidref, and a link to a scope after that scope's inode.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,11 +17,11 @@
 /* Adds what has left @unit to @escaped. The search for descendants ends at @deadline_ns (CLOCK_BOOTTIME). */
 void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct pids *escaped);
 
-/* Adds the noted processes and their descendants to @escaped, and notes all of them. */
+/* Adds the recorded processes and their descendants to @escaped, and records all of them. */
 void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *escaped);
 
-/* Removes all notes. */
+/* Removes all links. */
 void escaped_clear(const char *run_dir);
 
-/* Is a noted process left? */
+/* Is a recorded process left? */
 bool escaped_alive(const char *run_dir);

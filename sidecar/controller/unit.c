@@ -132,7 +132,7 @@ static void signal_cgroup(const char *cgroup, int signal)
     }
 }
 
-/* @signal 0 only follows. Children are noted first: the end of their parent would hide them. */
+/* @signal 0 only follows. Children are recorded first: the end of their parent would hide them. */
 static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);

@@ -21,7 +21,7 @@
 
 struct feed {
     uint32_t timeout_s; /* 0: do not feed now */
-    uint64_t next_ns;   /* look again then, at the latest */
+    uint64_t next_ns;   /* plan again then, at the latest */
 };
 
 struct feed_device {

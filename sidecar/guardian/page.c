@@ -13,7 +13,7 @@
 #define MAGIC        UINT32_C(0x676c7036)
 #define ANCHOR_TRIES 8
 
-/* The word: deadline in us (rounded down; 0: none), 8 bits of turn, stopped, fencing. */
+/* The word: deadline in us (rounded down; 0: none), 8 bits of generation, stopped, fencing. */
 #define FENCING_BIT     UINT64_C(1)
 #define STOPPED_BIT     UINT64_C(2)
 #define GENERATION_ONE  UINT64_C(4)
@@ -268,7 +268,7 @@ bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch)
     struct page_clock clock = {0};
     uint64_t pidref = pidref_from_pid(supervisor);
 
-    /* Register, then look; the guardian sets the bit, then looks for us. At least one sees the other. */
+    /* Register, then read; the guardian sets the bit, then reads the entries. One side sees the other. */
     bool registered = pidref != 0 && register_promote(page, pidref);
     struct page_view view = page_read(page, &clock);
 

@@ -11,9 +11,9 @@
  *   fencing    the guardian stops the controller until its check confirms it; nothing may start
  *   stopped    confirmed; the sidecar disarms
  *
- * The word also counts turns. The sidecar begins a turn whenever it arms or orders a fence. The guardian can
- * set "stopped" only if the word is unchanged since its fence began. So "stopped" never applies to a later
- * turn: for that turn the guardian checks again.
+ * The word also counts generations. The sidecar begins one whenever it arms or orders a fence. The guardian
+ * can set "stopped" only if the word is unchanged since its fence began. So "stopped" never applies to a
+ * later generation: for that one the guardian checks again.
  *
  * The deadline is on the sidecar's fast clock. An anchor maps kernel clock readings to a fast time. The
  * sidecar writes a new anchor at every arm and extend, and the guardian counts on from it with its own
@@ -75,13 +75,13 @@ struct page {
     struct page_config config;
     _Atomic uint64_t word;
     _Atomic uint64_t epoch;      /* last armed or ordered; changed by the sidecar only */
-    _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is whole; 0: there is none yet */
+    _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is complete; 0: there is none yet */
     struct page_anchor anchors[2];
     /* pidref of the supervisor above each part of the last promote, in their order; 0: none */
     _Atomic uint64_t promotes[PAGE_PROMOTES];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t attempts;
-    /* enum device_state, and the turn that it is for; changed by the guardian only */
+    /* enum device_state, and the generation that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
     /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
     _Atomic uint32_t watchdog_driver, watchdog_min_timeout_s;
@@ -103,7 +103,7 @@ bool page_fencing(const struct page *page);
 bool page_stopped(const struct page *page, uint64_t *ret_epoch);
 void page_clear_promotes(struct page *page); /* call when no process is left, before the next promote */
 
-/* A reader's own clock, counted on from the newest anchor it has seen. Begins as zero. */
+/* A reader's own clock, counted on from the newest anchor it has seen. Zero-initialise it. */
 struct page_clock {
     struct clocks clocks;
     uint64_t anchor_seq;
@@ -121,14 +121,14 @@ struct page_view page_read(const struct page *page, struct page_clock *clock);
 
 /*
  * Guardian. Both functions change the page only if it is unchanged since @view, and then update @view. False:
- * the page has changed, look again.
+ * the page has changed, read it again.
  */
 bool page_begin_fence(struct page *page, struct page_view *view);
 bool page_set_stopped(struct page *page, struct page_view *view);
 
-/* Guardian: publishes the watchdog's state (device.h) for the turn of @view. */
+/* Guardian: publishes the watchdog's state (device.h) for the generation of @view. */
 void page_set_watchdog(struct page *page, const struct page_view *view, unsigned state);
-/* Any process: the watchdog's state. @ret_current is false if no state was published in this turn. */
+/* Any process: the watchdog's state. @ret_current is false if it is from an earlier generation. */
 unsigned page_watchdog(const struct page *page, bool *ret_current);
 
 /*

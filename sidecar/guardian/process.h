@@ -12,7 +12,7 @@
 struct guardian_process {
     const char *path; /* of galera-lease-guardian; not owned */
     int page_fd, lock_fd;
-    int wake_fd;   /* a write makes the guardian look at the page */
+    int wake_fd;   /* a write makes the guardian read the page */
     int notify_fd; /* readable: the guardian changed the page */
     int self_fd;   /* pidfd of this process, for the guardian to watch */
     pid_t pid;     /* 0: none runs */

@@ -38,7 +38,7 @@ struct supervisor {
     size_t unread; /* what is left of the output that the pipe had at the end of the hook */
 };
 
-/* Supervisor and standby must not keep a folder busy, or wait for a disk when they have to kill. */
+/* Supervisor and standby must not keep a directory busy, or wait for a disk when they have to kill. */
 static void pin_in_memory(void)
 {
     if (chdir("/") < 0)

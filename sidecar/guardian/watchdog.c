@@ -29,7 +29,7 @@ struct watchdog {
     int device_fd; /* -1: not open */
     struct device_facts facts;
     enum device_state published;
-    enum device_state trial_error; /* a fault that shows only on an open device; DEVICE_UNTRIED: none */
+    enum device_state trial_error; /* shows only on an open device; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
@@ -43,7 +43,7 @@ static void publish(struct watchdog *w, const struct page_view *view, enum devic
     w->published = state;
 }
 
-/* A flaw is remembered until the device goes away. Else this member would be elected again and again. */
+/* A trial's error is kept until the device goes away. Else this member would be elected again and again. */
 static enum device_state probe(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
@@ -58,7 +58,7 @@ static enum device_state probe(struct watchdog *w)
     return state == DEVICE_USABLE && w->trial_error != DEVICE_UNTRIED ? w->trial_error : state;
 }
 
-/* For each start of a controller, and after the death of a guardian. Returns the time until the next look. */
+/* For each start of a controller, and after the death of a guardian. Returns the time to sleep. */
 static uint64_t arm(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
@@ -83,7 +83,7 @@ static uint64_t arm(struct watchdog *w, const struct page_view *view)
     return RETRY_NS;
 }
 
-/* Returns the time until the next look. */
+/* Returns the time to sleep. */
 static uint64_t feed(struct watchdog *w, const struct page_view *view)
 {
     struct feed plan = feed_plan(view->left_ns, &w->facts.times);

@@ -1,7 +1,7 @@
 #pragma once
 /*
- * Copies that editors, patch, packagers and file managers leave beside a file. Every file in a hook folder is
- * run, so a copy there would be one more hook: a second controller.
+ * Copies that editors, patch, packagers and file managers leave beside a file. Every file in a hook directory
+ * is run, so a copy there would be one more hook: a second controller.
  */
 #include <stdbool.h>
 
@@ -12,8 +12,8 @@
 bool backup_parse_name(const char *name, char *ret_original);
 
 /*
- * For a folder that is read while the sidecar runs. @paths lists that folder. Removes and frees each copy
- * whose original is also listed. Returns how many paths are left.
+ * For a directory that is read while the sidecar runs. @paths lists that directory. Removes and frees each
+ * copy whose original is also listed. Returns how many paths are left.
  *
  * A copy without its original stays, because it may be the original: vim renames a file before it writes the
  * new version. A check that skipped this part would report a running controller as stopped.

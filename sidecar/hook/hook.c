@@ -32,10 +32,9 @@
 static const struct {
     const char *name;
     bool urgent;    /* runs with a raised priority */
-    bool continues; /* the other parts of a folder run after one has failed */
-    bool
-        splits; /* each part gets a share of the budget, in case one hangs; after a demote, a fence follows */
-    bool optional; /* is refused first when killed hooks pile up in the kernel */
+    bool continues; /* the other parts of a directory run after one has failed */
+    bool splits;    /* each part gets a share of the budget, in case one hangs. A demote has the fence */
+    bool optional;  /* is refused first when killed hooks pile up in the kernel */
 } kinds[HOOK_KINDS] = {
     [HOOK_PROMOTE] = {"promote"},
     [HOOK_DEMOTE] = {"demote", .urgent = true, .continues = true},
@@ -74,7 +73,7 @@ static int not_hidden(const struct dirent *e)
 }
 
 /*
- * Lists the whole folder or fails: a check that skips a part could report a running controller as stopped.
+ * Lists the whole directory or fails: a check that skips a part could report a running controller as stopped.
  * Leaves out backup copies, because an operator may edit a hook at any time.
  */
 static int list_dir(struct hook_run *run, const char *dir)

@@ -2,15 +2,15 @@
 /*
  * The hook contract: a hook's input, exit codes and limits (R9).
  *
- * A hook is one executable, or a folder of executables (parts) that run in name order. Demote and fence use
- * reverse order. Exit 0 is success. `check`: 0 is running, 3 is stopped (no process is left, not even a
- * starting or stopping process), other codes are unhealthy. A folder means stopped if all parts exit with 3,
- * and running if all exit with 0.
+ * A hook is one executable, or a directory of executables (parts) that run in name order. Demote and fence
+ * use reverse order. Exit 0 is success. `check`: 0 is running, 3 is stopped (no process is left, not even a
+ * starting or stopping process), other codes are unhealthy. A directory means stopped if all parts exit with
+ * 3, and running if all exit with 0.
  *
  * `precheck`: 0 means that this host may lead. Otherwise the first line of output says why not. `notify` runs
  * on a role change or an alarm. All its parts run, and its result does not affect the lease.
  *
- * The budget covers the whole folder. Each part of a fence or notify gets an equal share of the remaining
+ * The budget covers the whole directory. Each part of a fence or notify gets an equal share of the remaining
  * time, and is killed after that. So a hanging part does not block the other parts. GALERA_LEASE_BUDGET_MS
  * tells a part how much time it has.
  *
@@ -76,7 +76,7 @@ struct hook_spec {
     const char *path;
     const char *launcher;
     const char *cgroup; /* of the slot; NULL: none */
-    int page_fd;        /* promote: ask the page; else -1 */
+    int page_fd;        /* promote: the page to check; else -1 */
     uint64_t budget_ns;
 };
 
@@ -96,10 +96,10 @@ struct hook_run {
     int code;
     int failed;       /* exit code of the first failed step of a stop; the other steps still ran */
     bool timed_out;   /* ... because it was killed at the end of its share */
-    unsigned stopped; /* steps of a check that said 3 */
-    bool mixed;       /* ... and another said that it runs */
+    unsigned stopped; /* steps of a check that exited with 3 */
+    bool mixed;       /* ... and another with 0 */
     struct hook_output output;
-    char backup[256]; /* after ETXTBSY from hook_start(): the backup file in the promote folder */
+    char backup[256]; /* after ETXTBSY from hook_start(): the backup file in the promote directory */
 };
 
 const char *hook_kind_name(enum hook_kind kind);
@@ -108,19 +108,19 @@ const char *hook_outcome_name(enum hook_outcome outcome); /* "running", "ok", "s
 enum hook_verdict {
     HOOK_GOOD,
     HOOK_REFUSED,    /* another user could change what runs, or the path is not a hook */
-    HOOK_NO_PROGRAM, /* the kernel can't start it */
-    HOOK_HAS_BACKUP, /* good, but something in the folder is a backup, which does not run */
+    HOOK_NO_PROGRAM, /* the kernel cannot start it */
+    HOOK_HAS_BACKUP, /* good, but something in the directory is a backup, which does not run */
     HOOK_SUSPICIOUS, /* it starts, but may not do what it seems to say */
 };
 
-/* Checks owner, mode and every parent of @path (a file or a folder of files). enum hook_verdict, with a
+/* Checks owner, mode and every parent of @path (a file or a directory of files). enum hook_verdict, with a
  * reason for an operator unless it is HOOK_GOOD. */
 int hook_verify(const char *path, char *ret_reason, unsigned size);
 
 /*
  * Starts the first step. Returns 0, or a negative errno with nothing to clean up.
  *
- * In a folder, a backup is skipped if its original exists. A backup without its original runs, because an
+ * In a directory, a backup is skipped if its original exists. A backup without its original runs, because an
  * editor may just have renamed the hook. A promote is refused in that case (ETXTBSY).
  */
 int hook_start(struct hook_run *run, const struct hook_spec *spec, const struct hook_facts *facts,

@@ -33,8 +33,8 @@ __attribute__((format(printf, 3, 4))) static int refuse(char *reason, unsigned s
 }
 
 /*
- * Other users can replace files in a writable folder. Root's sticky folders are safe: there only a file's
- * owner can replace it.
+ * Other users can replace files in a writable directory. Root's sticky directories are safe: there only a
+ * file's owner can replace it.
  */
 static int verify_dir(const char *path, char *reason, unsigned size)
 {
@@ -65,7 +65,7 @@ static int follow_link(const char *path, char *todo, char *reason, unsigned size
 }
 
 /*
- * Resolves @path as the kernel does, link by link. No folder on the way may be writable by other users.
+ * Resolves @path as the kernel does, link by link. No directory on the way may be writable by other users.
  * Checking only the final path would miss a link that another user can redirect.
  */
 static int verify_parents(const char *path, char *reason, unsigned size)

@@ -65,8 +65,7 @@ int unit_hook_report_unknown(const struct unit_hook *h)
 
         if (e->kind == RECORD_EXTERNAL) {
             printf("%s has no process, and its ExecStop= has not succeeded. If it has failed, stop the "
-                   "unit's work by "
-                   "hand, and then type: systemctl reset-failed %s\n",
+                   "unit's work by hand, and then type: systemctl reset-failed %s\n",
                    e->name, e->name);
             return 1;
         }

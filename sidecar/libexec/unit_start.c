@@ -35,8 +35,7 @@ static bool may_start(struct unit_hook *h)
 
     if (r > 0)
         printf("the controller requires %s, which was stopped on this host. galera-lease leaves it stopped, "
-               "and hands "
-               "the lease over. To let this member lead, type: systemctl start %s\n",
+               "and hands the lease over. To let this member lead, type: systemctl start %s\n",
                stopped, stopped);
     else if (r < 0)
         printf("%s is not started: %s\n", h->names, h->manager.error);

@@ -31,7 +31,7 @@ pid_t cgroup_fork(const char *path);
 /* Kills every process in and below @path: with cgroup.kill (Linux 5.14), or else one by one. */
 void cgroup_kill(const char *path);
 
-/* True if a process is left below @path, or if that is unknown. A missing folder counts as empty. */
+/* True if a process is left below @path, or if that is unknown. A missing directory counts as empty. */
 bool cgroup_populated(const char *path);
 
 /* Removes @base and its slots, if they are empty. */

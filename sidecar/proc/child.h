@@ -3,7 +3,7 @@
  * Starts one executable in its own session and cgroup.
  *
  * The sidecar has threads, so a forked child can safely do very little. It executes the launcher
- * (guardian/launch.c), which makes the session, joins the cgroup, asks the guardian's page, and execs.
+ * (guardian/launch.c), which makes the session, joins the cgroup, checks the guardian's page, and execs.
  *
  * The child is killed when the thread that started it ends, because its result would have no reader. The
  * child's own children survive.
@@ -21,7 +21,7 @@
 #define CHILD_EXIT_SETUP     126
 #define CHILD_EXIT_EXEC      127
 
-/* The supervisor writes this to its pipe: first its identity, later the executable's exit status. */
+/* The supervisor writes this to its pipe: first its pidref, later the executable's exit status. */
 struct child_report {
     uint64_t supervisor; /* pidref */
     int32_t status;      /* as of waitpid() */
@@ -36,11 +36,11 @@ struct child_request {
     const char *launcher;
     const char *path;
     char *const *envp;  /* complete: nothing is inherited */
-    const char *cgroup; /* folder to join; NULL: none */
+    const char *cgroup; /* directory to join; NULL: none */
     const char *record; /* of its tree (proc/tree.h); NULL: it is not supervised */
     bool urgent;        /* it stops a controller, or says whether one runs: see proc/priority.h */
     bool scan_marked;   /* sets GALERA_LEASE_MARKED: see hook/hook.h */
-    int page_fd;        /* >= 0: ask this page first ... */
+    int page_fd;        /* >= 0: check on this page first ... */
     uint64_t epoch;     /* ... whether this epoch may start */
 };
 

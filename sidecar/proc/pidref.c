@@ -53,7 +53,7 @@ int pidref_open(uint64_t pidref)
 {
     _cleanup_(closep) int fd = pidref_pid(pidref) > 1 ? pidref_open_pid(pidref_pid(pidref)) : -1;
 
-    /* Check the identity after opening the pidfd. That proves that the pidfd refers to this process. */
+    /* Check the start time after opening the pidfd. That proves that the pidfd refers to this process. */
     return fd >= 0 && pidref_from_pid(pidref_pid(pidref)) == pidref ? steal_fd(&fd) : -1;
 }
 

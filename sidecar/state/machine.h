@@ -19,7 +19,7 @@ struct machine_mark {
     uint8_t bytes[MACHINE_MARK_SIZE];
 };
 
-/* @folder: the state folder. A copy of its files has another inode. */
+/* @dir: the state directory. A copy of its files has another inode. */
 struct machine_mark machine_mark(const char *sys, const char *dir);
 
 /* Puts the mark into 16 random bytes. Does nothing if the mark is unknown. */

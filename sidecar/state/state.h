@@ -51,7 +51,7 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
  */
 int state_load(const char *dir, struct lease_saved_state *ret_memory);
 
-/* For people: what a result of state_load() means. */
+/* Describes what a result of state_load() means. */
 const char *state_result_text(int result);
 
 /* On disk when this returns. 0 or negative errno. */

@@ -79,8 +79,7 @@ static bool check_identity(const struct member *m)
         report(m, REFUSED,
                "cannot stop without the database or the sidecar, and these must run on every host\n"
                "name only the controller's own units, and remove each PartOf=, BindsTo= or Requires= that "
-               "ties the "
-               "database or the sidecar to them");
+               "ties the database or the sidecar to them");
     else if (!unit_name_is(u->id, "service socket timer target path slice") || u->transient)
         report(m, REFUSED,
                "is not a service, socket, timer, target or slice with a unit file\n"
@@ -178,8 +177,7 @@ static void check_processes(const struct member *m)
             m, RISK,
             "runs its work through %s, outside the unit's cgroup: killing the unit leaves the work running\n"
             "run the work in a slice of its own (docker run --cgroup-parent=NAME.slice, cgroup_parent: in a "
-            "compose "
-            "file, systemd-run --slice), without a restart policy. Add NAME.slice %s, and accept the "
+            "compose file, systemd-run --slice), without a restart policy. Add NAME.slice %s, and accept the "
             "remaining risk",
             m->facts->client, how_to_add(m));
     else if (m->facts->opens_session || u->pam_name[0] || m->facts->main_elsewhere)

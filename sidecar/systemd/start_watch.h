@@ -1,15 +1,15 @@
 #pragma once
 /*
- * Keeps track of what would keep the units from starting, and rarely asks systemd. Each question makes
+ * Keeps track of what would keep the units from starting, and rarely queries systemd. Each query makes
  * systemd load an idle unit again, and repeat its warnings about that unit in the journal.
  */
 #include "systemd/startable.h"
 
-/* Begins as zero. */
+/* Zero-initialise it. */
 struct start_watch {
     struct unit_set set;
     uint64_t files, programs;   /* fingerprints, as last seen */
-    uint64_t read_ns, check_ns; /* CLOCK_BOOTTIME: when to ask again, even if nothing has changed */
+    uint64_t read_ns, check_ns; /* CLOCK_BOOTTIME: when to query again, even if nothing has changed */
     struct start_problem start_problem;
 };
 

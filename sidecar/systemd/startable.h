@@ -5,7 +5,7 @@
 #include "util/start_problem.h"
 
 enum startable {
-    STARTABLE_YES,       /* no obstacle is known */
+    STARTABLE_YES,       /* no problem is known */
     STARTABLE_UNCERTAIN, /* a program is missing, but the start may provide it, or does not need it */
     STARTABLE_NO,
 };
@@ -19,7 +19,7 @@ bool startable_refused(const struct unit_set *set, const struct unit_info *membe
 /* Like executable_error(), for the first program of @unit that has one. */
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);
 
-/* Looks for the programs of @member. Asks systemd only if one is missing. */
+/* Checks the programs of @member. Queries systemd only if one is missing. */
 enum startable startable_programs(struct manager *manager, const struct unit_set *set,
                                   const struct unit_info *member, struct start_problem *ret);
 

@@ -110,7 +110,7 @@ bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
     return true;
 }
 
-/* Asks the trigger: TriggeredBy= lacks the units that systemd has not loaded. */
+/* Reads the trigger's side: TriggeredBy= lacks the units that systemd has not loaded. */
 const struct unit_info *unit_set_trigger(const struct unit_set *set, const struct unit_info *member,
                                          const char *types)
 {

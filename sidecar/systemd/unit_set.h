@@ -16,7 +16,7 @@ enum unit_role {
     UNIT_SLICE,
 };
 
-/* Begins as zero. */
+/* Zero-initialise it. */
 struct unit_set {
     size_t count;
     struct unit_info units[UNIT_SET_MAX];

@@ -16,8 +16,8 @@ bool fsio_exists(const char *path);
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
 
 /*
- * Writes @path.tmp, renames it over @path. With @durable both the file and its folder are synced before this
- * returns, so that after a power cut the old or the new content is there, never a mixture.
+ * Writes @path.tmp, renames it over @path. With @durable both the file and its directory are synced before
+ * this returns, so that after a power cut the old or the new content is there, never a mixture.
  */
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable);
 
@@ -37,7 +37,7 @@ int fsio_set(const char *path, const char *value);
 /* Removes the files in the directory @path, as far as possible. */
 void fsio_empty_dir(const char *path);
 
-/* Creates @path and its missing parents, and syncs each folder that got a new entry. */
+/* Creates @path and its missing parents, and syncs each directory that got a new entry. */
 int fsio_mkdir_p(const char *path, unsigned mode);
 
 /* Opens the file behind @fd again, close-on-exec. Returns the new descriptor, or a negative errno. */

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * How long things took, counted in fixed classes from 0.1 ms to 100 s. Plain data: it may be copied. Pure.
+ * Durations, counted in fixed buckets from 0.1 ms to 100 s. Plain data: it may be copied. Pure.
  * Thread: no locking; it belongs to one thread at a time.
  */
 #include <stdint.h>

@@ -24,7 +24,7 @@ void loop_after_callback(struct loop *loop, loop_fn fn, void *userdata);
 int loop_run(struct loop *loop);
 void loop_exit(struct loop *loop, int code);
 
-/* Calls @fn whenever @fd is readable (or hung up), for the loop's life or until loop_unwatch(). */
+/* Calls @fn whenever @fd is readable (or hung up), until loop_unwatch(). */
 int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata);
 void loop_unwatch(struct loop *loop, int fd);
 

@@ -1,6 +1,5 @@
 #pragma once
-/* Text from people and from the outside, checked and bounded. 0 or -EINVAL / -ERANGE; nothing written on
- * error. */
+/* Parses untrusted text. 0, or -EINVAL or -ERANGE; nothing is written on error. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

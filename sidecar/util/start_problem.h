@@ -5,7 +5,7 @@
 #define START_PROBLEM_TEXT_SIZE 500
 
 struct start_problem {
-    char reason[START_PROBLEM_TEXT_SIZE]; /* empty: there is no obstacle */
+    char reason[START_PROBLEM_TEXT_SIZE]; /* empty: there is no problem */
     char remedy[START_PROBLEM_TEXT_SIZE];
 };
 

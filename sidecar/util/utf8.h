@@ -1,8 +1,7 @@
 #pragma once
 /*
- * Text for people is UTF-8 all the way: configuration, database, log, JSON, terminal. What cannot be shown
- * safely is replaced by '?': control characters, bytes that are no UTF-8, and the marks that turn the
- * direction of writing or that nobody can see.
+ * Text is UTF-8 everywhere: configuration, database, log, JSON, terminal. What cannot be shown
+ * safely is replaced by '?': control characters, invalid bytes, bidirectional marks and invisible characters.
  */
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /*
- * hooks/process with real controllers: those that end politely, those that do all they can to stay, and what
+ * hooks/process with real controllers: those that end on SIGTERM, those that resist, and what
  * check says after each. $LAUNCHER is the launcher, $HOOK the script.
  */
 #include <poll.h>
@@ -100,7 +100,7 @@ static void command(const char *text)
     write_file("process.conf", 0600, line);
 }
 
-/* Waits until the controller has written home/NAME, and returns the pid in it. */
+/* Waits until the controller has written base_dir/NAME, and returns the pid in it. */
 static pid_t pid_in(const char *name)
 {
     char path[256], text[32];
@@ -391,7 +391,7 @@ static void test_similar_lease_name_does_not_match(void **state)
     command("sleep 600");
     lease = names[2];
     assert_int_equal(run(HOOK_PROMOTE, 5 * S), HOOK_OK);
-    write_file("process.started", 0600, ""); /* one folder serves both leases here */
+    write_file("process.started", 0600, ""); /* one directory serves both leases here */
     lease = names[1];
     assert_int_equal(run(HOOK_CHECK, 5 * S), HOOK_STOPPED);
     assert_int_equal(run(HOOK_FENCE, 5 * S), HOOK_OK);

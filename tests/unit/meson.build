@@ -39,7 +39,7 @@ unit_tests = {
   'http_handlers': {'deps': [handlers_dep]},
   'log': {'deps': [loop_dep]},
   'loop': {'deps': [loop_dep]},
-  'marked': {'deps': [controller_dep]},
+  'scan': {'deps': [controller_dep]},
   'page': {'deps': [page_dep, dep_threads]},
   'parse': {'deps': [util_dep]},
   'plan': {'deps': [cli_dep]},

@@ -40,7 +40,7 @@ static uint64_t shortest_lease(const struct chip *c)
     return 2 * S_NS * c->device.min_timeout_s * c->device.expiries + FEED_EARLY_NS;
 }
 
-/* One look, and the time until the next; the guardian is @late. */
+/* One plan, and the time until the next; the guardian is @late. */
 static void step(struct run *r, uint64_t late)
 {
     struct feed f = feed_plan(r->deadline - r->now, &r->chip->device);

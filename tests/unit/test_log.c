@@ -1,4 +1,4 @@
-/* A log that nobody reads: pipes, sockets and a journal that are full. Nothing may wait for them, and what
+/* A log without a reader: pipes, sockets and a journal that are full. Nothing may wait for them, and what
  * was lost is counted. */
 #include <errno.h>
 #include <fcntl.h>

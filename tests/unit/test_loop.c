@@ -104,7 +104,7 @@ static void test_inexact_timer_shares_wake_up(void **state)
     assert_int_equal(loop_timer_inexact(b.loop, 1, 100000000, on_inexact_timer, NULL), 0);
     assert_int_equal(loop_timer(b.loop, 0, 97000000, wake_next_iteration, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
-    /* On a busy machine both may be due when the loop gets its turn: then either comes first. */
+    /* On a busy machine both may be due when the loop runs: then either comes first. */
     assert_true(strcmp(order, "wnt") == 0 || strcmp(order, "nwt") == 0);
     assert_int_equal(never.count, 0);
     loop_free(b.loop);
@@ -120,7 +120,7 @@ static void drain(void *userdata)
     b->count++;
     loop_unwatch(b->loop, b->fd);
     value = 1;
-    assert_int_equal(write(b->fd, &value, sizeof value), sizeof value); /* nobody listens any more */
+    assert_int_equal(write(b->fd, &value, sizeof value), sizeof value); /* it is no longer watched */
 }
 
 static void test_unwatched_descriptor_is_not_reported(void **state)

@@ -170,7 +170,8 @@ static void test_only_armed_epoch_may_start(void **state)
 
     (void)state;
     assert_false(page_may_start(page, getpid(), 7));
-    assert_true(atomic_load(&page->promotes[0]) == pidref_from_pid(getpid())); /* first register, then look */
+    assert_true(atomic_load(&page->promotes[0]) ==
+                pidref_from_pid(getpid())); /* it registers before it reads */
     assert_false(page_may_start(page, getpid(), 7));
     assert_true(atomic_load(&page->promotes[1]) ==
                 pidref_from_pid(getpid())); /* each part beside those before it */
@@ -207,7 +208,7 @@ static void test_foreign_file_is_not_mapped(void **state)
     assert_null(page_unmap(NULL));
 }
 
-/* Killed between any two stores, the sidecar leaves one whole anchor. */
+/* Killed between any two stores, the sidecar leaves one complete anchor. */
 static void test_anchor_is_consistent_after_writer_is_killed(void **state)
 {
     unsigned random = 1;

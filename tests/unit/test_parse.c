@@ -1,4 +1,4 @@
-/* Texts from people and from the outside. */
+/* Parsing of untrusted text. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /*
- * Compares the built-in routine check with the hook's result. $HOOKS is the folder of the shipped hooks,
+ * Compares the built-in routine check with the hook's result. $HOOKS is the directory of the shipped hooks,
  * $LAUNCHER the launcher.
  */
 #include <setjmp.h>
@@ -119,7 +119,7 @@ static void test_only_shipped_hook_selects_driver(void **state)
 static void test_quick_check_agrees_with_hook(void **state)
 {
     (void)state;
-    assert_int_equal(quick_check("follower"), HOOK_NOT_RUN); /* the hook looks once in each boot */
+    assert_int_equal(quick_check("follower"), HOOK_NOT_RUN); /* the hook scans once in each boot */
     assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
     assert_int_equal(quick_check("follower"), HOOK_STOPPED);
     assert_int_equal(quick_check("leader"), HOOK_NOT_RUN);

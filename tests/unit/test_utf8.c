@@ -1,4 +1,4 @@
-/* Text for people: what is shown as it is, and where it may be cut. */
+/* Which text is shown unchanged, and where it may be cut. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +23,7 @@ static const struct {
      "??31m"}, /* a terminal may obey this one, too */
     {"a\xe2\x80\x8f"
      "b\xe2\x80\x8b\xef\xbb\xbf",
-     "a???b??????"}, /* turns the direction; cannot be seen */
+     "a???b??????"}, /* bidirectional mark; invisible */
 };
 
 static void test_unprintable_bytes_are_replaced(void **state)

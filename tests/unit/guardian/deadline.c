@@ -73,7 +73,7 @@ static void test_stop_is_reported_for_newest_epoch(void **state)
     uint64_t epoch;
 
     (void)state;
-    script("fence", "true"); /* the first fences are in vain */
+    script("fence", "true"); /* the first fences stop nothing */
     prepare_guardian();
     start_guardian();
     arm(7, 0);
@@ -155,5 +155,5 @@ int deadline_tests(void)
         FIXTURE_TEST(test_new_guardian_continues_fence),
     };
 
-    return cmocka_run_group_tests_name("due", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("deadline", tests, NULL, NULL);
 }

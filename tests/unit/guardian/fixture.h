@@ -1,7 +1,7 @@
 /*
  * The guardian with real processes. The test plays the sidecar: it makes the page and the lock, starts the
  * guardian that was built ($GUARDIAN, with $LAUNCHER for its hooks), and writes down what the guardian is to
- * do. The controller is the file "runs" in the test's folder: the fence hook removes it, the check looks
+ * do. The controller is the file "runs" in the test's directory: the fence hook removes it, the check tests
  * for it. What the hooks do is in the file "log".
  */
 #ifndef TEST_GUARDIAN_FIXTURE_H
@@ -33,15 +33,15 @@ extern char dir[128]; /* the test's own */
 extern struct guardian_process guardian_process;
 extern struct clocks sidecar_clock;
 
-/* Once for all tests, and around each: a folder of its own, the two hooks, a controller that runs. */
+/* Once for all tests, and around each: a directory of its own, the two hooks, a controller that runs. */
 int group_set_up(void **state);
 int group_tear_down(void **state);
 int set_up(void **state);
 int tear_down(void **state);
 
-/* The path of @name in the test's folder; good until the fourth call after. */
+/* The path of @name in the test's directory; good until the fourth call after. */
 char *in_dir(const char *name);
-/* Writes a hook. $D is the folder. Each call is logged in "log", except for checks. */
+/* Writes a hook. $D is the directory. Each call is logged in "log", except for checks. */
 void script(const char *name, const char *body);
 void touch(const char *name);
 const char *contents(const char *name);

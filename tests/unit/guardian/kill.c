@@ -31,7 +31,7 @@ static pid_t start_session(const char *const argv[])
         execv(argv[0], (char *const *)argv);
         _exit(127);
     }
-    /* Wait until the child has its own session: identity and session are read from outside. */
+    /* Wait until the child has its own session: pidref and session are read from outside. */
     for (int i = 0; i < 1000 && getsid(pid) != pid; i++)
         poll(NULL, 0, 1);
     return pid;
@@ -177,7 +177,7 @@ static void test_process_is_killed_during_exec(void **state)
     }
 }
 
-/* Processes left by an earlier script in the promote folder could also start the controller. */
+/* Processes left by an earlier script in the promote directory could also start the controller. */
 static void test_earlier_promote_parts_are_killed(void **state)
 {
     static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
@@ -194,7 +194,7 @@ static void test_earlier_promote_parts_are_killed(void **state)
     assert_true(atomic_load(&page->promotes[1]) == 0);
 }
 
-/* The real thing: a promote hook through the launcher dies before the fence hook looks. */
+/* A real promote hook, started by the launcher, dies before the fence hook runs. */
 static void test_running_promote_is_killed(void **state)
 {
     struct hook_facts facts = {.lease = "cmon",
@@ -281,7 +281,7 @@ static void test_missing_cgroup_blocks_promote_but_not_fence(void **state)
 
 /*
  * No hook can start, or only the fence hook cannot. The processes in the controller's cgroup must still die.
- * The fake cgroup is a folder with pid lists, as on a kernel without cgroup.kill. The controller is in a
+ * The fake cgroup is a directory with pid lists, as on a kernel without cgroup.kill. The controller is in a
  * sub-cgroup. The kernel lists a process of another pid namespace as 0, which kill() would take for our
  * group.
  */
@@ -351,7 +351,7 @@ static void set_unit_events(const char *events)
     assert_int_equal(fsio_replace(in_dir("unit/cgroup.events"), events, strlen(events), 0644, false), 0);
 }
 
-/* A controller that systemd has started. Its cgroup is a folder that looks like one. */
+/* A controller that systemd has started. Its cgroup is a directory that looks like one. */
 static pid_t start_unit(void)
 {
     static const char *const sleeps[] = {"/bin/sleep", "600", NULL};

@@ -142,5 +142,5 @@ int resources_tests(void)
         FIXTURE_TEST(test_memory_stays_small),
     };
 
-    return cmocka_run_group_tests_name("obstacle", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("resources", tests, NULL, NULL);
 }

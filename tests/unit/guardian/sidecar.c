@@ -34,7 +34,7 @@ static void kill_fake_sidecar(void)
     waitpid(fake_sidecar, NULL, 0);
 }
 
-/* It fences, holds the lock until the stop is confirmed, clears up the cgroup folders, and ends. */
+/* It fences, holds the lock until the stop is confirmed, clears up the cgroup directories, and ends. */
 static void test_sidecar_death_triggers_fence(void **state)
 {
     char base[300];
@@ -93,7 +93,7 @@ static void test_other_descriptors_are_closed(void **state)
     start_guardian();
     touch("runs");
     arm(1, 3600 * S);
-    kill(guardian_process.pid, SIGTERM); /* it has begun when it obeys */
+    kill(guardian_process.pid, SIGTERM); /* once it fences, it has started */
     wait_until("stopped", is_stopped);
     for (int fd = 0; fd <= high; fd++) {
         char path[64], target[512] = "";
@@ -159,7 +159,7 @@ static void test_sigterm_is_ignored_while_disarmed(void **state)
     kill(guardian_process.pid, SIGTERM);
     poll(NULL, 0, 200);
     assert_true(guardian_runs());
-    arm(7, 3600 * S); /* the order was for nothing, and is not kept for later */
+    arm(7, 3600 * S); /* the earlier signal is not remembered */
     poll(NULL, 0, 200);
     assert_false(page_fencing(page));
 }

@@ -1,4 +1,4 @@
-/* Tests which names in a hook folder count as backups, and what happens to backups that appear later. */
+/* Tests which names in a hook directory count as backups, and what happens to backups that appear later. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,7 +70,7 @@ static void test_backup_names_are_recognised(void **state)
     }
 }
 
-/* What people call their hooks. */
+/* Usual names of hooks. */
 static void test_hook_names_are_not_backups(void **state)
 {
     static const char *const names[] = {"10-hook",
@@ -139,7 +139,7 @@ static void test_backup_is_filtered_if_original_exists(void **state)
 }
 
 /*
- * Hooks are edited while the sidecar runs. Each script runs once, even if the backups exceed the folder's
+ * Hooks are edited while the sidecar runs. Each script runs once, even if the backups exceed the directory's
  * limit.
  */
 static void test_each_part_runs_once_despite_backups(void **state)

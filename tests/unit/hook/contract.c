@@ -47,7 +47,7 @@ static void test_marks_are_scanned_only_where_rogue_is_possible(void **state)
     role = "follower";
     assert_int_equal(run(HOOK_CHECK, "marked", 5 * S), HOOK_STOPPED);
     assert_string_equal(output, "marked=|");
-    run(HOOK_DEMOTE, "marked", 5 * S); /* it looks more than once */
+    run(HOOK_DEMOTE, "marked", 5 * S); /* it scans by itself, repeatedly */
     assert_string_equal(output, "marked=?|");
     role = "leader";
 }
@@ -189,7 +189,7 @@ static void test_hook_writable_by_others_is_refused(void **state)
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "safe can be written by others"));
     chmod(dir, 01777);
-    /* Sticky helps only where root owns the folder. */
+    /* Sticky helps only where root owns the directory. */
     assert_int_equal(hook_verify(path, reason, sizeof reason), geteuid() == 0 ? 0 : 1);
     chmod(dir, 0755);
     unlink(path);

@@ -1,4 +1,4 @@
-/* Tests a hook folder: the order of scripts, their combined exit code, and which script is blamed. */
+/* Tests a hook directory: the order of scripts, their combined exit code, and which script is blamed. */
 #include <stdio.h>
 #include <string.h>
 
@@ -140,5 +140,5 @@ int directory_tests(void)
         cmocka_unit_test(test_too_many_parts_are_refused),
     };
 
-    return cmocka_run_group_tests_name("folder", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("directory", tests, NULL, NULL);
 }

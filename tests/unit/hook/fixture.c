@@ -100,7 +100,7 @@ enum tree_state kill_trees(void)
 int set_up(void **state)
 {
     (void)state;
-    /* Not under a folder that others can write, where the tests run as root. */
+    /* Not under a directory that others can write, where the tests run as root. */
     const char *base = geteuid() == 0 ? root : strcpy(root, "/tmp/galera-lease-hook-XXXXXX");
 
     if (!getenv("LAUNCHER") || !mkdtemp(root))

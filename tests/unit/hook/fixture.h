@@ -1,6 +1,6 @@
 /*
- * Hooks as real processes. A test writes them as shell scripts into a folder that all tests share, and runs
- * them as the sidecar does, through the launcher that was built ($LAUNCHER). What they say is kept.
+ * Hooks as real processes. A test writes them as shell scripts into a directory that all tests share, and
+ * runs them as the sidecar does, through the launcher that was built ($LAUNCHER). Their output is collected.
  */
 #ifndef TEST_HOOK_FIXTURE_H
 #define TEST_HOOK_FIXTURE_H
@@ -17,9 +17,9 @@
 
 #define S UINT64_C(1000000000)
 
-extern char base_dir[256];       /* the folder of the scripts; their run_dir too */
+extern char base_dir[256];       /* the directory of the scripts; their run_dir too */
 extern const char *role;         /* of the next hook */
-extern char output[8192];        /* what the last run said, a "|" after each line */
+extern char output[8192];        /* the last run's output, a "|" after each line */
 extern unsigned lines;           /* ... and how many they were */
 extern struct hook_run last_run; /* of the last run_and_keep() */
 
@@ -30,10 +30,10 @@ int tear_down(void **state);
 /* Kills the controller, and returns what the records say then. */
 enum tree_state kill_trees(void);
 
-/* Makes home/NAME (its folder too) an executable shell script. */
+/* Makes base_dir/NAME (its directory too) an executable shell script. */
 void script(const char *name, const char *body);
 
-/* Runs home/NAME to its end, a file or a folder of them. */
+/* Runs base_dir/NAME to its end, a file or a directory of them. */
 enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns);
 /* Like run(), but prefixes each line with its script's name. The caller must call hook_deinit(). */
 enum hook_outcome run_and_keep(enum hook_kind kind, const char *name);

@@ -129,7 +129,7 @@ static bool gone(pid_t pid)
     return fsio_read(path, text, sizeof text, NULL) < 0 || strstr(text, ") Z ") || strstr(text, ") X ");
 }
 
-/* Waits for home/NAME and returns the pid in it. */
+/* Waits for base_dir/NAME and returns the pid in it. */
 static pid_t await_pid(const char *name)
 {
     char path[512], text[32];
@@ -185,7 +185,7 @@ static void test_hook_dies_with_its_parent(void **state)
 
 /*
  * Simulates processes that hang in the kernel and cannot be reaped. A tracer that never waits hides their
- * exit from their parent. It attaches to every pid in home/held, and counts them.
+ * exit from their parent. It attaches to every pid in base_dir/held, and counts them.
  */
 static _Noreturn void trace_without_waiting(atomic_uint *count)
 {
@@ -256,5 +256,5 @@ int termination_tests(void)
         cmocka_unit_test(test_stuck_hooks_block_new_ones),
     };
 
-    return cmocka_run_group_tests_name("end", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("termination", tests, NULL, NULL);
 }

@@ -16,7 +16,7 @@
 #include "util/parse.h"
 #include "fixture.h"
 
-/* Each script writes its pid to home/escaped and keeps running. */
+/* Each script writes its pid to base_dir/escaped and keeps running. */
 static const struct {
     const char *how, *body;
 } forms[] = {
@@ -69,7 +69,7 @@ static void test_daemonized_processes_are_killed(void **state)
     }
 }
 
-/* The tree ends without an order, and its end is still noted. */
+/* The tree ends without an order, and its end is still recorded. */
 static void test_exit_of_tree_is_recorded(void **state)
 {
     (void)state;

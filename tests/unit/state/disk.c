@@ -46,7 +46,7 @@ static void test_content_is_synced_before_rename(void **state)
     (void)state;
     calls[0] = '\0';
     assert_int_equal(state_save(dir, &r), 0);
-    assert_string_equal(calls, "sync-file rename sync-folder ");
+    assert_string_equal(calls, "sync-file rename sync-dir ");
 
     newer.epoch_seen = 99; /* a disk error is reported, and the old file stays */
     calls[0] = '\0';
@@ -59,7 +59,7 @@ static void test_content_is_synced_before_rename(void **state)
     assert_int_equal(state_save("/nonexistent", &r), -ENOENT);
 }
 
-/* A new folder for the state file is durable only after its directory entry is synced. */
+/* A new directory for the state file is durable only after its directory entry is synced. */
 static void test_new_directories_are_synced(void **state)
 {
     char inner[96], outer[80];
@@ -69,7 +69,7 @@ static void test_new_directories_are_synced(void **state)
     snprintf(inner, sizeof inner, "%s/b", outer);
     calls[0] = '\0';
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
-    assert_string_equal(calls, "sync-folder sync-folder ");
+    assert_string_equal(calls, "sync-dir sync-dir ");
     calls[0] = '\0';
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
     assert_string_equal(calls, "");

@@ -45,7 +45,7 @@ int __wrap_fsync(int fd)
         errno = EIO;
         return -1;
     }
-    record_call(S_ISDIR(st.st_mode) ? "sync-folder" : "sync-file");
+    record_call(S_ISDIR(st.st_mode) ? "sync-dir" : "sync-file");
     return __real_fsync(fd);
 }
 

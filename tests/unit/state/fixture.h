@@ -20,7 +20,7 @@
 
 extern char dir[], path[]; /* the state_dir of all tests, and the state file in it */
 
-/* What reached the disk since a test last emptied it: "sync-file rename sync-folder ". */
+/* What reached the disk since a test last emptied it: "sync-file rename sync-dir ". */
 extern char calls[256];
 extern atomic_bool failing; /* every fsync */
 /* While the disk is @slow, the fsync of a file posts @arrived and waits for @proceed. */

@@ -1,4 +1,4 @@
-/* The thread that saves: on a slow disk, on one that fails, and when nobody asks for its results. */
+/* The thread that saves: on a slow disk, on one that fails, and when its results are not read. */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
@@ -80,7 +80,7 @@ static void test_saver_always_syncs(void **state)
     assert_int_equal(saver_new(dir, &saver), 0);
     submit(saver, 1, false, 0);
     saver_free(saver);
-    assert_string_equal(calls, "sync-file rename sync-folder ");
+    assert_string_equal(calls, "sync-file rename sync-dir ");
 }
 
 /* The remaining lease time changes constantly and is useless after a power cut, so it is not synced. */
@@ -95,11 +95,11 @@ static void test_saver_does_not_sync_time(void **state)
     assert_int_equal(saver_new(dir, &saver), 0);
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
     next_result(saver, 1, 0);
-    assert_string_equal(calls, "sync-file rename sync-folder ");
+    assert_string_equal(calls, "sync-file rename sync-dir ");
     r.remaining_ns = 20 * S;
     assert_int_equal(saver_submit(saver, 2, &r, false), 0);
     saver_free(saver);
-    assert_string_equal(calls, "sync-file rename sync-folder ");
+    assert_string_equal(calls, "sync-file rename sync-dir ");
     assert_int_equal(state_load(dir, &memory), STATE_OK);
     assert_true(memory.remaining_ns > 10 * S);
 }
@@ -123,7 +123,7 @@ static void test_saver_syncs_epochs_and_nonces(void **state)
         /* The last save changes nothing, but it is awaited: it may hold a shorter time (R1). */
         assert_int_equal(saver_submit(saver, 2, &r, changed == 4), 0);
         saver_free(saver);
-        assert_string_equal(calls, "sync-file rename sync-folder ");
+        assert_string_equal(calls, "sync-file rename sync-dir ");
     }
 }
 
@@ -137,7 +137,7 @@ static void test_full_saver_refuses_save(void **state)
 
     (void)state;
     assert_int_equal(saver_new(dir, &saver), 0);
-    for (; taken < 100; taken++) { /* all are written, none is asked for */
+    for (; taken < 100; taken++) { /* all are written, no result is read */
         r.epoch_seen = 2000 + taken;
         if (saver_submit(saver, taken + 1, &r, true) < 0)
             break;

@@ -75,9 +75,9 @@ static void test_process_matches_only_with_all_marks(void **state)
         const char *environment[8];
     } cases[] = {
         {"all marks", true, {"PATH=/bin", CONTROLLER, name, STATE_DIR}},
-        {"no folder", true, {name, CONTROLLER}},
-        {"another folder", false, {CONTROLLER, name, STATE_DIR "2"}},
-        {"a folder with a similar name", true, {CONTROLLER, name, "GALERA_LEASE_STATEDIR2=/x"}},
+        {"no directory", true, {name, CONTROLLER}},
+        {"another directory", false, {CONTROLLER, name, STATE_DIR "2"}},
+        {"a directory with a similar name", true, {CONTROLLER, name, "GALERA_LEASE_STATEDIR2=/x"}},
         {"not a controller", false, {name, STATE_DIR}},
         {"another lease", false, {CONTROLLER, similar, STATE_DIR}},
         {"one mark twice", false, {CONTROLLER, CONTROLLER, STATE_DIR}},
