@@ -32,7 +32,7 @@ def is_of_release(root):
 def make_base(directory):
     """Makes the base system that all machines start from."""
     assert not directory.exists() or is_of_release(directory), \
-        f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another folder"
+        f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another directory"
     command(str(DEBIAN), "make", str(directory), RELEASE, *PACKAGES)
 
 

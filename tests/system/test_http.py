@@ -98,7 +98,7 @@ def test_leader_path_fails_when_loop_hangs(group):
         while status_code(leader, "/leader") == 200:
             last_ok = boottime_ns()
             assert last_ok - began < 2 * TTL * 1e9
-        assert group.observer.watched, "the controller was stopped before /leader said no"
+        assert group.observer.watched, "the controller was stopped before /leader failed"
         health = wait_value("the report", lambda: fetch(leader, "/health"), lambda r: r.status == 503, 5)
         assert health.body == "the sidecar's loop hangs\n"
         assert fetch(leader, "/redirect").status == 503

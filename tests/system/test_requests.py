@@ -51,7 +51,7 @@ def slow_demote(group):
 def insert_claimed_request(group, member):
     """Inserts a claimed request without an outcome."""
     group.lab.nodes[0].query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, "
-                             "claimed_by, claimed_at) VALUES (%s, 'step_down', 1, 'somebody', "
+                             "claimed_by, claimed_at) VALUES (%s, 'step_down', 1, 'operator', "
                              "UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))", (group.lease, member))
     return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
                                     (group.lease,))[0][0]
