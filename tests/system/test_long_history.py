@@ -13,7 +13,7 @@ def fill_history(server, lease):
     """Inserts events half a minute apart, up to now, and requests that were answered without a sidecar."""
     server.query("INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, "
                  "acked_at) SELECT %s, 0, 'm1', 'leading', 'free', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) "
-                 "* 30 SECOND, 'other origin', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), "
+                 "* 30 SECOND, 'another instance', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), "
                  f"NULL) FROM seq_1_to_{EVENTS}", (lease, EVENTS), database="galera_lease")
     server.query("INSERT INTO request (lease, action, epoch, who, why, asked_at, claimed_at, outcome, "
                  "finished_at) SELECT %s, 'ack', 0, 'x', 'x', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 "
@@ -47,7 +47,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     other.derived_times, other.endpoints = True, member.endpoints
     other.start()
     wait_for("a follower", lambda: "Accepting heartbeats." in run_ok(member, "list"), 10)
-    server.query("UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'other origin' "
+    server.query("UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'another instance' "
                  "AND number = 100")
     cost = {}
     for name, action in (("page", lambda: wait_dashboard(member)["alarms"]),
