@@ -9,7 +9,6 @@
 
 static const char *const hook_words[] = {"promote", "demote", "check", NULL};
 
-static const struct field none[] = {{NULL}};
 static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
                                            {"causal", FIELD_BOOL, AT(read.causal)},
                                            {"controller_endpoint", FIELD_BOOL, AT(read.controller_endpoint)},
@@ -52,10 +51,13 @@ static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},
 
 /* In the order of enum lease_command_type. */
 static const struct line_format formats[] = {
-    {"READ", read_fields},    {"WRITE", write_head}, {"CANCEL", op},    {"HOOK", hook},
-    {"HOOK_KILL", hook_kill}, {"ARM", guard},        {"EXTEND", guard}, {"FENCE", guard},
-    {"DISARM", guard},        {"SAVE", save},        {"NOTE", note},    {"PROBE", probe},
-    {"EXIT", none},
+    {"READ", read_fields},    {"WRITE", write_head},
+    {"CANCEL", op},           {"HOOK", hook},
+    {"HOOK_KILL", hook_kill}, {"ARM", guard},
+    {"EXTEND", guard},        {"FENCE", guard},
+    {"DISARM", guard},        {"SAVE", save},
+    {"NOTE", note},           {"PROBE", probe},
+    {"EXIT", NULL},           {NULL},
 };
 
 int trace_command_print(const struct lease_command *c, char *buf, size_t size)
@@ -63,7 +65,7 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
-    if ((unsigned)c->type >= ARRAY_SIZE(formats))
+    if ((unsigned)c->type >= ARRAY_SIZE(formats) - 1)
         return -EINVAL;
     strbuf_add(&line, "%s", formats[c->type].name);
     fields_print(&line, formats[c->type].fields, c);
@@ -77,37 +79,24 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
 }
 
 /* WRITE op=… kind=… if VERSION then ROW */
-static int parse_write(const char *line, const char **text, struct lease_command *ret,
-                       struct trace_error *error)
+static void parse_write(struct field_parser *p, struct lease_command *ret)
 {
-    const char *word;
-    int r = fields_parse(line, text, write_head, "if", ret, error);
-
-    if (r < 0)
-        return r;
-    if (fields_word(text, &word) == 0)
-        return fields_fail(line, word, "a write says \"if\" what it compares", error);
-    r = fields_parse(line, text, fields_version, "then", &ret->write.expected, error);
-    if (r < 0)
-        return r;
-    if (fields_word(text, &word) == 0)
-        return fields_fail(line, word, "a write says \"then\" what it sets", error);
-    return fields_parse(line, text, fields_row, NULL, &ret->write.wanted, error);
+    if (!fields_parse_word(p, "if"))
+        fields_fail(p, "a write says \"if\" what it compares");
+    fields_parse(p, fields_version, &ret->write.expected);
+    if (!fields_parse_word(p, "then"))
+        fields_fail(p, "a write says \"then\" what it sets");
+    fields_parse(p, fields_row, &ret->write.wanted);
 }
 
 int trace_command_parse(const char *line, struct lease_command *ret, struct trace_error *ret_error)
 {
-    const char *text = line, *word;
-    size_t length = fields_word(&text, &word);
+    struct field_parser p = {.line = line, .at = line, .error = ret_error};
 
     memset(ret, 0, sizeof *ret);
-    for (unsigned i = 0; i < ARRAY_SIZE(formats); i++) {
-        if (strlen(formats[i].name) != length || memcmp(formats[i].name, word, length) != 0)
-            continue;
-        ret->type = (enum lease_command_type)i;
-        if (ret->type == LEASE_COMMAND_WRITE)
-            return parse_write(line, &text, ret, ret_error);
-        return fields_parse(line, &text, formats[i].fields, NULL, ret, ret_error);
-    }
-    return fields_fail(line, word, "there is no such command", ret_error);
+    ret->type = (enum lease_command_type)fields_parse_type(&p, formats, "there is no such command");
+    fields_parse(&p, formats[ret->type].fields, ret);
+    if (ret->type == LEASE_COMMAND_WRITE)
+        parse_write(&p, ret);
+    return fields_finish(&p);
 }

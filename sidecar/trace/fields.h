@@ -5,43 +5,56 @@
 
 enum field_kind {
     FIELD_BOOL, /* the bare name */
-    FIELD_U16,
     FIELD_U32,
     FIELD_U64,
-    FIELD_NS,    /* seconds */
+    FIELD_NS,    /* as seconds */
     FIELD_NONCE, /* 16 bytes */
     FIELD_NAME,  /* char[LEASE_NAME_MAX + 1] */
-    FIELD_ENUM,  /* words */
+    FIELD_ENUM,
+    FIELD_STRUCT, /* its fields stand in the line; its own name does not */
 };
 
+/* A table ends with a NULL name. */
 struct field {
     const char *name;
     enum field_kind kind;
     size_t offset;
-    const char *const *words; /* of an enum, ends with NULL; its first word is value 0 */
+    const char *const *words;   /* of an enum, in its order; ends with NULL */
+    const struct field *fields; /* of a struct */
 };
-
-/* A line of one type. */
-struct line_format {
-    const char *name;
-    const struct field *fields; /* ends with a NULL name */
-};
-
-void fields_print_ns(struct strbuf *line, uint64_t ns);
-
-void fields_print(struct strbuf *line, const struct field *fields, const void *from);
-
-/*
- * Parses "name=value" words from *@text, up to the end or to a word named @stop (NULL: none). Returns 0 or
- * -EINVAL. @begin is the start of the line, for the column of an error.
- */
-int fields_parse(const char *begin, const char **text, const struct field *fields, const char *stop, void *to,
-                 struct trace_error *ret_error);
-
-/* Takes one bare word; its length, 0 at the end. */
-size_t fields_word(const char **text, const char **ret_word);
-
-int fields_fail(const char *begin, const char *at, const char *what, struct trace_error *ret_error);
 
 extern const struct field fields_row[], fields_version[];
-extern const char *const fields_state_words[];
+
+/* A line of one type. A table ends with a NULL name. */
+struct line_format {
+    const char *name;
+    const struct field *fields; /* NULL: none */
+};
+
+void fields_print(struct strbuf *line, const struct field *fields, const void *from);
+void fields_print_ns(struct strbuf *line, uint64_t ns);
+
+/* A position in a line. After the first error, the functions below consume nothing. */
+struct field_parser {
+    const char *line, *at;
+    struct trace_error *error; /* is filled if @failed */
+    bool failed;
+};
+
+/* Consumes the name of one of @formats, and returns its index. Fails with @what, and then returns 0. */
+unsigned fields_parse_type(struct field_parser *parser, const struct line_format *formats, const char *what);
+
+/* Consumes the next word if it is one of @fields: "name=value", or the name of a bool. */
+bool fields_parse_one(struct field_parser *parser, const struct field *fields, void *to);
+
+/* Consumes words up to the first that is not one of @fields. */
+void fields_parse(struct field_parser *parser, const struct field *fields, void *to);
+
+/* Consumes the next word if it is @word. */
+bool fields_parse_word(struct field_parser *parser, const char *word);
+
+/* Fails with @what at the current position, unless there is an earlier error. Returns -EINVAL. */
+int fields_fail(struct field_parser *parser, const char *what);
+
+/* Fails if a word is left. Returns 0, or -EINVAL after any error. */
+int fields_finish(struct field_parser *parser);

@@ -8,8 +8,10 @@
 #include "core_digest.h"
 #include "trace/fields.h"
 #include "util/build_version.h"
+#include "util/macro.h"
+#include "util/parse.h"
 
-#define FORMAT 1
+#define FORMAT_VERSION 1
 
 #define AT(member) offsetof(struct trace_header, member)
 
@@ -24,8 +26,6 @@ static const struct field header[] = {{"format", FIELD_U32, AT(format)},
                                       {"utc", FIELD_NAME, AT(utc)},
                                       {NULL}};
 
-static const char first[] = "segment ";
-
 const char *trace_core_digest(void)
 {
     return CORE_DIGEST;
@@ -33,8 +33,7 @@ const char *trace_core_digest(void)
 
 static void own_digest(struct lease_nonce *ret)
 {
-    for (unsigned i = 0; i < LEASE_NONCE_SIZE; i++)
-        sscanf(&CORE_DIGEST[2 * (size_t)i], "%2hhx", &ret->bytes[i]);
+    parse_hex(CORE_DIGEST, ret->bytes, sizeof ret->bytes);
 }
 
 bool trace_same_core(const struct trace_header *h)
@@ -47,25 +46,26 @@ bool trace_same_core(const struct trace_header *h)
 
 bool trace_is_header(const char *line)
 {
-    return strncmp(line, first, sizeof first - 1) == 0;
+    return starts_with(line, "segment ");
 }
 
 int trace_header_parse(const char *line, struct trace_header *ret, struct trace_error *ret_error)
 {
-    const char *text = line + sizeof first - 1;
+    struct field_parser p = {.line = line, .at = line, .error = ret_error};
 
     memset(ret, 0, sizeof *ret);
-    int r = fields_parse(line, &text, header, NULL, ret, ret_error);
-
-    if (r == 0 && ret->format != FORMAT)
-        return fields_fail(line, line + sizeof first - 1, "this trace has an unsupported format", ret_error);
-    return r;
+    fields_parse_word(&p, "segment");
+    fields_parse(&p, header, ret);
+    if (fields_finish(&p) < 0)
+        return -EINVAL;
+    p.at = line + strlen("segment ");
+    return ret->format == FORMAT_VERSION ? 0 : fields_fail(&p, "this trace has an unsupported format");
 }
 
 int trace_segment_print(const char *lease, enum trace_segment_reason reason, uint64_t dropped,
                         const struct lease *state, char *buf, size_t size)
 {
-    struct trace_header h = {.format = FORMAT, .reason = reason, .dropped = dropped};
+    struct trace_header h = {.format = FORMAT_VERSION, .reason = reason, .dropped = dropped};
     time_t now = time(NULL);
     struct strbuf line;
     struct tm tm;
@@ -135,6 +135,6 @@ void trace_count_loss(const char *text, size_t length, struct trace_loss *loss)
         if (trace_is_header(text))
             loss->reported += reported_dropped(text, (size_t)(next - text) - 1);
         else
-            loss->steps += *text != ' ' && strncmp(text, "state ", 6) != 0 && strncmp(text, "end\n", 4) != 0;
+            loss->steps += *text != ' ' && !starts_with(text, "state ") && !starts_with(text, "end\n");
     }
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/fsio.h"
 
 static void begin_half(struct ring *r, unsigned half, enum trace_segment_reason reason, uint64_t dropped,
                        const struct lease *state)
@@ -73,19 +74,6 @@ unsigned ring_last(const struct ring *r, unsigned count, struct ring_line *ret)
     return found;
 }
 
-static int put(int fd, const char *text, size_t length)
-{
-    while (length > 0) {
-        ssize_t n = write(fd, text, length);
-
-        if (n < 0 && errno != EINTR)
-            return -errno;
-        text += n < 0 ? 0 : n;
-        length -= n < 0 ? 0 : (size_t)n;
-    }
-    return 0;
-}
-
 int ring_save(const struct ring *r, const struct ring_assertion *a, const char *path)
 {
     static char text[TRACE_STEP_MAX];
@@ -96,15 +84,15 @@ int ring_save(const struct ring *r, const struct ring_assertion *a, const char *
 
     if (fd < 0)
         return -errno;
-    int s = put(fd, r->halves[!r->newest].text, r->halves[!r->newest].length);
+    int s = fsio_write_all(fd, r->halves[!r->newest].text, r->halves[!r->newest].length);
 
     if (s == 0)
-        s = put(fd, r->halves[r->newest].text, r->halves[r->newest].length);
+        s = fsio_write_all(fd, r->halves[r->newest].text, r->halves[r->newest].length);
     int length = a->event ? trace_step_print(a->event, NULL, text, sizeof text) : 0;
 
     if (s == 0 && length > 0)
-        s = put(fd, text, (size_t)length);
+        s = fsio_write_all(fd, text, (size_t)length);
     length = snprintf(text, sizeof text, "assert%s file=%s line=%d expression=%s\n",
                       a->event ? " in_step" : "", slash ? slash + 1 : a->file, a->line, a->expression);
-    return s < 0 ? s : put(fd, text, (size_t)length);
+    return s < 0 ? s : fsio_write_all(fd, text, (size_t)length);
 }

@@ -45,5 +45,5 @@ struct ring_assertion {
     int line;
 };
 
-/* Writes it all, oldest first, and the assertion at the end. 0 or negative errno. */
+/* Writes both halves, oldest first, and the assertion at the end. 0 or negative errno. */
 int ring_save(const struct ring *ring, const struct ring_assertion *assertion, const char *path);

@@ -1,17 +1,15 @@
 /* Prints and parses a whole state as one line, and prints a short summary. */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "trace/fields.h"
 #include "util/build_version.h"
+#include "util/format.h"
 #include "util/macro.h"
+#include "util/parse.h"
 
 /* The same program version has the same layout. A state from another version is refused. */
-static void print_layout(struct strbuf *line)
-{
-    strbuf_add(line, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease));
-}
+#define LAYOUT FORMAT(256, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease))
 
 int trace_state_print(const struct lease *l, char *buf, size_t size)
 {
@@ -19,7 +17,7 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
-    print_layout(&line);
+    strbuf_add(&line, "%s", LAYOUT);
     for (size_t i = 0; i < sizeof *l;) {
         size_t zeros = 0;
 
@@ -35,57 +33,39 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
     return strbuf_end(&line);
 }
 
-static int digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* "~120~": so many zero bytes, which are there already. */
 static bool skip_zeros(const char **text, size_t *at)
 {
-    size_t zeros = 0;
+    const char *end = *text + 1 + strspn(*text + 1, "0123456789");
+    unsigned long long zeros = strtoull(*text + 1, NULL, 10);
 
-    for ((*text)++; digit(**text) >= 0 && digit(**text) < 10 && zeros <= sizeof(struct lease); (*text)++)
-        zeros = zeros * 10 + (size_t)digit(**text);
-    if (**text != '~' || zeros > sizeof(struct lease) - *at)
+    if (*end != '~' || zeros > sizeof(struct lease) - *at)
         return false;
-    (*text)++;
-    *at += zeros;
+    *text = end + 1;
+    *at += (size_t)zeros;
     return true;
 }
 
 int trace_state_parse(const char *line, struct lease *ret, struct trace_error *ret_error)
 {
-    char layout[256];
-    struct strbuf expected;
-    uint8_t *bytes = (uint8_t *)ret;
+    struct field_parser p = {.line = line, .at = line, .error = ret_error};
+    const char *layout = LAYOUT;
     size_t at = 0;
 
-    strbuf_init(&expected, layout, sizeof layout);
-    print_layout(&expected);
-    if (strncmp(line, layout, (size_t)expected.length) != 0)
-        return fields_fail(line, line, "this state is of another build", ret_error);
-    const char *text = line + expected.length;
-
+    if (!starts_with(line, layout))
+        return fields_fail(&p, "this state is of another build");
     memset(ret, 0, sizeof *ret);
-    while (*text && at < sizeof *ret) {
-        if (*text == '~') {
-            if (!skip_zeros(&text, &at))
-                return fields_fail(line, text, "more zeros than the state has bytes", ret_error);
+    for (p.at += strlen(layout); *p.at && at < sizeof *ret;) {
+        if (*p.at == '~') {
+            if (!skip_zeros(&p.at, &at))
+                return fields_fail(&p, "more zeros than the state has bytes");
             continue;
         }
-        int high = digit(text[0]), low = high < 0 ? -1 : digit(text[1]);
-
-        if (low < 0)
-            return fields_fail(line, text, "this is no hex", ret_error);
-        bytes[at++] = (uint8_t)(high << 4 | low);
-        text += 2;
+        if (parse_hex((char[3]){p.at[0], p.at[1]}, (uint8_t *)ret + at++, 1) < 0)
+            return fields_fail(&p, "this is no hex");
+        p.at += 2;
     }
-    if (*text || at != sizeof *ret)
-        return fields_fail(line, text, "the state has another size", ret_error);
-    return 0;
+    return *p.at || at != sizeof *ret ? fields_fail(&p, "the state has another size") : 0;
 }
 
 int trace_summary_print(const struct lease *l, char *buf, size_t size)

@@ -3,8 +3,7 @@
  * Prints and parses the events and commands of the core, one per line. Failing test runs, scenario files
  * and traces all use this format.
  *
- *     read at=12.5s op=5 answer=row instance=7 instance_up=1000s epoch=3 counter=30 nonce=09 ttl_ms=20000
- * state=held holder=m2
+ *     read at=12.5s op=5 answer=row instance=7 epoch=3 counter=30 nonce=09 state=held holder=m2
  *
  * No data is lost: printing what was parsed gives the same bytes, and parsing what was printed the
  * same value. Fields that are zero are left out. Times are exact: seconds with as many decimals as they need.

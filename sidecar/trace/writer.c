@@ -37,185 +37,184 @@ struct trace_writer {
 
 /* ------------------------------------------------------------------ the files */
 
-static int open_file(struct trace_writer *r)
+static int open_file(struct trace_writer *w)
 {
-    int fd = trace_file_open(r->path, &r->size);
+    int fd = trace_file_open(w->path, &w->size);
 
     if (fd < 0)
         return fd;
-    r->fd = fd;
+    w->fd = fd;
     return 0;
 }
 
-static int rotate_file(struct trace_writer *r)
+static int rotate_file(struct trace_writer *w)
 {
-    int s = trace_file_check_old(r->old_path);
+    int r = trace_file_check_old(w->old_path);
 
-    if (s < 0)
-        return s;
-    if (r->fd >= 0)
-        close(r->fd);
-    r->fd = -1;
-    if (rename(r->path, r->old_path) < 0 && errno != ENOENT)
+    if (r < 0)
+        return r;
+    if (w->fd >= 0)
+        close(w->fd);
+    w->fd = -1;
+    if (rename(w->path, w->old_path) < 0 && errno != ENOENT)
         return -errno;
-    return open_file(r);
+    return open_file(w);
 }
 
 /* Writes all of @text, or nothing. */
-static int append(struct trace_writer *r, const char *text, size_t length)
+static int append(struct trace_writer *w, const char *text, size_t length)
 {
     size_t done = 0;
 
     if (length == 0)
         return 0;
-    if (r->fd < 0) {
-        int s = open_file(r);
+    if (w->fd < 0) {
+        int r = open_file(w);
 
-        if (s < 0)
-            return s;
+        if (r < 0)
+            return r;
     }
     while (done < length) {
-        ssize_t n = write(r->fd, text + done, length - done);
+        ssize_t n = write(w->fd, text + done, length - done);
 
         if (n < 0 && errno != EINTR) {
-            int s = -errno;
+            int r = -errno;
 
-            if (done > 0 && ftruncate(r->fd, (off_t)r->size) < 0) {
-                close(r->fd); /* trimmed when it is opened again */
-                r->fd = -1;
+            if (done > 0 && ftruncate(w->fd, (off_t)w->size) < 0) {
+                close(w->fd); /* trimmed when it is opened again */
+                w->fd = -1;
             }
-            return s;
+            return r;
         }
         done += n < 0 ? 0 : (size_t)n;
     }
-    r->size += length;
+    w->size += length;
     return 0;
 }
 
 /* Returns 0, or negative errno with the lost steps in @ret_lost. */
-static int write_buffer(struct trace_writer *r, const struct buffer *b, struct trace_loss *ret_lost)
+static int write_buffer(struct trace_writer *w, const struct buffer *b, struct trace_loss *ret_lost)
 {
     size_t before = b->rotate_at < b->length ? b->rotate_at : b->length, done = 0;
-    int s = append(r, b->text, before);
+    int r = append(w, b->text, before);
 
-    if (s == 0 && b->rotate_at != SIZE_MAX) {
+    if (r == 0 && b->rotate_at != SIZE_MAX) {
         done = before;
-        s = rotate_file(r);
+        r = rotate_file(w);
     }
-    if (s == 0)
-        s = append(r, b->text + before, b->length - before);
+    if (r == 0)
+        r = append(w, b->text + before, b->length - before);
     *ret_lost = (struct trace_loss){0};
-    if (s < 0)
+    if (r < 0)
         trace_count_loss(b->text + done, b->length - done, ret_lost);
-    return s;
+    return r;
 }
 
 /* ------------------------------------------------------------------ the thread */
 
 /* The queued steps depend on the lost steps, so drop them too and start a new segment. The lock is held. */
-static void drop_queue(struct trace_writer *r, const struct buffer *failed, struct trace_loss *lost)
+static void drop_queue(struct trace_writer *w, const struct buffer *failed, struct trace_loss *lost)
 {
-    trace_count_loss(r->filling->text, r->filling->length, lost);
-    r->broken = true;
-    r->missing += lost->steps + lost->reported;
-    r->counts.dropped += lost->steps;
-    r->must_rotate |= failed->rotate_at != SIZE_MAX || r->filling->rotate_at != SIZE_MAX;
-    r->filling->length = 0;
-    r->filling->rotate_at = SIZE_MAX;
+    trace_count_loss(w->filling->text, w->filling->length, lost);
+    w->broken = true;
+    w->missing += lost->steps + lost->reported;
+    w->counts.dropped += lost->steps;
+    w->must_rotate |= failed->rotate_at != SIZE_MAX || w->filling->rotate_at != SIZE_MAX;
+    w->filling->length = 0;
+    w->filling->rotate_at = SIZE_MAX;
 }
 
 static void writer_thread(void *userdata)
 {
-    struct trace_writer *r = userdata;
+    struct trace_writer *w = userdata;
 
-    thread_lock(&r->thread);
+    thread_lock(&w->thread);
     for (;;) {
-        while (r->filling->length == 0 && !r->thread.stopping)
-            thread_wait(&r->thread);
-        if (r->filling->length == 0)
+        while (w->filling->length == 0 && !w->thread.stopping)
+            thread_wait(&w->thread);
+        if (w->filling->length == 0)
             break;
-        struct buffer *b = r->filling;
+        struct buffer *b = w->filling;
         struct trace_loss lost;
 
-        r->filling = r->writing;
-        r->writing = b;
-        thread_unlock(&r->thread);
-        int s = write_buffer(r, b, &lost);
+        w->filling = w->writing;
+        w->writing = b;
+        thread_unlock(&w->thread);
+        int r = write_buffer(w, b, &lost);
 
-        thread_lock(&r->thread);
-        r->counts.error = s;
-        if (s < 0)
-            drop_queue(r, b, &lost);
-        else if (r->size > r->max_size / 2 && r->filling->rotate_at == SIZE_MAX)
-            r->must_rotate = true;
+        thread_lock(&w->thread);
+        w->counts.error = r;
+        if (r < 0)
+            drop_queue(w, b, &lost);
+        else if (w->size > w->max_size / 2 && w->filling->rotate_at == SIZE_MAX)
+            w->must_rotate = true;
         b->length = 0;
         b->rotate_at = SIZE_MAX;
     }
-    thread_unlock(&r->thread);
+    thread_unlock(&w->thread);
 }
 
 /* ------------------------------------------------------------------ the loop's side */
 
 /* The lock is held. If there is no room, the next step tries again. */
-static void open_segment(struct trace_writer *r, enum trace_segment_reason reason, const struct lease *state)
+static void open_segment(struct trace_writer *w, enum trace_segment_reason reason, const struct lease *state)
 {
-    struct buffer *b = r->filling;
+    struct buffer *b = w->filling;
     size_t room = sizeof b->text - b->length;
     int n = room < TRACE_SEGMENT_HEAD_MAX
                 ? -ENOSPC
-                : trace_segment_print(r->lease, reason, r->missing, state, b->text + b->length, room);
+                : trace_segment_print(w->lease, reason, w->missing, state, b->text + b->length, room);
 
     if (n < 0)
         return;
-    if (r->must_rotate && b->rotate_at == SIZE_MAX) {
+    if (w->must_rotate && b->rotate_at == SIZE_MAX) {
         b->rotate_at = b->length;
-        r->must_rotate = false;
+        w->must_rotate = false;
     }
     b->length += (size_t)n;
-    r->broken = false;
-    r->missing = 0;
+    w->broken = false;
+    w->missing = 0;
 }
 
-void trace_writer_put(struct trace_writer *r, const char *text, size_t length, const struct lease *after)
+void trace_writer_put(struct trace_writer *w, const char *text, size_t length, const struct lease *after)
 {
-    thread_lock(&r->thread);
-    struct buffer *b = r->filling;
+    thread_lock(&w->thread);
+    struct buffer *b = w->filling;
 
-    r->counts.recorded++;
-    if (!text || r->broken || length > sizeof b->text - b->length) {
-        r->broken = true;
-        r->missing++;
-        r->counts.dropped++;
+    w->counts.recorded++;
+    if (!text || w->broken || length > sizeof b->text - b->length) {
+        w->broken = true;
+        w->missing++;
+        w->counts.dropped++;
     } else {
         memcpy(b->text + b->length, text, length);
         b->length += length;
     }
-    if (r->broken || r->must_rotate)
-        open_segment(r, r->broken ? TRACE_SEGMENT_GAP : TRACE_SEGMENT_SIZE, after);
-    thread_wake(&r->thread);
-    thread_unlock(&r->thread);
+    if (w->broken || w->must_rotate)
+        open_segment(w, w->broken ? TRACE_SEGMENT_GAP : TRACE_SEGMENT_SIZE, after);
+    thread_wake(&w->thread);
+    thread_unlock(&w->thread);
 }
 
-void trace_writer_counts(struct trace_writer *r, struct trace_writer_counts *ret)
+void trace_writer_counts(struct trace_writer *w, struct trace_writer_counts *ret)
 {
-    thread_lock(&r->thread);
-    *ret = r->counts;
-    thread_unlock(&r->thread);
+    thread_lock(&w->thread);
+    *ret = w->counts;
+    thread_unlock(&w->thread);
 }
 
 /* ------------------------------------------------------------------ begin and end */
 
-static struct trace_writer *writer_free(struct trace_writer *r)
+static void writer_free(struct trace_writer *w)
 {
-    if (r->fd >= 0)
-        close(r->fd);
-    free(r->path);
-    free(r->old_path);
-    free(r->lease);
-    free(r->filling);
-    free(r->writing);
-    free(r);
-    return NULL;
+    if (w->fd >= 0)
+        close(w->fd);
+    free(w->path);
+    free(w->old_path);
+    free(w->lease);
+    free(w->filling);
+    free(w->writing);
+    free(w);
 }
 
 static struct buffer *new_buffer(void)
@@ -229,56 +228,56 @@ static struct buffer *new_buffer(void)
     return b;
 }
 
-static int writer_init(struct trace_writer *r, const char *path, uint64_t max_size, const char *lease)
+static int writer_init(struct trace_writer *w, const char *path, uint64_t max_size, const char *lease)
 {
-    r->fd = -1;
-    r->max_size = max_size;
-    r->path = strdup(path);
-    r->lease = strdup(lease);
-    r->filling = new_buffer();
-    r->writing = new_buffer();
-    if (asprintf(&r->old_path, "%s.1", path) < 0)
-        r->old_path = NULL;
-    if (!r->path || !r->old_path || !r->lease || !r->filling || !r->writing)
+    w->fd = -1;
+    w->max_size = max_size;
+    w->path = strdup(path);
+    w->lease = strdup(lease);
+    w->filling = new_buffer();
+    w->writing = new_buffer();
+    if (asprintf(&w->old_path, "%s.1", path) < 0)
+        w->old_path = NULL;
+    if (!w->path || !w->old_path || !w->lease || !w->filling || !w->writing)
         return -ENOMEM;
-    int s = trace_file_check_old(r->old_path); /* fail now, not at the first rotation */
+    int r = trace_file_check_old(w->old_path); /* fail now, not at the first rotation */
 
-    if (s == 0)
-        s = open_file(r);
-    return s == 0 && r->size > max_size / 2 ? rotate_file(r) : s;
+    if (r == 0)
+        r = open_file(w);
+    return r == 0 && w->size > max_size / 2 ? rotate_file(w) : r;
 }
 
 int trace_writer_new(const char *path, uint64_t max_size, const char *lease, const struct lease *state,
                      struct trace_writer **ret)
 {
-    struct trace_writer *r = calloc(1, sizeof *r);
+    struct trace_writer *w = calloc(1, sizeof *w);
 
-    if (!r)
+    if (!w)
         return -ENOMEM;
-    int s = writer_init(r, path, max_size, lease);
+    int r = writer_init(w, path, max_size, lease);
 
-    if (s == 0) {
-        open_segment(r, TRACE_SEGMENT_START, state);
-        s = thread_start(&r->thread, writer_thread, r, THREAD_DEFAULT_STACK);
+    if (r == 0) {
+        open_segment(w, TRACE_SEGMENT_START, state);
+        r = thread_start(&w->thread, writer_thread, w, THREAD_DEFAULT_STACK);
     }
-    if (s < 0) {
-        writer_free(r);
-        return s;
+    if (r < 0) {
+        writer_free(w);
+        return r;
     }
-    *ret = r;
+    *ret = w;
     return 0;
 }
 
-void trace_writer_end(struct trace_writer *r, uint64_t timeout_ns)
+void trace_writer_end(struct trace_writer *w, uint64_t timeout_ns)
 {
-    if (!r)
+    if (!w)
         return;
-    thread_lock(&r->thread);
-    if (!r->broken && sizeof r->filling->text - r->filling->length >= sizeof end_line) {
-        memcpy(r->filling->text + r->filling->length, end_line, sizeof end_line - 1);
-        r->filling->length += sizeof end_line - 1;
+    thread_lock(&w->thread);
+    if (!w->broken && sizeof w->filling->text - w->filling->length >= sizeof end_line) {
+        memcpy(w->filling->text + w->filling->length, end_line, sizeof end_line - 1);
+        w->filling->length += sizeof end_line - 1;
     }
-    thread_unlock(&r->thread);
-    if (thread_end(&r->thread, timeout_ns))
-        writer_free(r);
+    thread_unlock(&w->thread);
+    if (thread_end(&w->thread, timeout_ns))
+        writer_free(w);
 }

@@ -15,7 +15,7 @@ struct trace_writer;
 
 struct trace_writer_counts {
     uint64_t recorded, dropped; /* steps handed over, and those among them that were lost */
-    int error;                  /* negative errno of the last write; 0: it went well */
+    int error;                  /* negative errno of the last write; 0: it succeeded */
 };
 
 /*

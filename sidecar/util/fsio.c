@@ -46,7 +46,7 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
     return 0;
 }
 
-static int write_all(int fd, const char *text, size_t length)
+int fsio_write_all(int fd, const char *text, size_t length)
 {
     while (length > 0) {
         ssize_t n = TEMP_FAILURE_RETRY(write(fd, text, length));
@@ -79,7 +79,7 @@ int fsio_replace(const char *path, const char *text, size_t length, unsigned mod
 
     if (fd < 0)
         return -errno;
-    int r = write_all(fd, text, length);
+    int r = fsio_write_all(fd, text, length);
 
     if (r == 0 && durable && fsync(fd) < 0)
         r = -errno;
@@ -122,7 +122,7 @@ int fsio_set(const char *path, const char *value)
 {
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
 
-    return fd < 0 ? -errno : write_all(fd, value, strlen(value));
+    return fd < 0 ? -errno : fsio_write_all(fd, value, strlen(value));
 }
 
 void fsio_empty_dir(const char *path)

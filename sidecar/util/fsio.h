@@ -31,6 +31,8 @@ __attribute__((format(printf, 3, 4))) int fsio_printf(const char *path, unsigned
  */
 int fsio_overwrite(const char *path, const char *text, size_t length);
 
+int fsio_write_all(int fd, const char *text, size_t length);
+
 /* Writes @value to a file of the kernel, in /proc or a cgroup. */
 int fsio_set(const char *path, const char *value);
 

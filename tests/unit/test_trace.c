@@ -349,7 +349,7 @@ static void test_mistakes(void **state)
     } bad[] = {
         {"", 1, "there is no such event"},
         {"elect at=1s", 1, "there is no such event"},
-        {"tick at=1", 6, "this is no value for the field"},
+        {"tick at=1", 9, "this is no value for the field"},
         {"tick at=1s op=3", 12, "there is no such field here"},
         {"read at=1s op=4294967296", 15, "this is no value for the field"},
         {"read at=1s answer=maybe", 19, "this is no value for the field"},
