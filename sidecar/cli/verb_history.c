@@ -6,8 +6,10 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
+#include "db/reason.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define SINCE_DEFAULT_NS (LEASE_NS_PER_S * 3600 * 24)
@@ -56,6 +58,11 @@ static const char *cell(const struct table *t, size_t row, size_t column, char *
     return buf;
 }
 
+static const char *explanation(const struct table *t, size_t row)
+{
+    return reason_explain_row(table_text(t, row, REASON), table_text(t, row, WHO));
+}
+
 static size_t first_shown(const struct table *t)
 {
     return t->rows > SHOWN_MAX ? t->rows - SHOWN_MAX : 0;
@@ -73,8 +80,12 @@ static int print_table(const struct table *t)
         struct libscols_line *line = scols_table_new_line(out, NULL);
 
         r = line ? 0 : -1;
-        for (size_t c = 0; r == 0 && c < COLUMNS; c++)
-            r = scols_line_set_data(line, c, cell(t, i, c, text, sizeof text));
+        for (size_t c = 0; r == 0 && c < COLUMNS; c++) {
+            cell(t, i, c, text, sizeof text);
+            if (c == REASON && explanation(t, i)[0])
+                strbuf_append(text, sizeof text, " (%s)", explanation(t, i));
+            r = scols_line_set_data(line, c, text);
+        }
     }
     if (r == 0)
         r = scols_print_table(out);
@@ -98,6 +109,7 @@ static int print_json(const struct table *t)
                                 number ? json_integer((json_int_t)epoch)
                                        : json_string(cell(t, i, c, text, sizeof text)));
         }
+        json_object_set_new(event, "explanation", json_string(explanation(t, i)));
         json_array_append_new(list, event);
     }
     return output_json(stdout, list);

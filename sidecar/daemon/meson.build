@@ -46,4 +46,5 @@ libdaemon = static_library('daemon',
   'reload.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
-daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar, dependencies: daemon_deps)
+daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar,
+  dependencies: daemon_deps)

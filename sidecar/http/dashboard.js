@@ -1,16 +1,16 @@
 "use strict";
-// Shows /status.json, again and again while somebody looks. What others wrote becomes text nodes only, never HTML.
+// Polls /status.json while the page is visible. Untrusted text becomes text nodes only, never HTML.
 
-const PAUSE_MS = 2000, FIRST_PAUSE_MS = 400, PATIENCE_MS = 5000;
+const PAUSE_MS = 2000, FIRST_PAUSE_MS = 400, TIMEOUT_MS = 5000;
 const $ = (id) => document.getElementById(id);
 
 // ---- the document
 
-// Makes the children of a node as wanted: a text, or [tag, attributes, ...children]. Only what differs is touched: focus and
-// selection stay, and a screen reader hears what is new.
-function patch(parent, wanted) {
-  wanted = wanted.filter((w) => w !== null && w !== "");
-  wanted.forEach((w, i) => {
+// Updates the children of a node. Each is a text, or [tag, attributes, ...children]. Only differences are
+// applied, so focus and selection stay, and a screen reader announces only what is new.
+function patch(parent, children) {
+  children = children.filter((w) => w !== null && w !== "");
+  children.forEach((w, i) => {
     let node = parent.childNodes[i];
     const text = typeof w === "string";
     if (!node || (text ? node.nodeType !== Node.TEXT_NODE : node.localName !== w[0])) {
@@ -22,41 +22,44 @@ function patch(parent, wanted) {
       if (node.data !== w) node.data = w;
       return;
     }
-    const [, attributes, ...children] = w;
+    const [, attributes, ...inner] = w;
     for (const name of node.getAttributeNames()) if (!(name in attributes)) node.removeAttribute(name);
-    for (const [name, value] of Object.entries(attributes)) if (node.getAttribute(name) !== value) node.setAttribute(name, value);
-    patch(node, children);
+    for (const [name, value] of Object.entries(attributes))
+      if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+    patch(node, inner);
   });
-  while (parent.childNodes.length > wanted.length) parent.lastChild.remove();
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
 }
 
 const cell = (kind, ...children) => ["td", { role: "cell", ...(kind ? { class: kind } : {}) }, ...children];
-const labelled = (label, kind, text) => ["td", { role: "cell", class: kind, ...(text ? { "data-label": label } : {}) }, text];
+const labelled = (label, kind, text) =>
+  ["td", { role: "cell", class: kind, ...(text ? { "data-label": label } : {}) }, text];
 const badge = (kind, text) => ["span", { class: "badge " + kind }, text];
 const command = (text) => ["code", {}, text];
 
-// ---- words
+// ---- texts
 
-function lasts(s) {
+function duration(s) {
   if (s < 1) return "0 s";
   if (s < 120) return `${Math.floor(s)} s`;
   if (s < 7200) return `${Math.floor(s / 60)} min`;
   if (s < 172800) return `${Math.floor(s / 3600)} h`;
   return `${Math.floor(s / 86400)} days`;
 }
-const capital = (text) => text.replace(/^./, (c) => c.toUpperCase());
-const ago = (s) => (s < 2 ? "now" : `${lasts(s)} ago`);
+const capitalize = (text) => text.replace(/^./, (c) => c.toUpperCase());
+const ago = (s) => (s < 2 ? "now" : `${duration(s)} ago`);
 const seconds = (at) => Date.parse(at.replace(" ", "T") + "Z") / 1000; // all times are UTC
-const between = (from, to) => lasts(Math.max(0, seconds(to) - seconds(from)));
+const between = (from, to) => duration(Math.max(0, seconds(to) - seconds(from)));
 const clock = (at) => at.slice(11, 19);
-// Today's without the date.
+// Omits the date if it is today.
 const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at.slice(0, 19)) + " UTC";
 
 // ---- the parts
 
 function verdict(s) {
   const leader = s.members.find((m) => m.name === s.holder);
-  const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`), " on any host: it says what is wrong, and what to do."];
+  const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`),
+    " on any host: it says what is wrong, and what to do."];
   const began = s.since && `began at ${when(s.since, s.now)} (${between(s.since, s.now)} ago)`;
   const facts = `Epoch ${s.epoch} ${began || "is the current one"}`;
   if (s.state === "nobody" && typeof s.retired_by === "string")
@@ -70,62 +73,77 @@ function verdict(s) {
   switch (s.state) {
     case "leads":
       return [leader?.starting || s.write_stall ? "warn" : "good",
-        s.write_stall ? capital(s.write_stall.text) : `${s.holder} leads`, [
+        s.write_stall ? capitalize(s.write_stall.text) : `${s.holder} leads`, [
         facts, leader?.starting ? ". Its controller is starting." : ".",
         s.redirect ? " " : null, s.redirect ? ["a", { href: "redirect" }, "Open its user interface"] : null]];
-    case "starting": return ["warn", `${s.holder} is about to lead`, ["It has the lease, and starts its controller."]];
+    case "starting": return ["warn", `${s.holder} is about to lead`,
+      ["It has the lease, and starts its controller."]];
     case "stopping": return ["warn", `${s.holder} stops its controller`, ["Then another member may lead."]];
-    case "silent": return ["bad", `${s.holder} is silent`, ["It leads, and does not renew its lease. Another member takes over when the lease has run out."]];
+    case "silent": return ["bad", `${s.holder} is silent`,
+      ["It leads, and does not renew its lease. Another member takes over when the lease has run out."]];
     case "nobody": return ["bad", "Nobody leads", ["The controller runs nowhere. ", check]];
     default: return ["bad", "This sidecar cannot tell who leads", [
-      s.unwell === "the database does not answer" && s.database_heard_s !== null ? `The database has not answered for ${lasts(s.database_heard_s)}. `
-        : capital(s.unwell || s.write_stall.text) + ". ",
-      s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null, "Look at the page of another member."]];
+      s.unwell === "the database does not answer" && s.database_heard_s !== null
+        ? `The database has not answered for ${duration(s.database_heard_s)}. `
+        : capitalize(s.unwell || s.write_stall.text) + ". ",
+      s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null,
+      "Look at the page of another member."]];
   }
 }
 
 const ALARMS = {
   __proto__: null, // its keys come from the database
-  "regression": "The database lost commits: a crash, a restore, or a node that was bootstrapped with old data. Find out what the controller lost.",
-  "rogue": "A controller ran on a member that does not lead. Find who starts it: an enabled unit, cron, a person.",
+  "regression": "The database lost commits: a crash, a restore, or a node that was bootstrapped with " +
+    "old data. Find out what the controller lost.",
+  "rogue": "A controller ran on a member that does not lead. Find who starts it: " +
+    "an enabled unit, cron, a person.",
   "no-row": "The row of the lease is gone, and nobody can lead. Find out why, then run galera-lease init.",
   "double": "Two sidecars have the same name. Give one of them a name of its own.",
-  "lost": "Two sidecars have the same memory, as after a clone of a host, or the row of the lease is gone.",
+  "lost": "Two sidecars have the same memory, as after a clone of a host, " +
+    "or the row of the lease is gone.",
 };
 
 function notices(s) {
   const list = [];
-  for (const a of s.alarms)
-    list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`], ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`}. ${ALARMS[a.what] || ""}`]]);
+  for (const a of s.alarms) {
+    const reason = a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`;
+    list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`],
+      ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${reason}. ${ALARMS[a.what] || ""}`]]);
+  }
   if (s.history_read_s === null)
     list.push(["p", { class: "notice warn" }, ["strong", {}, "Open alarms are unknown."],
       ["span", {}, " The database has not given this sidecar the history yet."]]);
   if (s.alarms.length)
-    list.push(["p", { class: "notice bad" }, ["span", {}, "When you have looked into it: "], command(`galera-lease alarm ack --lease ${s.lease} --reason "..."`)]);
+    list.push(["p", { class: "notice bad" }, ["span", {}, "When you have looked into it: "],
+      command(`galera-lease alarm ack --lease ${s.lease} --reason "..."`)]);
   if (s.write_stall)
     list.push(["p", { class: "notice warn" },
-      ["strong", {}, `No write has arrived for ${lasts(s.write_stall.age_ms / 1000)}.`],
+      ["strong", {}, `No write has arrived for ${duration(s.write_stall.age_ms / 1000)}.`],
       ["span", {}, " If no schema change or backup is planned, run this on every database node: "],
       command("SHOW PROCESSLIST")]);
   if (s.hold)
-    list.push(["p", { class: "notice warn" }, ["strong", {}, `On hold until ${when(s.hold.until, s.now)}: no failover before.`],
-      ["span", {}, s.hold.reason ? ` ${s.hold.reason}. ` : " ", "To end it: "], command(`galera-lease unhold --lease ${s.lease}`)]);
+    list.push(["p", { class: "notice warn" },
+      ["strong", {}, `On hold until ${when(s.hold.until, s.now)}: no failover before.`],
+      ["span", {}, s.hold.reason ? ` ${s.hold.reason}. ` : " ", "To end it: "],
+      command(`galera-lease unhold --lease ${s.lease}`)]);
   if (s.unwell && s.state !== "unknown")
     list.push(["p", { class: "notice bad" }, ["strong", {}, `This sidecar is not well: ${s.unwell}.`]]);
   return list;
 }
 
-const STATES = { l: ["good", "leads"], f: ["unknown", "follows"], "-": ["bad", "not seen"], "?": ["warn", ""] };
+const STATES =
+  { l: ["good", "leads"], f: ["unknown", "follows"], "-": ["bad", "not seen"], "?": ["warn", ""] };
 
 function member(s, m) {
-  let [kind, word] = STATES[m.state];
-  if (m.role === "ended") [kind, word] = ["unknown", "ended"];
+  let [kind, label] = STATES[m.state];
+  if (m.role === "ended") [kind, label] = ["unknown", "ended"];
   const self = m.name === s.member;
-  const calm = m.state === "l" && !m.starting || m.comment === "Accepting heartbeats.";
+  const normal = m.state === "l" && !m.starting || m.comment === "Accepting heartbeats.";
   const name = m.page && !self ? ["a", { href: m.page, rel: "noreferrer" }, m.name] : m.name;
-  return ["tr", { role: "row", class: calm ? "calm" : "" },
-    cell("short", badge(m.starting ? "warn" : kind, m.starting ? "starting" : word || m.role)),
-    ["th", { role: "rowheader", scope: "row" }, name, self ? ["span", { class: "here" }, " (this one)"] : null],
+  return ["tr", { role: "row", class: normal ? "calm" : "" },
+    cell("short", badge(m.starting ? "warn" : kind, m.starting ? "starting" : label || m.role)),
+    ["th", { role: "rowheader", scope: "row" }, name,
+      self ? ["span", { class: "here" }, " (this one)"] : null],
     cell("comment", m.comment.startsWith(`${m.role}: `) ? m.comment.slice(m.role.length + 2) : m.comment),
     cell("address", m.address + (m.port ? `:${m.port}` : "")),
     labelled("version", "short", m.version),
@@ -133,17 +151,27 @@ function member(s, m) {
     labelled("seen", "number", self ? "now" : ago(m.seen_ms / 1000 + (s.members_read_s || 0)))];
 }
 
-// The leader, then who needs a look, then the others.
+// The leader first, then the members with a problem, then the others.
 const rank = (m) => "l?-f".indexOf(m.role === "ended" ? "f" : m.state);
 
 function members(s) {
-  const sorted = s.members.map((m, i) => [rank(m), i, m]).sort((a, b) => a[0] - b[0] || a[1] - b[1]).map((x) => x[2]);
+  const sorted = s.members.map((m, i) => [rank(m), i, m])
+    .sort((a, b) => a[0] - b[0] || a[1] - b[1]).map((x) => x[2]);
   patch($("members"), sorted.map((m) => member(s, m)));
   const ready = s.members.filter((m) => m.state === "f" && m.priority > 0).length;
   const old = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
-    : s.state === "unknown" ? `As the database said ${lasts(s.members_read_s)} ago.`
+    : s.state === "unknown" ? `As the database said ${duration(s.members_read_s)} ago.`
       : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
-  patch($("members-note"), [old || `${s.members.length} in all; ${s.hold ? "none takes over during the hold" : `${ready} could take over`}.`]);
+  const takeover = s.hold ? "none takes over during the hold" : `${ready} could take over`;
+  patch($("members-note"), [old || `${s.members.length} in all; ${takeover}.`]);
+}
+
+const explained = (text, explanation) => (explanation ? `${text} (${explanation})` : text);
+const roleText = (s) => explained(s.status.role, s.role_explanation);
+
+function reasonText(e) {
+  const reason = e.reason === "none" ? "" : explained(e.reason, e.explanation);
+  return [reason, e.who && `asked by ${e.who}`].filter(Boolean).join(", ");
 }
 
 function events(s) {
@@ -154,42 +182,38 @@ function events(s) {
       day = e.at.slice(0, 10);
       rows.push(["tr", { role: "row", class: "day" }, ["td", { role: "cell", colspan: "5" }, day]]);
     }
-    rows.push(["tr", { role: "row" }, cell("short", clock(e.at)), cell("short", e.member), cell("", e.alarm ? badge("bad", e.what) : e.what),
-      cell("reason", [e.reason === "none" ? "" : e.reason, e.who && `asked by ${e.who}`].filter(Boolean).join(", ")), labelled("epoch", "number", String(e.epoch))]);
+    rows.push(["tr", { role: "row" }, cell("short", clock(e.at)), cell("short", e.member),
+      cell("", e.alarm ? badge("bad", e.what) : e.what), cell("reason", reasonText(e)),
+      labelled("epoch", "number", String(e.epoch))]);
   }
   patch($("events"), rows);
-  patch($("events-note"), [s.history_read_s === null ? "Only those of this member: the history has not been read yet."
-    : s.state === "unknown" ? `Those of other members as the database had them ${lasts(s.history_read_s)} ago.` : s.events.length ? "" : "There are none."]);
-}
-
-const ELECTED = {
-  free: "it took the free lease", expired: "it took over an expired lease",
-  resume: "it kept the lease through a restart of its sidecar", adopt: "it adopted the running controller",
-};
-
-function roleText({ role, reason }) {
-  if (reason === "none" || reason === "start") return role;
-  if (!ELECTED[reason]) return `${role} (reason: ${reason})`;
-  return role === "leader" || role === "promoting" ? `${role} (${ELECTED[reason]})` : role;
+  patch($("events-note"), [
+    s.history_read_s === null ? "Only those of this member: the history has not been read yet."
+      : s.state === "unknown"
+        ? `Those of other members as the database had them ${duration(s.history_read_s)} ago.`
+        : s.events.length ? "" : "There are none."]);
 }
 
 function sidecar(s) {
   const t = s.status, rows = [];
-  const say = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, text]);
+  const addRow = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, text]);
   if (t) {
-    say("Role", roleText(t));
-    say("Why it does not lead", t.why_not_leader);
-    say("Database", s.database_heard_s === null ? "has never answered" : `answered ${lasts(s.database_heard_s)} ago`);
-    for (const e of t.endpoints) say(e.in_use ? "Endpoint in use" : "Endpoint", e.endpoint + (e.error ? `: ${e.error}` : ""));
-    say("Guardian", t.guardian ? "runs" : "does not run");
-    say("Files", t.drift);
-    say("Last error", t.last_error && `${t.last_error} (${lasts(seconds(s.now) - t.last_error_at)} ago)`);
+    addRow("Role", roleText(s));
+    addRow("Why it does not lead", t.why_not_leader);
+    addRow("Database",
+      s.database_heard_s === null ? "has never answered" : `answered ${duration(s.database_heard_s)} ago`);
+    for (const e of t.endpoints)
+      addRow(e.in_use ? "Endpoint in use" : "Endpoint", e.endpoint + (e.error ? `: ${e.error}` : ""));
+    addRow("Guardian", t.guardian ? "runs" : "does not run");
+    addRow("Files", t.drift);
+    addRow("Last error",
+      t.last_error && `${t.last_error} (${duration(seconds(s.now) - t.last_error_at)} ago)`);
   }
-  say("galera-lease", s.version);
+  addRow("galera-lease", s.version);
   patch($("sidecar"), rows);
 }
 
-// ---- all of it
+// ---- the whole page
 
 const COLOURS = { good: "#1a8a43", warn: "#d98200", bad: "#d3222f", unknown: "#78828d" };
 
@@ -197,7 +221,8 @@ function headline(kind, text, detail) {
   if ($("verdict").className !== kind) $("verdict").className = kind;
   patch($("headline"), [text]);
   patch($("detail"), detail);
-  const icon = `data:image/svg+xml,<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 8 8"><circle cx="4" cy="4" r="4" fill="${COLOURS[kind].replace("#", "%23")}"/></svg>`;
+  const icon = `data:image/svg+xml,<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 8 8">` +
+    `<circle cx="4" cy="4" r="4" fill="${COLOURS[kind].replace("#", "%23")}"/></svg>`;
   const link = document.querySelector("link[rel=icon]");
   if (link.getAttribute("href") !== icon) link.setAttribute("href", icon);
 }
@@ -217,27 +242,30 @@ function show(s) {
 
 let last = null;
 
-function lost() {
+function showNoAnswer() {
   document.body.className = "old-database old-sidecar";
   document.title = "No answer – " + (last ? last.lease : "galera-lease");
   headline("bad", "This sidecar does not answer", [
-    last ? `What stands below is from ${clock(last.now)} UTC. ` : null, "It is asked again and again. Look at the page of another member."]);
+    last ? `What stands below is from ${clock(last.now)} UTC. ` : null,
+    "It is asked again and again. Look at the page of another member."]);
 }
 
-async function look() {
+async function refresh() {
   let pause = PAUSE_MS;
   try {
-    const reply = await fetch("status.json", { credentials: "omit", signal: AbortSignal.timeout(PATIENCE_MS) });
+    const reply = await fetch("status.json",
+      { credentials: "omit", signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (!reply.ok) throw new Error(reply.status);
     last = await reply.json();
     show(last);
-    if (last.history_read_s === null && last.state !== "unknown") pause = FIRST_PAUSE_MS; // it is being read now
+    // The history is being read now.
+    if (last.history_read_s === null && last.state !== "unknown") pause = FIRST_PAUSE_MS;
   } catch (error) {
     console.warn(error);
-    lost();
+    showNoAnswer();
   }
-  if (!document.hidden) setTimeout(look, pause);
-  else document.addEventListener("visibilitychange", look, { once: true }); // nobody looks: nothing is asked
+  if (!document.hidden) setTimeout(refresh, pause);
+  else document.addEventListener("visibilitychange", refresh, { once: true }); // no polling while hidden
 }
 
-look();
+refresh();

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "db/member_status.h"
+#include "db/reason.h"
 #include "http/dashboard.h"
 #include "http/view_json.h"
 #include "util/cleanup.h"
@@ -177,16 +178,25 @@ static bool is_kind(const struct table *t, size_t row, const char *kind)
     return strcmp(table_text(t, row, KIND), kind) == 0;
 }
 
-static json_t *event_json(const struct table *t, size_t row)
+/* @text: the columns AT to WHO. */
+static json_t *event_json(const char *const text[], uint64_t epoch, bool alarm, bool stored)
 {
+    return json_pack("{s:o, s:o, s:I, s:o, s:o, s:s, s:o, s:b, s:b}", "at", text_json(text[AT]), "member",
+                     text_json(text[MEMBER]), "epoch", (json_int_t)epoch, "what", text_json(text[WHAT]),
+                     "reason", text_json(text[REASON]), "explanation",
+                     reason_explain_row(text[REASON], text[WHO]), "who", text_json(text[WHO]), "alarm", alarm,
+                     "stored", stored);
+}
+
+static json_t *row_json(const struct table *t, size_t row)
+{
+    const char *text[COLUMNS];
     uint64_t epoch = 0;
 
+    for (size_t column = 0; column < COLUMNS; column++)
+        text[column] = table_text(t, row, column);
     table_u64(t, row, EPOCH, &epoch);
-    return json_pack("{s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:b}", "at", text_json(table_text(t, row, AT)),
-                     "member", text_json(table_text(t, row, MEMBER)), "epoch", (json_int_t)epoch, "what",
-                     text_json(table_text(t, row, WHAT)), "reason", text_json(table_text(t, row, REASON)),
-                     "who", text_json(table_text(t, row, WHO)), "alarm",
-                     strcmp(table_text(t, row, ALARM), "1") == 0, "stored", true);
+    return event_json(text, epoch, strcmp(text[ALARM], "1") == 0, true);
 }
 
 static json_t *alarms_json(const struct context *s)
@@ -196,7 +206,7 @@ static json_t *alarms_json(const struct context *s)
 
     for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "alarm"))
-            json_array_append_new(list, event_json(t, i));
+            json_array_append_new(list, row_json(t, i));
     return list;
 }
 
@@ -238,7 +248,6 @@ static json_t *events_json(const struct context *s)
 {
     _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
     const struct table *t = &s->d->history.table;
-    const struct dashboard_events *own_events = &s->d->own_events;
     json_t *sorted = json_array();
     size_t count = 0;
 
@@ -247,19 +256,22 @@ static json_t *events_json(const struct context *s)
             continue;
         snprintf(list[count].at, TIME_MAX, "%s", table_text(t, i, AT));
         table_u64(t, i, NUMBER, &list[count].number);
-        list[count++].json = event_json(t, i);
+        list[count++].json = row_json(t, i);
     }
-    for (size_t i = 0; list && i < own_events->count; i++) {
+    for (size_t i = 0; list && i < s->d->own_events.count; i++) {
+        const struct dashboard_event *own = &s->d->own_events.list[i];
         struct event *e = &list[count];
+        const char *text[COLUMNS] = {[AT] = e->at,
+                                     [MEMBER] = s->v->site.member,
+                                     [WHAT] = own->what,
+                                     [REASON] = own->reason,
+                                     [WHO] = ""};
 
-        time_text(own_events->list[i].at_ms, e->at);
-        if (is_stored(s, e->at, own_events->list[i].what))
+        time_text(own->at_ms, e->at);
+        if (is_stored(s, e->at, own->what))
             continue;
         e->number = UINT64_MAX - i;
-        e->json = json_pack("{s:s, s:s, s:I, s:s, s:o, s:s, s:b, s:b}", "at", e->at, "member",
-                            s->v->site.member, "epoch", (json_int_t)own_events->list[i].epoch, "what",
-                            own_events->list[i].what, "reason", text_json(own_events->list[i].reason), "who",
-                            "", "alarm", own_events->list[i].alarm, "stored", false);
+        e->json = event_json(text, own->epoch, own->alarm, false);
         count++;
     }
     if (list)
@@ -298,7 +310,17 @@ static json_t *since_json(const struct context *s)
     return json_string("");
 }
 
-/* ---------------------------------------------------------------- all of it */
+/* ---------------------------------------------------------------- the whole object */
+
+/* The core keeps the reason of an election after the member has stopped leading. It is not shown then. */
+static const char *role_explanation(const struct view *v)
+{
+    bool elected = v->reason == LEASE_REASON_FREE || v->reason == LEASE_REASON_EXPIRED ||
+                   v->reason == LEASE_REASON_RESUME || v->reason == LEASE_REASON_ADOPT;
+    bool leads = v->role == LEASE_LEADER || v->role == LEASE_PROMOTING;
+
+    return v->reason == LEASE_REASON_START || (elected && !leads) ? "" : reason_explain(v->reason);
+}
 
 static json_t *dashboard_object(const struct context *s)
 {
@@ -332,6 +354,7 @@ static json_t *dashboard_object(const struct context *s)
     json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->v->row));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
+    json_object_set_new(root, "role_explanation", json_string(role_explanation(s->v)));
     json_object_set_new(root, "status", json_pack("o?", view_json_at(s->v, s->now)));
     return root;
 }

@@ -10,7 +10,7 @@ LEADS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2
 
 
 def call(function, argument):
-    definitions = SCRIPT.rsplit("look();", 1)[0]
+    definitions = SCRIPT.rsplit("refresh();", 1)[0]
     program = f"{definitions}console.log(JSON.stringify({function}({json.dumps(argument)})));"
     return json.loads(subprocess.check_output(["node"], input=program, text=True))
 
@@ -23,15 +23,21 @@ def test_the_epoch_is_in_a_sentence(since, expected):
     assert "".join(filter(None, call("verdict", LEADS | {"since": since})[2])) == expected
 
 
-@pytest.mark.parametrize("role, reason, expected", [
-    ("leader", "free", "leader (it took the free lease)"),
-    ("leader", "expired", "leader (it took over an expired lease)"),
-    ("follower", "free", "follower"),
-    ("follower", "start", "follower"),
-    ("demoting", "step-down", "demoting (reason: step-down)"),
+@pytest.mark.parametrize("explanation, expected", [
+    ("it took the free lease", "leader (it took the free lease)"),
+    ("", "leader"),
 ])
-def test_the_reason_of_a_role_is_explained(role, reason, expected):
-    assert call("roleText", {"role": role, "reason": reason}) == expected
+def test_the_reason_of_a_role_is_explained(explanation, expected):
+    assert call("roleText", {"status": {"role": "leader"}, "role_explanation": explanation}) == expected
+
+
+@pytest.mark.parametrize("reason, explanation, who, expected", [
+    ("free", "it took the free lease", "", "free (it took the free lease)"),
+    ("none", "", "", ""),
+    ("new disk", "", "ops@x", "new disk, asked by ops@x"),
+])
+def test_the_reason_of_an_event_is_explained(reason, explanation, who, expected):
+    assert call("reasonText", {"reason": reason, "explanation": explanation, "who": who}) == expected
 
 
 def test_unknown_alarms_are_not_shown_as_none():

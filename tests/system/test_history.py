@@ -86,6 +86,8 @@ def test_history_records_step_down(three):
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
     assert table.startswith("AT") and "new disk" in table
+    assert "free (it took the free lease)" in table
+    assert {e["explanation"] for e in events if e["what"] == "leading"} == {"it took the free lease"}
     assert leader.cli("history", "--since", "soon").returncode == 2
 
 

@@ -44,6 +44,7 @@ unit_tests = {
   'parse': {'deps': [util_dep]},
   'plan': {'deps': [cli_dep]},
   'poller': {'deps': [monitor_dep]},
+  'reason': {'deps': [db_dep, core_dep]},
   'sandbox': {'deps': [cli_dep]},
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},

@@ -207,6 +207,43 @@ static void test_events_are_merged_newest_first(void **state)
     assert_string_equal(text_of(entry("events", 3), "who"), "ops@x");
 }
 
+static void test_reasons_of_events_are_explained(void **state)
+{
+    (void)state;
+    add_history("event", "2026-01-02 03:04:04.000", "m1", "leading", "free", "");
+    add_history("event", "2026-01-02 03:04:03.000", "m2", "asked: switchover", "deadline", "ops@x");
+    add_own_event(UINT64_C(1767323045200), "demoting");
+    strcpy(dashboard.own_events.list[0].reason, "deadline");
+    render();
+    assert_string_equal(text_of(entry("events", 0), "explanation"), "it could not renew the lease in time");
+    assert_string_equal(text_of(entry("events", 1), "reason"), "free");
+    assert_string_equal(text_of(entry("events", 1), "explanation"), "it took the free lease");
+    assert_string_equal(text_of(entry("events", 2), "explanation"), "");
+}
+
+static void test_reason_of_the_role_is_explained_while_it_applies(void **state)
+{
+    static const struct {
+        enum lease_role role;
+        enum lease_reason reason;
+        const char *expected;
+    } cases[] = {
+        {LEASE_LEADER, LEASE_REASON_FREE, "it took the free lease"},
+        {LEASE_LEADER, LEASE_REASON_EXPIRED, "it took over an expired lease"},
+        {LEASE_FOLLOWER, LEASE_REASON_FREE, ""},
+        {LEASE_FOLLOWER, LEASE_REASON_START, ""},
+        {LEASE_DEMOTING, LEASE_REASON_STEP_DOWN, "an operator asked it to give up the lease"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        view.role = cases[i].role;
+        view.reason = cases[i].reason;
+        render();
+        assert_string_equal(text_of(rendered, "role_explanation"), cases[i].expected);
+    }
+}
+
 static void test_alarms_and_hold_are_shown(void **state)
 {
     (void)state;
@@ -278,6 +315,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_state_follows_the_holder, setup, teardown),
         cmocka_unit_test_setup_teardown(test_own_row_shows_the_current_state, setup, teardown),
         cmocka_unit_test_setup_teardown(test_events_are_merged_newest_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_reasons_of_events_are_explained, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_reason_of_the_role_is_explained_while_it_applies, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_alarms_and_hold_are_shown, setup, teardown),
         cmocka_unit_test_setup_teardown(test_table_with_wrong_columns_is_ignored, setup, teardown),
     };
