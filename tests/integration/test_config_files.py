@@ -4,7 +4,7 @@ import os
 
 import pytest
 from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, give, mkdir, write
-from program import VALID_CONFIG, run
+from program import VALID_CONFIG, needs_root, run
 
 
 def hook_group_writable(d):
@@ -140,6 +140,7 @@ def test_unsafe_hook_is_refused(directory, prepare, path, reason):
                                                                            "DIR")) == (2, "", message + "\n")
 
 
+@needs_root  # only a sticky directory of root is safe
 def test_safe_hooks_are_accepted(directory):
     write(directory / "safe", 0o750)
     (directory / "link").symlink_to("safe")
