@@ -14,20 +14,26 @@ static bool derives_from_ttl(const struct option_row *o)
     return (o->flags & OPTION_TIMING) && strcmp(o->name, "ttl") != 0;
 }
 
-void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret)
+static void default_times(uint64_t ttl_ns, bool watchdog, struct lease_timing *ret)
 {
-    const char *watchdog = "off";
     uint64_t margin_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
 
     lease_timing_defaults(ttl_ns, ret);
-    config_lookup_string(&r->file, "watchdog", &watchdog);
-    if (strcmp(watchdog, "off") != 0 && ret->margin_ns < margin_ns)
+    if (watchdog && ret->margin_ns < margin_ns)
         ret->margin_ns = margin_ns;
+}
+
+void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret)
+{
+    const char *watchdog = "off";
+
+    config_lookup_string(&r->file, "watchdog", &watchdog);
+    default_times(ttl_ns, strcmp(watchdog, "off") != 0, ret);
 }
 
 void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
 {
-    lease_timing_defaults(ttl_ns, ret);
+    default_times(ttl_ns, config_wants_watchdog(c), ret);
     for (size_t i = 0; i < option_row_count; i++)
         if (derives_from_ttl(&option_rows[i]) && c->origins[i].line != 0)
             *option_time(ret, &option_rows[i]) = *option_time(&c->timing, &option_rows[i]);

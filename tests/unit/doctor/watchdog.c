@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "util/format.h"
 
 static void load(const char *times)
 {
@@ -128,10 +129,23 @@ static void test_check_reports_the_sidecars_fault(void **state)
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
 }
 
+/* With a watchdog, the default margin of a short ttl is larger. */
+static void test_advised_ttl_counts_the_watchdogs_margin(void **state)
+{
+    (void)state;
+    for (uint64_t stall_ns = LEASE_NS_PER_S; stall_ns <= 10 * LEASE_NS_PER_S;
+         stall_ns += LEASE_NS_PER_S / 2) {
+        load("");
+        load(FORMAT(32, "ttl = \"%us\";", (unsigned)doctor_ttl_needed_s(&config, stall_ns)));
+        assert_true(lease_timing_silent_ns(&config.timing) >= stall_ns);
+    }
+}
+
 int doctor_watchdog_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_advised_times_fit),
+        cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
         cmocka_unit_test(test_advice_for_the_default_times),
         cmocka_unit_test(test_advice_when_no_times_fit),
         cmocka_unit_test(test_check_warns_before_the_restart),
