@@ -33,25 +33,25 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void step(bool kept)
+static void step(bool traced)
 {
     struct lease_commands commands;
     struct lease_event e;
 
     member_event(&member, &e);
     lease_step(&member.lease, &e, &commands);
-    if (!kept)
+    if (!traced)
         return;
     length = (size_t)trace_step_print(&e, &commands, text, sizeof text);
     ring_put(&ring, text, length, &member.lease);
 }
 
-static void lead(void)
+static void step_only(void)
 {
     step(false);
 }
 
-static void keep(void)
+static void step_and_trace(void)
 {
     step(true);
 }
@@ -72,13 +72,13 @@ static void row(const char *what, bool follows, unsigned batch, void (*run)(void
         step(false);
     ring_init(&ring, "cmon", &member.lease);
     for (unsigned b = 0; b < BATCHES; b++) {
-        double begun = now_ns();
+        double start_ns = now_ns();
 
         for (unsigned i = 0; i < batch; i++) {
             run();
             bytes += (double)length;
         }
-        ns[b] = (now_ns() - begun) / batch;
+        ns[b] = (now_ns() - start_ns) / batch;
     }
     qsort(ns, BATCHES, sizeof ns[0], compare);
     printf("%s|%.0f|%.0f|%.0f|ns|%u|batches of %u steps, the middle half of them", what, ns[BATCHES / 4],
@@ -95,10 +95,10 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
 
 int main(void)
 {
-    row("a step of the core, following", true, BATCH, lead);
-    row("a step of the core, leading", false, BATCH, lead);
-    row("... and kept in memory, following", true, BATCH, keep);
-    row("... and kept in memory, leading", false, BATCH, keep);
+    row("a step of the core, following", true, BATCH, step_only);
+    row("a step of the core, leading", false, BATCH, step_only);
+    row("... and kept in memory, following", true, BATCH, step_and_trace);
+    row("... and kept in memory, leading", false, BATCH, step_and_trace);
     row("the whole state as text, once a segment", false, 20, open_segment);
     printf("the memory that it is kept in|%zu|%zu|%zu|bytes|1|\n", sizeof ring, sizeof ring, sizeof ring);
     return 0;

@@ -6,12 +6,12 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* If the condition is false, prints the source line and ends the program. */
-#define FUZZ_MUST(cond) ((cond) ? (void)0 : fuzz_broken(#cond, __FILE__, __LINE__))
+#define FUZZ_ASSERT(cond) ((cond) ? (void)0 : fuzz_assert_failed(#cond, __FILE__, __LINE__))
 
 #include <stdio.h>
 #include <stdlib.h>
 
-static inline _Noreturn void fuzz_broken(const char *what, const char *file, int line)
+static inline _Noreturn void fuzz_assert_failed(const char *what, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: does not hold: %s\n", file, line, what);
     abort();

@@ -26,13 +26,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int r = config_load(path, any_hook, &config, &errors);
 
     close(fd);
-    FUZZ_MUST(errors.count <= CONFIG_ERRORS_MAX);
-    FUZZ_MUST((r == 0) == (errors.count == 0));
+    FUZZ_ASSERT(errors.count <= CONFIG_ERRORS_MAX);
+    FUZZ_ASSERT((r == 0) == (errors.count == 0));
     if (r != 0)
         return 0;
-    FUZZ_MUST(lease_timing_check(&config.timing) == LEASE_TIMING_OK);
-    FUZZ_MUST(config.endpoint_count >= 1 && config.endpoint_count <= CONFIG_ENDPOINTS_MAX);
-    FUZZ_MUST(config.name[0] != '\0' && strlen(config.name) <= LEASE_NAME_MAX);
-    FUZZ_MUST(config.member[0] != '\0' && strlen(config.member) <= LEASE_NAME_MAX);
+    FUZZ_ASSERT(lease_timing_check(&config.timing) == LEASE_TIMING_OK);
+    FUZZ_ASSERT(config.endpoint_count >= 1 && config.endpoint_count <= CONFIG_ENDPOINTS_MAX);
+    FUZZ_ASSERT(config.name[0] != '\0' && strlen(config.name) <= LEASE_NAME_MAX);
+    FUZZ_ASSERT(config.member[0] != '\0' && strlen(config.member) <= LEASE_NAME_MAX);
     return 0;
 }

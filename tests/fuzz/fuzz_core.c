@@ -85,10 +85,10 @@ static void take_nonce(struct world *w, struct input *in, struct lease_nonce *re
 
 static uint64_t take_duration(struct input *in, uint64_t ttl_ns)
 {
-    static const uint64_t odd[] = {0, 1, LEASE_HOLD_MAX_NS, UINT64_MAX / 2, UINT64_MAX - 1, UINT64_MAX};
+    static const uint64_t extremes[] = {0, 1, LEASE_HOLD_MAX_NS, UINT64_MAX / 2, UINT64_MAX - 1, UINT64_MAX};
     uint8_t b = take(in);
 
-    return b >= 0xf8 ? odd[b % 6] : ttl_ns / 64 * b;
+    return b >= 0xf8 ? extremes[b % 6] : ttl_ns / 64 * b;
 }
 
 /* A host's clocks only go forward. The input decides how far each clock moves. */
@@ -341,16 +341,16 @@ static void step(struct world *w, struct lease_event *e)
     again = w->lease;
     lease_step(&w->lease, e, &commands);
     lease_step(&again, e, &same);
-    FUZZ_MUST(memcmp(&again, &w->lease, sizeof again) == 0);
-    FUZZ_MUST(commands.count == same.count && commands.count <= LEASE_COMMANDS_MAX);
-    FUZZ_MUST(memcmp(commands.list, same.list, commands.count * sizeof commands.list[0]) == 0);
+    FUZZ_ASSERT(memcmp(&again, &w->lease, sizeof again) == 0);
+    FUZZ_ASSERT(commands.count == same.count && commands.count <= LEASE_COMMANDS_MAX);
+    FUZZ_ASSERT(memcmp(commands.list, same.list, commands.count * sizeof commands.list[0]) == 0);
     struct lease_now wake = lease_next_wakeup(&w->lease);
 
-    FUZZ_MUST(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
-    FUZZ_MUST(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX &&
-              lease_status_text(lease_status(&w->lease)) != NULL);
-    FUZZ_MUST(lease_stall_ns(&w->lease) <= w->now.fast_ns);
-    FUZZ_MUST(lease_stall_cover(&w->lease) != LEASE_COVER_READY || w->lease.holding);
+    FUZZ_ASSERT(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
+    FUZZ_ASSERT(lease_rank(&w->lease) <= LEASE_MEMBERS_MAX &&
+                lease_status_text(lease_status(&w->lease)) != NULL);
+    FUZZ_ASSERT(lease_stall_ns(&w->lease) <= w->now.fast_ns);
+    FUZZ_ASSERT(lease_stall_cover(&w->lease) != LEASE_COVER_READY || w->lease.holding);
     note_commands(w, &commands);
 }
 

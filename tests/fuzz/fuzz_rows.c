@@ -13,21 +13,21 @@
 
 static void check_text(const char *text, size_t size)
 {
-    FUZZ_MUST(memchr(text, '\0', size) != NULL);
+    FUZZ_ASSERT(memchr(text, '\0', size) != NULL);
     for (size_t length; *text; text += length) {
         length = utf8_printable(text);
-        FUZZ_MUST(length > 0);
+        FUZZ_ASSERT(length > 0);
     }
 }
 
 static void check_name(const char *name)
 {
-    FUZZ_MUST(name[0] == '\0' || rows_name_ok(name));
+    FUZZ_ASSERT(name[0] == '\0' || rows_name_ok(name));
 }
 
 static void check_lease(const struct table *table)
 {
-    static const struct lease_nonce nobody;
+    static const struct lease_nonce no_nonce;
     struct lease_row row;
 
     if (!rows_lease_decode(table, 0, &row))
@@ -35,9 +35,9 @@ static void check_lease(const struct table *table)
     check_name(row.holder);
     check_name(row.target);
     check_name(row.retired_by);
-    FUZZ_MUST(row.version.epoch <= LEASE_EPOCH_MAX && row.version.counter <= LEASE_EPOCH_MAX);
-    FUZZ_MUST(row.ttl_ms != 0 && row.state <= LEASE_ROW_HANDOVER);
-    FUZZ_MUST(row.state != LEASE_ROW_FREE || memcmp(&row.version.nonce, &nobody, sizeof nobody) == 0);
+    FUZZ_ASSERT(row.version.epoch <= LEASE_EPOCH_MAX && row.version.counter <= LEASE_EPOCH_MAX);
+    FUZZ_ASSERT(row.ttl_ms != 0 && row.state <= LEASE_ROW_HANDOVER);
+    FUZZ_ASSERT(row.state != LEASE_ROW_FREE || memcmp(&row.version.nonce, &no_nonce, sizeof no_nonce) == 0);
 }
 
 static void check_member(const struct table *table)
@@ -46,7 +46,7 @@ static void check_member(const struct table *table)
 
     if (!rows_member_decode(table, 0, &m))
         return;
-    FUZZ_MUST(rows_name_ok(m.member.name));
+    FUZZ_ASSERT(rows_name_ok(m.member.name));
     check_text(m.address, sizeof m.address);
     check_text(m.role, sizeof m.role);
     check_text(m.why_not, sizeof m.why_not);
@@ -65,8 +65,8 @@ static void check_request(const struct table *table)
     check_name(q.target);
     check_text(q.who, sizeof q.who);
     check_text(q.reason, sizeof q.reason);
-    FUZZ_MUST(q.id != 0 && (q.action != ACTION_SWITCHOVER || q.target[0] != '\0'));
-    FUZZ_MUST(q.action != ACTION_HOLD || q.hold_ms != 0);
+    FUZZ_ASSERT(q.id != 0 && (q.action != ACTION_SWITCHOVER || q.target[0] != '\0'));
+    FUZZ_ASSERT(q.action != ACTION_HOLD || q.hold_ms != 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -10,10 +10,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char boot[CLOCKS_BOOT_ID_SIZE], again[STATE_TEXT_MAX];
     int r = state_decode((const char *)data, size, &record, boot);
 
-    FUZZ_MUST(r == STATE_OK || r == STATE_DAMAGED || r == STATE_OTHER_VERSION);
+    FUZZ_ASSERT(r == STATE_OK || r == STATE_DAMAGED || r == STATE_OTHER_VERSION);
     if (r == STATE_OK) {
-        FUZZ_MUST(state_encode(&record, boot, again) == size);
-        FUZZ_MUST(memcmp(again, data, size) == 0);
+        FUZZ_ASSERT(state_encode(&record, boot, again) == size);
+        FUZZ_ASSERT(memcmp(again, data, size) == 0);
     }
     return 0;
 }

@@ -11,13 +11,13 @@ static void check_event(const char *line)
     struct trace_error error = {0};
 
     if (trace_event_parse(line, &event, &error) < 0) {
-        FUZZ_MUST(error.what != NULL && error.column >= 1);
+        FUZZ_ASSERT(error.what != NULL && error.column >= 1);
         return;
     }
-    FUZZ_MUST(trace_event_print(&event.event, text, sizeof text) > 0);
-    FUZZ_MUST(trace_event_parse(text, &again, &error) == 0);
-    FUZZ_MUST(trace_event_print(&again.event, second, sizeof second) > 0);
-    FUZZ_MUST(strcmp(text, second) == 0);
+    FUZZ_ASSERT(trace_event_print(&event.event, text, sizeof text) > 0);
+    FUZZ_ASSERT(trace_event_parse(text, &again, &error) == 0);
+    FUZZ_ASSERT(trace_event_print(&again.event, second, sizeof second) > 0);
+    FUZZ_ASSERT(strcmp(text, second) == 0);
 }
 
 static void check_command(const char *line)
@@ -27,14 +27,14 @@ static void check_command(const char *line)
     struct trace_error error = {0};
 
     if (trace_command_parse(line, &command, &error) < 0) {
-        FUZZ_MUST(error.what != NULL && error.column >= 1);
+        FUZZ_ASSERT(error.what != NULL && error.column >= 1);
         return;
     }
-    FUZZ_MUST(trace_command_print(&command, text, sizeof text) > 0);
-    FUZZ_MUST(trace_command_parse(text, &again, &error) == 0);
-    FUZZ_MUST(memcmp(&again, &command, sizeof again) == 0);
-    FUZZ_MUST(trace_command_print(&again, second, sizeof second) > 0);
-    FUZZ_MUST(strcmp(text, second) == 0);
+    FUZZ_ASSERT(trace_command_print(&command, text, sizeof text) > 0);
+    FUZZ_ASSERT(trace_command_parse(text, &again, &error) == 0);
+    FUZZ_ASSERT(memcmp(&again, &command, sizeof again) == 0);
+    FUZZ_ASSERT(trace_command_print(&again, second, sizeof second) > 0);
+    FUZZ_ASSERT(strcmp(text, second) == 0);
 }
 
 static void check_state(const char *line)
@@ -43,7 +43,7 @@ static void check_state(const char *line)
     struct trace_error error = {0};
 
     if (trace_state_parse(line, &lease, &error) < 0)
-        FUZZ_MUST(error.what != NULL);
+        FUZZ_ASSERT(error.what != NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

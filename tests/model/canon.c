@@ -18,11 +18,11 @@ static void add_file(struct state_file *f, uint64_t fast)
         memset(&f->nonce, 0, sizeof f->nonce);
         memset(&f->next, 0, sizeof f->next);
     }
-    due(&f->deadline_ns, fast);
-    add_epoch(&f->epoch_seen);
-    add_epoch(&f->epoch);
-    add_nonce(&f->nonce);
-    add_nonce(&f->next);
+    canon_due_time(&f->deadline_ns, fast);
+    canon_add_epoch(&f->epoch_seen);
+    canon_add_epoch(&f->epoch);
+    canon_add_nonce(&f->nonce);
+    canon_add_nonce(&f->next);
 }
 
 static void clean_page(struct host *h)
@@ -30,7 +30,7 @@ static void clean_page(struct host *h)
     uint64_t state = h->page.word & 3, deadline_ns = page_deadline_ns(h->page.word);
 
     if (state == 0 || h->unattended)
-        ends(&deadline_ns, h->fast_ns);
+        canon_deadline(&deadline_ns, h->fast_ns);
     else
         deadline_ns = 0;
     if (state == 0 && deadline_ns == 0)
@@ -38,30 +38,30 @@ static void clean_page(struct host *h)
     h->guardian.view_word = h->guardian.fences ? 1 + (h->guardian.view_word == h->page.word) : 0;
     h->page.word = deadline_ns << 2 | state;
     h->page.anchor_seq = h->page.anchor_seq != 0;
-    add_epoch(&h->page.epoch);
+    canon_add_epoch(&h->page.epoch);
 }
 
 static void add_host(struct host *h)
 {
-    uint64_t *seen[] = {&h->promote.epoch, &h->controller.epoch, &h->shown_epoch,
-                        &h->witness,       &h->witnessed,        &h->disk_epoch_seen};
+    uint64_t *seen[] = {&h->promote.epoch, &h->controller.epoch,    &h->shown_epoch,
+                        &h->epoch_seen,    &h->epoch_seen_at_claim, &h->disk_epoch_seen};
 
     for (size_t i = 0; i < sizeof seen / sizeof seen[0]; i++)
-        add_epoch(seen[i]);
-    add_version(&h->statement.expected);
-    add_version(&h->statement.row.version);
-    add_epoch(&h->statement.row.epoch_table);
-    add_pulse(&h->statement.row.pulse);
-    if (probe_unexecuted(h) == 0) {
+        canon_add_epoch(seen[i]);
+    canon_add_version(&h->statement.expected);
+    canon_add_version(&h->statement.row.version);
+    canon_add_epoch(&h->statement.row.epoch_table);
+    canon_add_pulse(&h->statement.row.pulse);
+    if (cluster_pending_probes(h) == 0) {
         h->probe.pulse = false;
         h->probe.nonce = (struct lease_nonce){{0}};
     }
-    add_nonce(&h->probe.nonce);
+    canon_add_nonce(&h->probe.nonce);
     add_file(&h->file, h->fast_ns);
     add_file(&h->save.record, h->fast_ns);
     clean_page(h);
     if (h->guardian.fences)
-        age(&h->guardian.begun_fast_ns, h->fast_ns, FAR_NS);
+        canon_age(&h->guardian.begun_fast_ns, h->fast_ns, FAR_NS);
 }
 
 /* ------------------------------------------------------------------ all of it as words */
@@ -108,10 +108,10 @@ static void put_host(const struct host *h, bool wakes)
     put(wakes | (unsigned)h->unattended << 1 | s->slow << 2 | h->hook.migrates << 3 | h->probe.pulse << 4 |
         h->node << 5 | h->cut << 8 | h->probe.nonce.bytes[0] << 16);
     put_bytes(h->probe.parts, sizeof h->probe.parts);
-    put(h->alive | h->paused << 1 | h->silent << 2 | h->hurry << 3 | h->save.pending << 4 |
+    put(h->alive | h->paused << 1 | h->silent << 2 | h->restarts_at_once << 3 | h->save.pending << 4 |
         h->hook.active << 5 | h->hook.slow << 6 | h->hook.kind << 7 | (unsigned)h->promote.state << 11 |
         h->promote.began << 13 | h->controller.alive << 14 | h->controller.ours << 15 | g->alive << 16 |
-        g->gone << 17 | g->parent_dead << 18 | g->fences << 19 | g->news << 20 | s->state << 21 |
+        g->gone << 17 | g->parent_dead << 18 | g->fences << 19 | g->event_pending << 20 | s->state << 21 |
         s->is_write << 23 | s->causal << 24 | s->own_node << 25 | s->kind << 26 | s->answer << 29);
     if (s->state != STATEMENT_NONE) {
         put_version(&s->expected);
@@ -120,7 +120,7 @@ static void put_host(const struct host *h, bool wakes)
     put_file(&h->file);
     put_file(&h->save.record);
     put(h->disk_epoch_seen << 40 | h->promote.epoch << 20 | h->controller.epoch);
-    put(h->shown_epoch << 40 | h->witness << 20 | h->witnessed);
+    put(h->shown_epoch << 40 | h->epoch_seen << 20 | h->epoch_seen_at_claim);
     put(h->page.epoch << 9 | h->page.promote << 3 | h->page.anchor_seq << 2 | h->demoted_slowly << 1 |
         h->demoted);
     put(h->page.word);
@@ -128,22 +128,22 @@ static void put_host(const struct host *h, bool wakes)
 }
 
 /* Clears the state that no remaining fault can make relevant again. */
-static void forget_in_world(struct world *w)
+static void clear_irrelevant_state(struct world *w)
 {
-    bool dies = w->left[FAULT_REBOOT] + w->left[FAULT_DISK_LOST] + w->left[FAULT_FOR_GOOD] > 0;
-    bool ends_early = dies || w->left[FAULT_KILL] + w->left[FAULT_BOTH] + w->left[FAULT_STOP] > 0;
+    bool dies = w->budget[FAULT_REBOOT] + w->budget[FAULT_DISK_LOST] + w->budget[FAULT_BOTH_PERMANENT] > 0;
+    bool ends_early = dies || w->budget[FAULT_KILL] + w->budget[FAULT_BOTH] + w->budget[FAULT_STOP] > 0;
 
-    if (w->left[FAULT_LAG] + w->left[FAULT_LOSS] == 0)
+    if (w->budget[FAULT_LAG] + w->budget[FAULT_LOSS] == 0)
         w->before = (struct lease_row){0};
-    for (unsigned i = 0; i < design->hosts; i++) {
+    for (unsigned i = 0; i < spec->hosts; i++) {
         struct host *h = &w->hosts[i];
 
         if (!dies && !h->unattended)
             h->disk_epoch_seen = 0;
         if (!ends_early && h->alive && !w->leases[i].shutting_down)
             h->file = (struct state_file){0};
-        if (w->left[FAULT_LOSS] == 0 && w->lost_epoch == 0)
-            h->witness = h->witnessed = 0;
+        if (w->budget[FAULT_LOSS] == 0 && w->lost_epoch == 0)
+            h->epoch_seen = h->epoch_seen_at_claim = 0;
     }
 }
 
@@ -164,8 +164,8 @@ static void put_world(const struct world *w, const bool wakes[HOSTS_MAX])
     put_row(&w->before);
     put(w->instance << 48 | w->lost_epoch << 32 | w->highest_started << 16 | w->highest_promoted);
     put_cluster(&w->cluster);
-    put(w->row_age << 8 | w->left_in_all);
-    put_bytes(w->left, sizeof w->left);
+    put(w->row_age << 8 | w->budget_total);
+    put_bytes(w->budget, sizeof w->budget);
     for (unsigned i = 0; i < LATE_MAX; i++) {
         const struct late_write *l = &w->late[i];
 
@@ -175,7 +175,7 @@ static void put_world(const struct world *w, const bool wakes[HOSTS_MAX])
             put_row(&l->wanted);
         }
     }
-    for (unsigned i = 0; i < design->hosts; i++) {
+    for (unsigned i = 0; i < spec->hosts; i++) {
         put_host(&w->hosts[i], wakes[i]);
         if (w->hosts[i].alive)
             put_bytes((const char *)&w->leases[i] + LEASE_FROM, LEASE_SIZE);
@@ -196,39 +196,39 @@ static struct fingerprint hash(void)
     return (struct fingerprint){.a = a ^ a >> 32, .b = b ^ word_count};
 }
 
-struct fingerprint world_fingerprint(const struct world *original)
+struct fingerprint canon_fingerprint(const struct world *original)
 {
     static struct world w;
     bool wakes[HOSTS_MAX] = {false};
 
     world_copy(&w, original);
-    for (unsigned i = 0; i < design->hosts; i++)
+    for (unsigned i = 0; i < spec->hosts; i++)
         wakes[i] = member_due(original, i);
     word_count = 0;
-    forget_in_world(&w);
-    add_version(&w.head.version);
-    add_epoch(&w.head.epoch_table);
-    add_version(&w.before.version);
-    add_epoch(&w.before.epoch_table);
-    add_epoch(&w.highest_started);
-    add_epoch(&w.highest_promoted);
-    add_epoch(&w.lost_epoch);
+    clear_irrelevant_state(&w);
+    canon_add_version(&w.head.version);
+    canon_add_epoch(&w.head.epoch_table);
+    canon_add_version(&w.before.version);
+    canon_add_epoch(&w.before.epoch_table);
+    canon_add_epoch(&w.highest_started);
+    canon_add_epoch(&w.highest_promoted);
+    canon_add_epoch(&w.lost_epoch);
     for (unsigned n = 0; n < NODES_MAX; n++) {
-        add_version(&w.cluster.nodes[n].row.version);
-        add_epoch(&w.cluster.nodes[n].row.epoch_table);
-        add_pulse(&w.cluster.nodes[n].pulse);
+        canon_add_version(&w.cluster.nodes[n].row.version);
+        canon_add_epoch(&w.cluster.nodes[n].row.epoch_table);
+        canon_add_pulse(&w.cluster.nodes[n].pulse);
     }
     for (unsigned i = 0; i < LATE_MAX; i++)
         if (w.late[i].used) {
-            add_version(&w.late[i].expected);
-            add_version(&w.late[i].wanted.version);
+            canon_add_version(&w.late[i].expected);
+            canon_add_version(&w.late[i].wanted.version);
         }
-    for (unsigned i = 0; i < design->hosts; i++) {
+    for (unsigned i = 0; i < spec->hosts; i++) {
         add_host(&w.hosts[i]);
         if (w.hosts[i].alive)
-            add_lease(&w.leases[i], &w.hosts[i]);
+            canon_add_lease(&w.leases[i], &w.hosts[i]);
     }
-    rename_values();
+    canon_rename_values();
     put_world(&w, wakes);
     return hash();
 }

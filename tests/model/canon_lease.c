@@ -76,17 +76,18 @@ static void stall_times(struct lease *l, uint64_t fast)
         return;
     bool unconfirmed = l->writes.renewed_fast_ns > s.confirmed_fast_ns;
 
-    age(&s.confirmed_fast_ns, fast, ttl); /* stall_timeout never comes, so a stall may have any length */
-    due(&s.next_fast_ns, fast);
-    due(&s.deadline_ns, fast);
+    canon_age(&s.confirmed_fast_ns, fast,
+              ttl); /* stall_timeout never comes, so a stall may have any length */
+    canon_due_time(&s.next_fast_ns, fast);
+    canon_due_time(&s.deadline_ns, fast);
     l->stall.confirmed_fast_ns = s.confirmed_fast_ns << 1 | unconfirmed;
     l->stall.next_fast_ns = s.next_fast_ns;
     l->stall.deadline_ns = s.deadline_ns;
-    due(&s.grace_fast_ns, fast);
-    if (l->role == LEASE_PROMOTING || design->checks || design->restarts != 0)
+    canon_due_time(&s.grace_fast_ns, fast);
+    if (l->role == LEASE_PROMOTING || spec->checks || spec->restarts != 0)
         l->stall.grace_fast_ns = s.grace_fast_ns;
-    age(&l->survey.sent_fast_ns, fast, ttl);
-    age(&l->probe.sent_fast_ns, fast, ttl);
+    canon_age(&l->survey.sent_fast_ns, fast, ttl);
+    canon_age(&l->probe.sent_fast_ns, fast, ttl);
 }
 
 /* The challenger's side. A read counts from its send time, so the end of a watch matters that much longer. */
@@ -97,7 +98,7 @@ static void pulse_times(struct lease *l, uint64_t slow)
 
     l->pulse.seen_slow_ns = 0; /* only for reports */
     l->pulse.sent_slow_ns = l->pulse.sent_slow_ns >= l->pulse.since_slow_ns + watch;
-    age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_limit_ns(t));
+    canon_age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_limit_ns(t));
 }
 
 static void lease_times(struct lease *l, const struct host *h)
@@ -114,29 +115,29 @@ static void lease_times(struct lease *l, const struct host *h)
                             &l->restart.due_fast_ns};
 
     for (size_t i = 0; i < sizeof fast_due / sizeof fast_due[0]; i++)
-        due(fast_due[i], fast);
-    due(&l->watch.instance_ok_slow_ns, slow);
-    due(&l->watch.quorum_ok_slow_ns, slow);
-    ends(&l->deadline_ns, fast);
-    ends(&l->writes.retry_limit_ns, fast);
-    ends(&l->adoption.until_fast_ns, fast);
-    ends(&l->hold.until_fast_ns, fast);
-    ends(&l->save.deadline_ns, fast);
-    ends(&l->disk.deadline_ns, fast);
-    age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
-    age(&l->writes.renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
-    age(&l->op.sent_fast_ns, fast, t->ttl_ns);
-    age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
-    age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + more);
-    age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
+        canon_due_time(fast_due[i], fast);
+    canon_due_time(&l->watch.instance_ok_slow_ns, slow);
+    canon_due_time(&l->watch.quorum_ok_slow_ns, slow);
+    canon_deadline(&l->deadline_ns, fast);
+    canon_deadline(&l->writes.retry_limit_ns, fast);
+    canon_deadline(&l->adoption.until_fast_ns, fast);
+    canon_deadline(&l->hold.until_fast_ns, fast);
+    canon_deadline(&l->save.deadline_ns, fast);
+    canon_deadline(&l->disk.deadline_ns, fast);
+    canon_age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
+    canon_age(&l->writes.renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
+    canon_age(&l->op.sent_fast_ns, fast, t->ttl_ns);
+    canon_age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
+    canon_age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + more);
+    canon_age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
     l->watch.read_fast_ns = 0;        /* the next step is later */
     l->election.released_fast_ns = 0; /* only for reports */
 }
 
 /* Clears the fields that are not read before their next write. */
-static void forget(struct lease *l)
+static void clear_dead_fields(struct lease *l)
 {
-    bool rests = l->role == LEASE_FOLLOWER, leads = l->role == LEASE_LEADER;
+    bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
     memset(&l->now, 0, sizeof l->now);
     memset(l->entropy, 0, sizeof l->entropy);
@@ -181,49 +182,49 @@ static void forget(struct lease *l)
         l->disk.deadline_ns = 0;
     if (l->guardian.failures == 0 && l->guardian.up)
         l->guardian.failed_fast_ns = 0;
-    if (rests && !l->claim.open)
+    if (is_follower && !l->claim.open)
         l->disk.epoch = 0; /* below whatever it will hold */
-    if (!rests && l->role != LEASE_BOOT)
+    if (!is_follower && l->role != LEASE_BOOT)
         l->election.poll_fast_ns = 0;
-    if (!rests && !leads && l->stop.phase != LEASE_STOP_CONFIRMED &&
+    if (!is_follower && !is_leader && l->stop.phase != LEASE_STOP_CONFIRMED &&
         !(l->role == LEASE_ACQUIRING && l->controller.stopped))
         l->controller.check_fast_ns = 0;
     if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
         l->reason = LEASE_REASON_NONE; /* only for reports */
-    if (l->role != LEASE_ACQUIRING && !(leads && l->restart.used + l->controller.promote_failures > 0))
+    if (l->role != LEASE_ACQUIRING && !(is_leader && l->restart.used + l->controller.promote_failures > 0))
         l->role_since_fast_ns = 0;
     if (l->row.state == LEASE_ROW_HELD)
         l->election.quick_until_fast_ns = 0;
 }
 
-void add_lease(struct lease *l, const struct host *h)
+void canon_add_lease(struct lease *l, const struct host *h)
 {
     stall_times(l, h->fast_ns);
     pulse_times(l, h->slow_ns);
     lease_times(l, h);
-    forget(l);
+    clear_dead_fields(l);
     clean_op(&l->op);
     clean_probe(&l->probe);
     clean_roster(&l->roster);
     clean_roster(&l->survey.partial);
     clean_roster(&l->survey.result);
     clean_row(&l->row);
-    add_pulse(&l->row.pulse);
-    add_version(&l->row.version);
-    add_epoch(&l->row.epoch_table);
-    add_version(&l->own);
-    add_counter(&l->writes.counter_max);
-    add_epoch(&l->writes.epoch_max);
-    add_nonce(&l->abandoned.nonce);
-    add_nonce(&l->abandoned.rebooted_nonce);
-    add_version(&l->claim.expected);
-    add_nonce(&l->claim.nonce);
-    add_nonce(&l->resume.next_nonce);
-    add_epoch(&l->claim.epoch);
-    add_epoch(&l->epoch_seen);
-    add_epoch(&l->disk.epoch);
-    add_epoch(&l->save.epoch);
-    add_epoch(&l->guardian.epoch);
-    add_version(&l->op.wanted.version);
-    add_epoch(&l->op.wanted.epoch_table);
+    canon_add_pulse(&l->row.pulse);
+    canon_add_version(&l->row.version);
+    canon_add_epoch(&l->row.epoch_table);
+    canon_add_version(&l->own);
+    canon_add_counter(&l->writes.counter_max);
+    canon_add_epoch(&l->writes.epoch_max);
+    canon_add_nonce(&l->abandoned.nonce);
+    canon_add_nonce(&l->abandoned.rebooted_nonce);
+    canon_add_version(&l->claim.expected);
+    canon_add_nonce(&l->claim.nonce);
+    canon_add_nonce(&l->resume.next_nonce);
+    canon_add_epoch(&l->claim.epoch);
+    canon_add_epoch(&l->epoch_seen);
+    canon_add_epoch(&l->disk.epoch);
+    canon_add_epoch(&l->save.epoch);
+    canon_add_epoch(&l->guardian.epoch);
+    canon_add_version(&l->op.wanted.version);
+    canon_add_epoch(&l->op.wanted.epoch_table);
 }

@@ -54,14 +54,14 @@ static void renumber(struct numbers *n)
 
 static void rename_nonces(void)
 {
-    static const struct lease_nonce nobody;
+    static const struct lease_nonce no_nonce;
     struct lease_nonce seen[NUMBERS];
     unsigned count = 0;
 
     for (unsigned i = 0; i < nonce_count; i++) {
         unsigned k = 0;
 
-        if (memcmp(nonces[i], &nobody, sizeof nobody) == 0)
+        if (memcmp(nonces[i], &no_nonce, sizeof no_nonce) == 0)
             continue;
         while (k < count && memcmp(&seen[k], nonces[i], sizeof seen[k]) != 0)
             k++;
@@ -89,7 +89,7 @@ static void rename_pulses(void)
     }
 }
 
-void rename_values(void)
+void canon_rename_values(void)
 {
     renumber(&epochs);
     renumber(&counters);
@@ -98,62 +98,62 @@ void rename_values(void)
     epochs.count = counters.count = pulses.count = nonce_count = 0;
 }
 
-void add_epoch(uint64_t *at)
+void canon_add_epoch(uint64_t *at)
 {
     add(&epochs, at);
 }
 
-void add_counter(uint64_t *at)
+void canon_add_counter(uint64_t *at)
 {
     add(&counters, at);
 }
 
-void add_pulse(uint64_t *at)
+void canon_add_pulse(uint64_t *at)
 {
     add(&pulses, at);
 }
 
-void add_nonce(struct lease_nonce *at)
+void canon_add_nonce(struct lease_nonce *at)
 {
     nonces[nonce_count++] = at;
 }
 
-void add_version(struct lease_version *v)
+void canon_add_version(struct lease_version *v)
 {
-    add_epoch(&v->epoch);
-    add_counter(&v->counter);
-    add_nonce(&v->nonce);
+    canon_add_epoch(&v->epoch);
+    canon_add_counter(&v->counter);
+    canon_add_nonce(&v->nonce);
 }
 
 /* ------------------------------------------------------------------ times */
 
 /* Rounds away the nanoseconds within a tick. They only keep events distinct (member.c). */
-static uint64_t apart(uint64_t from, uint64_t to)
+static uint64_t distance_us(uint64_t from, uint64_t to)
 {
     return (to - from + 500) / 1000;
 }
 
 /* Normalizes a due time: all past times are equal. put_host() stores whether a wake-up is pending. */
-void due(uint64_t *at, uint64_t now)
+void canon_due_time(uint64_t *at, uint64_t now)
 {
-    *at = *at <= now ? 0 : *at - now > FAR_NS ? FAR_NS : 1 + apart(now, *at);
+    *at = *at <= now ? 0 : *at - now > FAR_NS ? FAR_NS : 1 + distance_us(now, *at);
 }
 
 /* The same where 0 is "none". */
-void ends(uint64_t *at, uint64_t now)
+void canon_deadline(uint64_t *at, uint64_t now)
 {
     if (*at == 0)
         return;
-    due(at, now);
+    canon_due_time(at, now);
     ++*at;
 }
 
 /* Normalizes a start time. Ages above @most make no difference. */
-void age(uint64_t *at, uint64_t now, uint64_t most)
+void canon_age(uint64_t *at, uint64_t now, uint64_t max_age)
 {
     if (*at == 0)
         return;
     uint64_t past = now > *at ? now - *at : 0;
 
-    *at = 1 + (past < most ? apart(0, past) : most);
+    *at = 1 + (past < max_age ? distance_us(0, past) : max_age);
 }

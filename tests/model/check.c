@@ -6,7 +6,7 @@
 
 struct verdict verdict;
 
-const char *rule_name(enum rule rule)
+const char *check_rule_name(enum rule rule)
 {
     static const char *const names[RULES] = {"S1", "S2", "S4",    "S5",    "R3",  "R9",
                                              "L1", "L2", "REACH", "STUCK", "CORE"};
@@ -35,10 +35,10 @@ void check_fail(enum rule rule, unsigned host, const char *format, ...)
     va_end(ap);
 }
 
-static void told(uint64_t *witness, uint64_t epoch)
+static void raise_epoch(uint64_t *highest, uint64_t epoch)
 {
-    if (epoch > *witness)
-        *witness = epoch;
+    if (epoch > *highest)
+        *highest = epoch;
 }
 
 /*
@@ -49,20 +49,20 @@ void check_event(struct world *w, unsigned i, const struct lease_event *e)
     struct host *h = &w->hosts[i];
 
     if (e->type == LEASE_EVENT_START) {
-        h->witness = e->start.epoch_seen;
+        h->epoch_seen = e->start.epoch_seen;
         h->shown_epoch = 0;
     } else if (e->type == LEASE_EVENT_READ && e->read.result == LEASE_RESULT_OK) {
-        told(&h->witness, e->read.row.version.epoch);
-        told(&h->witness, e->read.row.epoch_table);
+        raise_epoch(&h->epoch_seen, e->read.row.version.epoch);
+        raise_epoch(&h->epoch_seen, e->read.row.epoch_table);
         if (h->statement.own_node && h->statement.causal)
             h->shown_epoch = e->read.row.epoch_table;
     }
 }
 
 /* True if the commits of this epoch were lost, and the starting member never saw the epoch. */
-static bool forgotten(const struct world *w, unsigned i, uint64_t epoch)
+static bool epoch_was_lost(const struct world *w, unsigned i, uint64_t epoch)
 {
-    return w->lost_epoch >= epoch && w->hosts[i].witnessed < epoch;
+    return w->lost_epoch >= epoch && w->hosts[i].epoch_seen_at_claim < epoch;
 }
 
 /* S1, S2: epochs rise. */
@@ -71,12 +71,12 @@ void check_start(struct world *w, unsigned i)
     struct host *h = &w->hosts[i];
     uint64_t epoch = h->controller.epoch;
 
-    if (epoch <= w->highest_started && !forgotten(w, i, w->highest_started))
+    if (epoch <= w->highest_started && !epoch_was_lost(w, i, w->highest_started))
         check_fail(RULE_S2, i, "%s starts with epoch %" PRIu64 ", but %" PRIu64 " has been started before",
                    host_name(i), epoch, w->highest_started);
-    told(&w->highest_started, epoch);
-    told(&h->witness, epoch);
-    for (unsigned k = 0; k < design->hosts; k++) {
+    raise_epoch(&w->highest_started, epoch);
+    raise_epoch(&h->epoch_seen, epoch);
+    for (unsigned k = 0; k < spec->hosts; k++) {
         const struct controller *c = &w->hosts[k].controller;
 
         if (k != i && c->alive && c->ours)
@@ -104,7 +104,7 @@ static void check_write(struct world *w, unsigned i, const struct lease_command 
     struct host *h = &w->hosts[i];
 
     if (c->write.kind == LEASE_WRITE_ACQUIRE || c->write.kind == LEASE_WRITE_BUMP)
-        h->witnessed = h->witness;
+        h->epoch_seen_at_claim = h->epoch_seen;
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
         check_claim(w, i, c);
     if (c->write.kind == LEASE_WRITE_RELEASE &&
@@ -121,14 +121,14 @@ static void check_hook(struct world *w, unsigned i, const struct lease_command *
     uint64_t epoch = c->hook.epoch;
 
     if (c->hook.hook == LEASE_HOOK_PROMOTE) {
-        if (epoch <= w->highest_promoted && !forgotten(w, i, w->highest_promoted))
+        if (epoch <= w->highest_promoted && !epoch_was_lost(w, i, w->highest_promoted))
             check_fail(RULE_S5, i, "%s runs the promote hook for epoch %" PRIu64 ", which had its turn",
                        host_name(i), epoch);
         if (h->shown_epoch != epoch)
             check_fail(RULE_R9, i,
                        "%s starts a controller with epoch %" PRIu64 ", which its own node has not shown",
                        host_name(i), epoch);
-        told(&w->highest_promoted, epoch);
+        raise_epoch(&w->highest_promoted, epoch);
         h->shown_epoch = 0;
         h->demoted = h->demoted_slowly = false;
     }
@@ -149,7 +149,7 @@ static void check_role(unsigned i, const struct lease_command *c)
 {
     bool led = c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING;
 
-    if (design->survives && led && c->note.role != LEASE_LEADER && c->note.reason != LEASE_REASON_STEP_DOWN)
+    if (spec->survives && led && c->note.role != LEASE_LEADER && c->note.reason != LEASE_REASON_STEP_DOWN)
         check_fail(RULE_L2, i, "%s stops leading (%s)", host_name(i), lease_reason_name(c->note.reason));
 }
 
@@ -164,18 +164,18 @@ void check_command(struct world *w, unsigned i, const struct lease_command *c)
 }
 
 /* True if a member leads, as L1 requires. */
-bool check_led(const struct world *w)
+bool check_has_leader(const struct world *w)
 {
-    for (unsigned i = 0; i < design->hosts; i++)
+    for (unsigned i = 0; i < spec->hosts; i++)
         if (w->hosts[i].alive && w->leases[i].role == LEASE_LEADER && w->hosts[i].controller.alive)
             return true;
     return false;
 }
 
 /* True if a controller runs, and its guardian lets it, although the last write has run out (R15). */
-bool check_led_by_pulses(const struct world *w)
+bool check_leads_by_pulses(const struct world *w)
 {
-    for (unsigned i = 0; i < design->hosts && w->row_age == ttl_ticks(); i++) {
+    for (unsigned i = 0; i < spec->hosts && w->row_age == ttl_ticks(); i++) {
         const struct host *h = &w->hosts[i];
 
         if (h->controller.alive && page_deadline_ns(h->page.word) > h->fast_ns)

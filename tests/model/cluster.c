@@ -17,9 +17,9 @@ static void install_view(struct cluster *c)
 
 void cluster_init(struct world *w)
 {
-    for (unsigned n = 0; n == 0 || n < design->nodes; n++)
+    for (unsigned n = 0; n == 0 || n < spec->nodes; n++)
         w->cluster.nodes[n] = (struct cluster_node){.state = NODE_SYNCED, .pulse = FIRST_PULSE};
-    for (unsigned i = 0; i < design->hosts && i < design->nodes; i++)
+    for (unsigned i = 0; i < spec->hosts && i < spec->nodes; i++)
         w->hosts[i].node = (uint8_t)i;
     install_view(&w->cluster);
 }
@@ -39,7 +39,7 @@ struct lease_row cluster_row(const struct world *w, unsigned n)
     const struct cluster_node *node = &w->cluster.nodes[n];
     struct lease_row row = is_stale(node) ? node->row : w->head;
 
-    row.pulse = design->nodes != 0 ? node->pulse : 0;
+    row.pulse = spec->nodes != 0 ? node->pulse : 0;
     return row;
 }
 
@@ -59,12 +59,12 @@ bool cluster_allows_tick(const struct world *w)
 {
     bool faulty = w->cluster.stalled || w->hosts[0].cut != 0 || w->hosts[0].paused || w->hosts[1].paused;
 
-    return !design->stalled || w->hosts[0].controller.alive || !faulty;
+    return !spec->stalled || w->hosts[0].controller.alive || !faulty;
 }
 
 /* ------------------------------------------------------------------ probes */
 
-void probe_send(struct world *w, unsigned i, const struct lease_command *c)
+void cluster_send_probe(struct world *w, unsigned i, const struct lease_command *c)
 {
     struct probe *p = &w->hosts[i].probe;
 
@@ -74,7 +74,7 @@ void probe_send(struct world *w, unsigned i, const struct lease_command *c)
             p->parts[n].state = STATEMENT_SENT;
 }
 
-unsigned probe_unexecuted(const struct host *h)
+unsigned cluster_pending_probes(const struct host *h)
 {
     unsigned nodes = 0;
 
@@ -125,7 +125,7 @@ static bool probe_answer(struct world *w, unsigned i, unsigned n)
 
 static bool delay_pulse(struct world *w, struct probe *p, unsigned n)
 {
-    if (!p->pulse || p->parts[n].state != STATEMENT_SENT || !spend(w, FAULT_SLOW_PULSE))
+    if (!p->pulse || p->parts[n].state != STATEMENT_SENT || !world_spend_fault(w, FAULT_SLOW_PULSE))
         return false;
     probe_execute(w, p, n);
     return true;
@@ -136,7 +136,7 @@ static bool delay_pulse(struct world *w, struct probe *p, unsigned n)
 /* The cut begins with the pulse that it holds up. Statements use another node, and are not affected. */
 static bool cut(struct world *w, struct host *h, unsigned n)
 {
-    if (!h->probe.pulse || h->probe.parts[n].state != STATEMENT_SENT || !spend(w, FAULT_CUT))
+    if (!h->probe.pulse || h->probe.parts[n].state != STATEMENT_SENT || !world_spend_fault(w, FAULT_CUT))
         return false;
     h->cut |= (uint8_t)(1u << n);
     return true;
@@ -147,8 +147,8 @@ static bool make_stale(struct world *w, unsigned n, enum fault fault)
 {
     struct cluster_node *node = &w->cluster.nodes[n];
 
-    if (node->state != NODE_SYNCED || n >= design->nodes || (fault == FAULT_LEAVE && n == 0) ||
-        !spend(w, fault))
+    if (node->state != NODE_SYNCED || n >= spec->nodes || (fault == FAULT_LEAVE && n == 0) ||
+        !world_spend_fault(w, fault))
         return false;
     node->state = fault == FAULT_LEAVE ? NODE_LEFT : NODE_BLOCKED;
     node->row = w->head;
@@ -171,20 +171,20 @@ static bool join(struct world *w, unsigned i)
 {
     bool has_donor = false;
 
-    for (unsigned n = 0; n < design->nodes; n++)
+    for (unsigned n = 0; n < spec->nodes; n++)
         has_donor = has_donor || w->cluster.nodes[n].state == NODE_SYNCED;
     if (!has_donor || w->leases[i].role != LEASE_FOLLOWER ||
-        w->hosts[i].statement.state == STATEMENT_ANSWERED || !spend(w, FAULT_JOIN))
+        w->hosts[i].statement.state == STATEMENT_ANSWERED || !world_spend_fault(w, FAULT_JOIN))
         return false;
-    w->cluster.nodes[design->nodes] = (struct cluster_node){.state = NODE_SYNCED, .pulse = FIRST_PULSE};
-    w->hosts[i].node = (uint8_t)design->nodes;
+    w->cluster.nodes[spec->nodes] = (struct cluster_node){.state = NODE_SYNCED, .pulse = FIRST_PULSE};
+    w->hosts[i].node = (uint8_t)spec->nodes;
     install_view(&w->cluster);
     return true;
 }
 
 static bool stall(struct world *w)
 {
-    if (!spend(w, FAULT_STALL))
+    if (!world_spend_fault(w, FAULT_STALL))
         return false;
     w->cluster.stalled = true;
     return true;
@@ -196,8 +196,8 @@ static bool unstall(struct world *w)
     if (!w->cluster.stalled)
         return false;
     w->cluster.stalled = false;
-    w->left_in_all = 0;
-    memset(w->left, 0, sizeof w->left);
+    w->budget_total = 0;
+    memset(w->budget, 0, sizeof w->budget);
     return true;
 }
 

@@ -6,7 +6,7 @@
  */
 #include "world.h"
 
-static bool same(const struct lease_version *a, const struct lease_version *b)
+static bool version_equal(const struct lease_version *a, const struct lease_version *b)
 {
     return memcmp(a, b, sizeof *a) == 0;
 }
@@ -14,7 +14,7 @@ static bool same(const struct lease_version *a, const struct lease_version *b)
 /* The table's CHECK: a released sidecar leaves the mark as it is, so it cannot take a marked row (R15). */
 static bool violates_check(const struct world *w, unsigned i)
 {
-    return is_released(i) && w->head.marked;
+    return is_old_sidecar(i) && w->head.marked;
 }
 
 static void commit(struct world *w, const struct lease_row *wanted)
@@ -25,7 +25,7 @@ static void commit(struct world *w, const struct lease_row *wanted)
     w->head = *wanted;
     w->row_age = 0;
     /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
-    if (design->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
+    if (spec->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
         w->hosts[0].controller.ours = true;
     /* the trigger on the lease row */
     w->head.epoch_table = wanted->version.epoch > epoch ? wanted->version.epoch : epoch;
@@ -35,7 +35,7 @@ static void commit(struct world *w, const struct lease_row *wanted)
             memset(&w->late[i], 0, sizeof w->late[i]);
 }
 
-void statement_send(struct world *w, unsigned i, const struct lease_command *c)
+void database_send(struct world *w, unsigned i, const struct lease_command *c)
 {
     struct statement *s = &w->hosts[i].statement;
 
@@ -55,11 +55,11 @@ void statement_send(struct world *w, unsigned i, const struct lease_command *c)
 }
 
 /* Keeps an abandoned write pending. If no slot is free, the write is never executed. */
-static void goes_on(struct world *w, unsigned i)
+static void keep_as_late_write(struct world *w, unsigned i)
 {
     const struct statement *s = &w->hosts[i].statement;
 
-    if (!same(&s->expected, &w->head.version) || violates_check(w, i))
+    if (!version_equal(&s->expected, &w->head.version) || violates_check(w, i))
         return;
     for (unsigned k = 0; k < LATE_MAX; k++)
         if (!w->late[k].used) {
@@ -73,12 +73,12 @@ static void goes_on(struct world *w, unsigned i)
         }
 }
 
-void statement_given_up(struct world *w, unsigned i)
+void database_abandon(struct world *w, unsigned i)
 {
     struct statement *s = &w->hosts[i].statement;
 
     if (s->state == STATEMENT_SENT && s->is_write)
-        goes_on(w, i);
+        keep_as_late_write(w, i);
     memset(s, 0, sizeof *s);
 }
 
@@ -92,7 +92,7 @@ static void execute(struct world *w, unsigned i)
     s->answer = LEASE_RESULT_OK;
     if (!s->is_write) {
         s->row = cluster_row(w, h->node);
-    } else if (!same(&s->expected, &w->head.version)) {
+    } else if (!version_equal(&s->expected, &w->head.version)) {
         s->answer = LEASE_RESULT_MISMATCH;
     } else if (violates_check(w, i)) {
         s->answer = LEASE_RESULT_REFUSED;
@@ -117,7 +117,7 @@ static void deliver(struct world *w, unsigned i)
         e.read.instance_up_ns = w->instance == 1 ? UINT64_C(24) * 3600 * LEASE_NS_PER_S : 0;
         if (s->answer == LEASE_RESULT_OK)
             e.read.row = s->row;
-        if (is_released(i)) {
+        if (is_old_sidecar(i)) {
             e.read.row.marked = false;
             e.read.row.pulse = 0;
         }
@@ -127,15 +127,15 @@ static void deliver(struct world *w, unsigned i)
     member_feed(w, i, &e);
 }
 
-static bool answers_come(const struct host *h)
+static bool receives_answers(const struct host *h)
 {
     return h->alive && !h->paused && !h->silent;
 }
 
-static void executed(struct world *w, unsigned i)
+static void mark_answered(struct world *w, unsigned i)
 {
     w->hosts[i].statement.state = STATEMENT_ANSWERED;
-    if (answers_come(&w->hosts[i]) && !cluster_delays(w, i))
+    if (receives_answers(&w->hosts[i]) && !cluster_delays(w, i))
         deliver(w, i);
 }
 
@@ -143,16 +143,16 @@ static void executed(struct world *w, unsigned i)
  * The node has not applied the last write. A read returns the old row. A write changes 0 rows or gets error
  * 1213.
  */
-static bool lag(struct world *w, struct statement *s)
+static bool answer_from_lagging_node(struct world *w, struct statement *s)
 {
-    if (s->causal || same(&w->before.version, &w->head.version))
+    if (s->causal || version_equal(&w->before.version, &w->head.version))
         return false;
     if (!s->is_write) {
         s->row = w->before;
         s->answer = LEASE_RESULT_OK;
-    } else if (same(&s->expected, &w->head.version)) {
+    } else if (version_equal(&s->expected, &w->head.version)) {
         s->answer = LEASE_RESULT_MISMATCH;
-    } else if (same(&s->expected, &w->before.version)) {
+    } else if (version_equal(&s->expected, &w->before.version)) {
         s->answer = LEASE_RESULT_REFUSED;
     } else {
         return false;
@@ -160,7 +160,7 @@ static bool lag(struct world *w, struct statement *s)
     return true;
 }
 
-static bool unknown(struct world *w, unsigned i, unsigned variant)
+static bool make_unknown(struct world *w, unsigned i, unsigned variant)
 {
     struct statement *s = &w->hosts[i].statement;
 
@@ -169,7 +169,7 @@ static bool unknown(struct world *w, unsigned i, unsigned variant)
     if (variant == 0)
         execute(w, i);
     else if (variant == 2)
-        goes_on(w, i);
+        keep_as_late_write(w, i);
     s->answer = LEASE_RESULT_UNKNOWN;
     return true;
 }
@@ -192,11 +192,11 @@ static bool silence(struct world *w, unsigned i, unsigned variant)
 {
     struct host *h = &w->hosts[i];
 
-    if (!h->statement.is_write || !spend(w, FAULT_SILENCE))
+    if (!h->statement.is_write || !world_spend_fault(w, FAULT_SILENCE))
         return false;
     if (variant <= 2) {
-        unknown(w, i, variant);
-        executed(w, i);
+        make_unknown(w, i, variant);
+        mark_answered(w, i);
     } else {
         execute(w, i);
         h->statement.state = STATEMENT_ANSWERED;
@@ -211,7 +211,7 @@ static bool delay_read(struct world *w, unsigned i)
     struct statement *s = &w->hosts[i].statement;
 
     if (s->is_write || w->leases[i].role != LEASE_FOLLOWER || w->hosts[0].cut == 0 ||
-        !spend(w, FAULT_SLOW_READ))
+        !world_spend_fault(w, FAULT_SLOW_READ))
         return false;
     execute(w, i);
     s->state = STATEMENT_ANSWERED;
@@ -224,38 +224,39 @@ static bool fault_in_statement(struct world *w, struct action a, enum fault faul
     struct statement *s = &w->hosts[a.host].statement;
     bool done = false;
 
-    if (s->state != STATEMENT_SENT || w->left[fault] == 0 || cluster_delays(w, a.host))
+    if (s->state != STATEMENT_SENT || w->budget[fault] == 0 || cluster_delays(w, a.host))
         return false;
     if (fault == FAULT_SLOW_READ)
         return a.variant == 0 && delay_read(w, a.host);
     if (fault == FAULT_SILENCE)
         return silence(w, a.host, a.variant);
     if (fault == FAULT_UNKNOWN) {
-        done = unknown(w, a.host, a.variant);
+        done = make_unknown(w, a.host, a.variant);
     } else if (a.variant == 0 && fault == FAULT_LAG) {
-        done = lag(w, s);
+        done = answer_from_lagging_node(w, s);
     } else if (a.variant == 0) {
         s->answer = LEASE_RESULT_REFUSED;
         done = true;
     }
     if (!done)
         return false;
-    spend(w, fault);
-    executed(w, a.host);
+    world_spend_fault(w, fault);
+    mark_answered(w, a.host);
     return true;
 }
 
 /* Pending statements are lost with their server. The row never goes back to "never held". */
-static bool loss(struct world *w)
+static bool lose_last_write(struct world *w)
 {
-    if (w->before.version.epoch == 0 || same(&w->before.version, &w->head.version) || !spend(w, FAULT_LOSS))
+    if (w->before.version.epoch == 0 || version_equal(&w->before.version, &w->head.version) ||
+        !world_spend_fault(w, FAULT_LOSS))
         return false;
     if (w->head.epoch_table > w->before.epoch_table)
         w->lost_epoch = w->head.epoch_table;
     w->head = w->before;
     w->instance++;
     memset(w->late, 0, sizeof w->late);
-    for (unsigned i = 0; i < design->hosts; i++) {
+    for (unsigned i = 0; i < spec->hosts; i++) {
         struct statement *s = &w->hosts[i].statement;
 
         if (s->state != STATEMENT_SENT)
@@ -281,7 +282,7 @@ bool database_act(struct world *w, struct action a)
     if (a.move == MOVE_LATE_COMMIT)
         return late(w, a);
     if (a.move == MOVE_FAULT + FAULT_LOSS)
-        return a.host == 0 && a.variant == 0 && loss(w);
+        return a.host == 0 && a.variant == 0 && lose_last_write(w);
     if (a.move == MOVE_HEAL)
         return a.variant == 0 && heal(w, a.host);
     if (a.move >= MOVE_FAULT)
@@ -293,7 +294,7 @@ bool database_act(struct world *w, struct action a)
         return false;
     if (a.move == MOVE_EXECUTE && h->statement.state == STATEMENT_SENT && !h->silent) {
         execute(w, a.host);
-        executed(w, a.host);
+        mark_answered(w, a.host);
         return true;
     }
     if (a.move == MOVE_DELIVER && h->statement.state == STATEMENT_ANSWERED && h->alive && !h->paused) {

@@ -33,7 +33,7 @@ static struct clocks now_of(const struct host *h)
     return (struct clocks){.fast_ns = h->fast_ns};
 }
 
-static void load(const struct host *h)
+static void load_page(const struct host *h)
 {
     page_fast_ns = h->fast_ns;
     page.config.kill_budget_ns = page.config.margin_ns = page.config.check_budget_ns = TICK_NS;
@@ -43,7 +43,7 @@ static void load(const struct host *h)
     atomic_store(&page.anchor_seq, h->page.anchor_seq);
 }
 
-static void store(struct host *h)
+static void store_page(struct host *h)
 {
     h->page = (struct page_words){.word = atomic_load(&page.word),
                                   .epoch = atomic_load(&page.epoch),
@@ -51,28 +51,28 @@ static void store(struct host *h)
                                   .anchor_seq = atomic_load(&page.anchor_seq)};
 }
 
-static struct page_view look(const struct host *h)
+static struct page_view read_page(const struct host *h)
 {
     struct page_clock clock = {0};
 
-    load(h);
+    load_page(h);
     return page_read(&page, &clock);
 }
 
-void page_words_clear(struct world *w, unsigned i)
+void machine_clear_page(struct world *w, unsigned i)
 {
     memset(&w->hosts[i].page, 0, sizeof w->hosts[i].page);
 }
 
-bool page_is_fencing(struct world *w, unsigned i)
+bool machine_is_fencing(struct world *w, unsigned i)
 {
-    load(&w->hosts[i]);
+    load_page(&w->hosts[i]);
     return page_fencing(&page);
 }
 
-bool page_has_stopped(struct world *w, unsigned i, uint64_t *ret_epoch)
+bool machine_has_stopped(struct world *w, unsigned i, uint64_t *ret_epoch)
 {
-    load(&w->hosts[i]);
+    load_page(&w->hosts[i]);
     return page_stopped(&page, ret_epoch);
 }
 
@@ -81,10 +81,10 @@ bool machine_arm(struct world *w, unsigned i, const struct lease_command *c)
     struct host *h = &w->hosts[i];
     struct clocks now = now_of(h);
 
-    load(h);
+    load_page(h);
     int r = page_arm(&page, c->guard.epoch, c->guard.deadline_ns, &now);
 
-    store(h);
+    store_page(h);
     return r == PAGE_FENCING;
 }
 
@@ -93,27 +93,27 @@ bool machine_extend(struct world *w, unsigned i, const struct lease_command *c)
     struct host *h = &w->hosts[i];
     struct clocks now = now_of(h);
 
-    load(h);
+    load_page(h);
     int r = page_extend(&page, c->guard.deadline_ns, &now);
 
-    store(h);
+    store_page(h);
     return r == PAGE_FENCING;
 }
 
 bool machine_disarm(struct world *w, unsigned i)
 {
-    load(&w->hosts[i]);
+    load_page(&w->hosts[i]);
     int r = page_disarm(&page);
 
-    store(&w->hosts[i]);
+    store_page(&w->hosts[i]);
     return r == PAGE_FENCING;
 }
 
 void machine_fence(struct world *w, unsigned i, uint64_t epoch)
 {
-    load(&w->hosts[i]);
+    load_page(&w->hosts[i]);
     page_order_fence(&page, epoch);
-    store(&w->hosts[i]);
+    store_page(&w->hosts[i]);
 }
 
 /* ------------------------------------------------------------------ the guardian */
@@ -125,17 +125,17 @@ static bool guard(struct world *w, unsigned i)
 
     if (!g->alive || g->fences)
         return false;
-    struct page_view view = look(h);
+    struct page_view view = read_page(h);
     bool due = view.state == PAGE_STATE_ARMED && (g->parent_dead || view.remaining_ns == 0);
 
     if (view.state == PAGE_STATE_FENCING || due) {
         if (due)
             page_begin_fence(&page, &view);
-        store(h);
+        store_page(h);
         g->fences = true;
         g->begun_fast_ns = h->fast_ns;
         g->view_word = view.word;
-        g->news = !g->parent_dead;
+        g->event_pending = !g->parent_dead;
         return true;
     }
     if (!g->parent_dead)
@@ -144,7 +144,7 @@ static bool guard(struct world *w, unsigned i)
     return true;
 }
 
-static bool guard_kill(struct world *w, unsigned i)
+static bool guardian_kill(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
     struct guardian *g = &h->guardian;
@@ -153,13 +153,13 @@ static bool guard_kill(struct world *w, unsigned i)
         return false;
     memset(&h->promote, 0, sizeof h->promote);
     memset(&h->controller, 0, sizeof h->controller);
-    load(h);
+    load_page(h);
     struct page_view view = {.word = g->view_word};
 
     /* "Stopped" is valid only for the fence's own turn. For a later turn the guardian checks again. */
     if (page_set_stopped(&page, &view))
-        g->news = !g->parent_dead;
-    store(h);
+        g->event_pending = !g->parent_dead;
+    store_page(h);
     g->fences = false;
     g->view_word = g->begun_fast_ns = 0;
     return true;
@@ -167,11 +167,11 @@ static bool guard_kill(struct world *w, unsigned i)
 
 bool machine_has_watchdog(struct world *w, unsigned i)
 {
-    return look(&w->hosts[i]).left_ns > 0;
+    return read_page(&w->hosts[i]).left_ns > 0;
 }
 
 /* Would the guardian, or where it is gone for good the watchdog, still be in time after one more tick? */
-static bool guard_can_wait(const struct host *h, uint64_t next_fast_ns)
+static bool guardian_can_wait(const struct host *h, uint64_t next_fast_ns)
 {
     const struct guardian *g = &h->guardian;
 
@@ -181,7 +181,7 @@ static bool guard_can_wait(const struct host *h, uint64_t next_fast_ns)
         return !h->alive;
     if (g->fences)
         return next_fast_ns <= g->begun_fast_ns + TICK_NS;
-    struct page_view view = look(h);
+    struct page_view view = read_page(h);
 
     if (view.state == PAGE_STATE_FENCING || g->parent_dead)
         return false;
@@ -193,7 +193,7 @@ static bool guard_can_wait(const struct host *h, uint64_t next_fast_ns)
 
 /* ------------------------------------------------------------------ hooks */
 
-void hook_begin(struct world *w, unsigned i, const struct lease_command *c)
+void machine_start_hook(struct world *w, unsigned i, const struct lease_command *c)
 {
     struct host *h = &w->hosts[i];
 
@@ -203,7 +203,7 @@ void hook_begin(struct world *w, unsigned i, const struct lease_command *c)
 }
 
 /* The work that the hook started continues. This is the worse of the two possible cases. */
-void hook_kill(struct world *w, unsigned i)
+void machine_kill_hook(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
@@ -214,7 +214,7 @@ void hook_kill(struct world *w, unsigned i)
     memset(&h->hook, 0, sizeof h->hook);
 }
 
-static void ended(struct world *w, unsigned i, enum lease_hook_result result)
+static void finish_hook(struct world *w, unsigned i, enum lease_hook_result result)
 {
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = h->hook.id, .result = result}};
@@ -232,15 +232,15 @@ static bool launch(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
-    load(h);
+    load_page(h);
     bool may = page_may_start(&page, 1, h->promote.epoch);
 
-    store(h);
+    store_page(h);
     h->promote.state = may ? PROMOTE_RUNNING : PROMOTE_NONE;
     return may;
 }
 
-static void begin(struct world *w, unsigned i)
+static void start_controller(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
@@ -251,7 +251,7 @@ static void begin(struct world *w, unsigned i)
     check_start(w, i);
 }
 
-static enum lease_hook_result truth(const struct host *h)
+static enum lease_hook_result true_check_result(const struct host *h)
 {
     if (h->promote.state == PROMOTE_RUNNING)
         return LEASE_HOOK_FAILED; /* neither running nor stopped */
@@ -263,7 +263,7 @@ static bool waits_for_stall(const struct world *w, unsigned i)
     return w->hosts[i].hook.migrates && w->cluster.stalled;
 }
 
-static bool hook_ends(struct world *w, unsigned i)
+static bool end_hook_normally(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
     enum lease_hook_result result = LEASE_HOOK_DONE;
@@ -274,15 +274,15 @@ static bool hook_ends(struct world *w, unsigned i)
         if (h->promote.state == PROMOTE_LAUNCHED)
             launch(w, i);
         if (h->promote.state == PROMOTE_RUNNING)
-            begin(w, i);
+            start_controller(w, i);
         else
             result = LEASE_HOOK_FAILED;
     } else if (h->hook.kind == LEASE_HOOK_DEMOTE) {
         memset(&h->controller, 0, sizeof h->controller);
     } else {
-        result = truth(h);
+        result = true_check_result(h);
     }
-    ended(w, i, result);
+    finish_hook(w, i, result);
     return true;
 }
 
@@ -291,7 +291,7 @@ static bool fault_in_promote(struct world *w, struct action a)
     struct host *h = &w->hosts[a.host];
 
     if (h->hook.kind != LEASE_HOOK_PROMOTE || h->promote.state != PROMOTE_LAUNCHED ||
-        !spend(w, FAULT_PROMOTE))
+        !world_spend_fault(w, FAULT_PROMOTE))
         return false;
     h->hook.slow = true;
     if (a.variant == 0)
@@ -301,8 +301,8 @@ static bool fault_in_promote(struct world *w, struct action a)
     if (a.variant == 1 && runs)
         return true;
     if (a.variant == 2 && runs)
-        begin(w, a.host);
-    ended(w, a.host, LEASE_HOOK_FAILED);
+        start_controller(w, a.host);
+    finish_hook(w, a.host, LEASE_HOOK_FAILED);
     return true;
 }
 
@@ -310,10 +310,10 @@ static bool migrate(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
-    if (!h->hook.active || h->promote.state != PROMOTE_LAUNCHED || !spend(w, FAULT_MIGRATION))
+    if (!h->hook.active || h->promote.state != PROMOTE_LAUNCHED || !world_spend_fault(w, FAULT_MIGRATION))
         return false;
     if (launch(w, i)) {
-        begin(w, i);
+        start_controller(w, i);
         h->hook.migrates = w->cluster.stalled = true;
     }
     return true;
@@ -328,12 +328,12 @@ static bool fault_in_hook(struct world *w, struct action a, enum fault fault)
         return false;
     if (fault == FAULT_PROMOTE)
         return fault_in_promote(w, a);
-    if (h->hook.kind != kind || a.variant > (fault == FAULT_DEMOTE ? 2 : 1) || !spend(w, fault))
+    if (h->hook.kind != kind || a.variant > (fault == FAULT_DEMOTE ? 2 : 1) || !world_spend_fault(w, fault))
         return false;
     if (a.variant == 0)
         h->hook.slow = true;
     else
-        ended(w, a.host, a.variant == 1 ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
+        finish_hook(w, a.host, a.variant == 1 ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
     return true;
 }
 
@@ -341,13 +341,13 @@ static bool controller_dies(struct world *w, struct action a)
 {
     struct host *h = &w->hosts[a.host];
     struct lease_event e = {.type = LEASE_EVENT_ENDED};
-    bool heard = a.variant == 0;
+    bool reported = a.variant == 0;
 
-    if (a.variant > 1 || (heard && (!h->alive || h->paused)) || !h->controller.alive || !h->controller.ours ||
-        !spend(w, FAULT_DIES))
+    if (a.variant > 1 || (reported && (!h->alive || h->paused)) || !h->controller.alive ||
+        !h->controller.ours || !world_spend_fault(w, FAULT_DIES))
         return false;
     memset(&h->controller, 0, sizeof h->controller);
-    if (heard)
+    if (reported)
         member_feed(w, a.host, &e);
     return true;
 }
@@ -356,7 +356,8 @@ static bool rogue_begins(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
-    if (h->controller.alive || !h->alive || w->leases[i].role != LEASE_FOLLOWER || !spend(w, FAULT_ROGUE))
+    if (h->controller.alive || !h->alive || w->leases[i].role != LEASE_FOLLOWER ||
+        !world_spend_fault(w, FAULT_ROGUE))
         return false;
     h->controller = (struct controller){.alive = true};
     return true;
@@ -366,16 +367,17 @@ static bool guardian_dies(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
-    if (!h->alive || h->paused || !h->guardian.alive || h->guardian.fences || !spend(w, FAULT_GUARDIAN))
+    if (!h->alive || h->paused || !h->guardian.alive || h->guardian.fences ||
+        !world_spend_fault(w, FAULT_GUARDIAN))
         return false;
     h->guardian = (struct guardian){.gone = true};
     return true;
 }
 
 /* A demote hook that uses all of D does not count as hanging. */
-static bool takes_its_time(const struct world *w, unsigned i)
+static bool uses_whole_budget(const struct world *w, unsigned i)
 {
-    return design->slow_demotes && w->hosts[i].hook.kind == LEASE_HOOK_DEMOTE &&
+    return spec->slow_demotes && w->hosts[i].hook.kind == LEASE_HOOK_DEMOTE &&
            w->leases[i].role == LEASE_DEMOTING;
 }
 
@@ -383,8 +385,8 @@ bool machine_allows_tick(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];
 
-    return guard_can_wait(h, h->fast_ns + design->fast[i] * (TICK_NS / 1000)) &&
-           (!h->hook.active || h->hook.slow || h->paused || takes_its_time(w, i) || waits_for_stall(w, i));
+    return guardian_can_wait(h, h->fast_ns + spec->fast[i] * (TICK_NS / 1000)) &&
+           (!h->hook.active || h->hook.slow || h->paused || uses_whole_budget(w, i) || waits_for_stall(w, i));
 }
 
 bool machine_act(struct world *w, struct action a)
@@ -399,9 +401,9 @@ bool machine_act(struct world *w, struct action a)
     if (a.variant != 0)
         return false;
     switch ((unsigned)a.move) {
-    case MOVE_GUARD: return guard(w, a.host);
-    case MOVE_GUARD_KILL: return guard_kill(w, a.host);
-    case MOVE_HOOK: return !h->paused && hook_ends(w, a.host);
+    case MOVE_GUARDIAN_POLL: return guard(w, a.host);
+    case MOVE_GUARDIAN_KILL: return guardian_kill(w, a.host);
+    case MOVE_HOOK: return !h->paused && end_hook_normally(w, a.host);
     case MOVE_LAUNCH:
         if (h->promote.state == PROMOTE_NONE || h->hook.active ||
             (h->promote.state == PROMOTE_RUNNING && !h->promote.began))
@@ -411,11 +413,11 @@ bool machine_act(struct world *w, struct action a)
         else
             memset(&h->promote, 0, sizeof h->promote); /* it ends without a report */
         return true;
-    case MOVE_BEGIN:
+    case MOVE_CONTROLLER_START:
         if (h->promote.state != PROMOTE_RUNNING || h->promote.began ||
             (h->controller.alive && h->controller.ours))
             return false;
-        begin(w, a.host);
+        start_controller(w, a.host);
         return true;
     case MOVE_FAULT + FAULT_MIGRATION: return migrate(w, a.host);
     case MOVE_FAULT + FAULT_ROGUE: return rogue_begins(w, a.host);

@@ -16,7 +16,7 @@
 
 #define MEMORY_MIB 2048
 
-const struct design *design;
+const struct spec *spec;
 
 static double seconds(void)
 {
@@ -27,10 +27,10 @@ static double seconds(void)
 }
 
 /* Returns 0 if the file does not list this world. */
-static uint64_t least_of(const char *path, const char *name)
+static uint64_t read_min_states(const char *path, const char *name)
 {
     char line[256], world[64];
-    uint64_t least = 0, states;
+    uint64_t min_states = 0, states;
     FILE *f = fopen(path, "re");
 
     if (!f) {
@@ -39,42 +39,42 @@ static uint64_t least_of(const char *path, const char *name)
     }
     while (fgets(line, sizeof line, f))
         if (sscanf(line, "%63s %" SCNu64, world, &states) == 2 && strcmp(world, name) == 0)
-            least = states;
+            min_states = states;
     fclose(f);
-    return least;
+    return min_states;
 }
 
-static int run(const char *program, const struct design *d, const char *states, uint64_t memory, bool verbose)
+static int run(const char *program, const struct spec *d, const char *states, uint64_t memory, bool verbose)
 {
     static struct world first;
     struct search_result r;
     double began = seconds();
 
-    design = d;
+    spec = d;
     world_init(&first);
-    search(&first, memory, verbose, &r);
+    search_run(&first, memory, verbose, &r);
     if (verdict.failed) {
-        tell(r.way, r.way_count, program);
-        free(r.way);
+        report_violation(r.path, r.path_length, program);
+        free(r.path);
         return 1;
     }
     printf("%s %-12s %10" PRIu64 " states, %11" PRIu64 " steps, depth %3u, %2" PRIu64 " ticks, %4" PRIu64
            " MiB, %.1f s: %s\n",
-           r.cut_short ? "FAIL" : "ok  ", d->name, r.states, r.moves, r.depth, r.ticks, r.memory >> 20,
-           seconds() - began, d->aims);
+           r.out_of_memory ? "FAIL" : "ok  ", d->name, r.states, r.moves, r.depth, r.ticks, r.memory >> 20,
+           seconds() - began, d->description);
     if (d->nodes != 0)
         printf("  in %" PRIu64 " states a member leads beyond its written deadline\n", r.led_by_pulses);
-    if (r.cut_short) {
+    if (r.out_of_memory) {
         printf("  the memory was used up: nothing is proven\n");
         return 1;
     }
-    uint64_t least = states ? least_of(states, d->name) : 1;
+    uint64_t min_states = states ? read_min_states(states, d->name) : 1;
 
-    if (least == 0 || r.states < least) {
+    if (min_states == 0 || r.states < min_states) {
         printf("FAIL %s: %s says at least %" PRIu64
                " states: the bounds have shrunk. If that is meant, change it "
                "there\n",
-               d->name, states, least);
+               d->name, states, min_states);
         return 1;
     }
     return 0;
@@ -91,7 +91,7 @@ int main(int argc, char **argv)
 {
     const char *only = NULL, *states = NULL;
     uint64_t memory = MEMORY_MIB;
-    bool list = false, brief = false, verbose = false;
+    bool list = false, short_only = false, verbose = false;
     unsigned done = 0;
 
     for (int i = 1; i < argc; i++) {
@@ -100,9 +100,9 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--list") == 0)
             list = true;
         else if (strcmp(argv[i], "--short") == 0)
-            brief = true;
+            short_only = true;
         else if (strcmp(argv[i], "--self-test") == 0)
-            return selftest() == 0 ? 0 : 1;
+            return selftest_run() == 0 ? 0 : 1;
         else if (strcmp(argv[i], "--verbose") == 0)
             verbose = true;
         else if (strcmp(argv[i], "--world") == 0 && value)
@@ -114,10 +114,10 @@ int main(int argc, char **argv)
         else
             return usage();
     }
-    for (unsigned i = 0; i < design_count; i++) {
-        const struct design *d = &designs[i];
+    for (unsigned i = 0; i < world_spec_count; i++) {
+        const struct spec *d = &world_specs[i];
 
-        if ((only && strcmp(only, d->name) != 0) || (brief && d->deep))
+        if ((only && strcmp(only, d->name) != 0) || (short_only && d->deep))
             continue;
         done++;
         if (list)

@@ -8,7 +8,7 @@ struct queue {
     struct lease_event list[QUEUE];
 };
 
-static void news_at_once(struct queue *q)
+static void queue_fencing_event(struct queue *q)
 {
     struct lease_event *e = &q->list[q->count++];
 
@@ -35,19 +35,19 @@ static void save(struct host *h, const struct lease_command *c)
 }
 
 /* A dead sidecar can leave a pending write, a promote hook, and an orphaned guardian. */
-void member_gone(struct world *w, unsigned i)
+void member_exit(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
     h->alive = h->paused = false;
-    statement_given_up(w, i);
+    database_abandon(w, i);
     for (unsigned k = 0; k < LATE_MAX; k++)
         if (w->late[k].used && w->late[k].host == i)
             w->late[k].orphan = true;
     memset(&h->save, 0, sizeof h->save);
     memset(&h->probe, 0, sizeof h->probe);
     memset(&h->hook, 0, sizeof h->hook);
-    h->guardian.gone = h->guardian.news = false;
+    h->guardian.gone = h->guardian.event_pending = false;
     h->guardian.parent_dead = h->guardian.alive;
     h->demoted = h->demoted_slowly = false;
     h->shown_epoch = 0;
@@ -60,30 +60,30 @@ static void perform(struct world *w, unsigned i, struct queue *q, const struct l
     check_command(w, i, c);
     switch (c->type) {
     case LEASE_COMMAND_READ:
-    case LEASE_COMMAND_WRITE: statement_send(w, i, c); break;
-    case LEASE_COMMAND_PROBE: probe_send(w, i, c); break;
-    case LEASE_COMMAND_CANCEL: statement_given_up(w, i); break;
-    case LEASE_COMMAND_HOOK: hook_begin(w, i, c); break;
+    case LEASE_COMMAND_WRITE: database_send(w, i, c); break;
+    case LEASE_COMMAND_PROBE: cluster_send_probe(w, i, c); break;
+    case LEASE_COMMAND_CANCEL: database_abandon(w, i); break;
+    case LEASE_COMMAND_HOOK: machine_start_hook(w, i, c); break;
     case LEASE_COMMAND_HOOK_KILL:
         if (h->hook.active && h->hook.id == c->hook_kill.id)
-            hook_kill(w, i);
+            machine_kill_hook(w, i);
         break;
     case LEASE_COMMAND_ARM:
         if (machine_arm(w, i, c))
-            news_at_once(q);
+            queue_fencing_event(q);
         break;
     case LEASE_COMMAND_EXTEND:
         if (machine_extend(w, i, c))
-            news_at_once(q);
+            queue_fencing_event(q);
         break;
     case LEASE_COMMAND_FENCE: machine_fence(w, i, c->guard.epoch); break;
     case LEASE_COMMAND_DISARM:
         if (machine_disarm(w, i))
-            news_at_once(q);
+            queue_fencing_event(q);
         break;
     case LEASE_COMMAND_SAVE: save(h, c); break;
     case LEASE_COMMAND_NOTE: break;
-    case LEASE_COMMAND_EXIT: member_gone(w, i); break;
+    case LEASE_COMMAND_EXIT: member_exit(w, i); break;
     }
 }
 
@@ -96,13 +96,13 @@ static void step(struct world *w, unsigned i, struct queue *q, struct lease_even
     e->now = (struct lease_now){.fast_ns = h->fast_ns + ++h->instant_ns, .slow_ns = h->slow_ns};
     w->draws++;
     memcpy(e->entropy, &w->draws, sizeof w->draws);
-    if (telling)
-        tell_event(w, i, e);
+    if (report_enabled)
+        report_event(w, i, e);
     verdict.host = i; /* in case an assertion fails in this step */
     lease_step(&w->leases[i], e, &commands);
     for (size_t k = 0; k < commands.count; k++) {
-        if (telling)
-            tell_command(&commands.list[k]);
+        if (report_enabled)
+            report_command(&commands.list[k]);
         perform(w, i, q, &commands.list[k]);
     }
 }
@@ -134,16 +134,16 @@ static void start_guardian(struct world *w, unsigned i)
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_UP}};
 
     /* The previous guardian may have died after it set "stopped" but before it notified the sidecar. */
-    w->hosts[i].guardian = (struct guardian){.alive = true, .news = page_is_fencing(w, i)};
+    w->hosts[i].guardian = (struct guardian){.alive = true, .event_pending = machine_is_fencing(w, i)};
     member_feed(w, i, &e);
 }
 
 /* Only "do all members read pulses?" is kept of the table: world_copy() skips the peers. */
-static void feed_members(struct world *w, unsigned i, bool with_released)
+static void feed_members(struct world *w, unsigned i, bool with_old_sidecar)
 {
     static const struct lease_member released = {.name = "m2"};
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
-                            .members = {.list = &released, .count = with_released}};
+                            .members = {.list = &released, .count = with_old_sidecar}};
 
     member_feed(w, i, &e);
     w->leases[i].peer_count = 0;
@@ -164,24 +164,24 @@ void member_start(struct world *w, unsigned i, bool adopt)
                                              .margin_ns = budget,
                                              .promote_budget_ns = 2 * budget,
                                              .poll_ns = every,
-                                             .check_interval_ns = design->checks ? every : 3600 * TICK_NS,
+                                             .check_interval_ns = spec->checks ? every : 3600 * TICK_NS,
                                              .check_budget_ns = budget},
                                   .priority = 100,
-                                  .restarts = design->restarts,
-                                  .check_failures = design->check_failures,
+                                  .restarts = spec->restarts,
+                                  .check_failures = spec->check_failures,
                                   .restart_window_ns = TTL_TICKS * TICK_NS,
-                                  .stop_timeout_ns = design->stop_ticks * TICK_NS};
+                                  .stop_timeout_ns = spec->stop_ticks * TICK_NS};
 
-    if (design->nodes != 0 && !is_released(i)) {
+    if (spec->nodes != 0 && !is_old_sidecar(i)) {
         config.stall_timeout_ns = 3600 * TICK_NS;
-        config.endpoint_count = design->nodes + design->budget[FAULT_JOIN];
+        config.endpoint_count = spec->nodes + spec->budget[FAULT_JOIN];
     }
     h->alive = true;
-    h->hurry = false;
+    h->restarts_at_once = false;
     memset(&h->hook, 0, sizeof h->hook);
     if (h->promote.state == PROMOTE_LAUNCHED) /* it asks the page of the sidecar before, which is fenced */
         memset(&h->promote, 0, sizeof h->promote);
-    page_words_clear(w, i);
+    machine_clear_page(w, i);
     strcpy(config.member, host_name(i));
     lease_init(&w->leases[i], &config);
     e.start.epoch_seen = h->file.epoch_seen;
@@ -209,24 +209,24 @@ static void saved(struct world *w, unsigned i, bool ok)
     member_feed(w, i, &e);
 }
 
-static void news(struct world *w, unsigned i)
+static void deliver_guardian_event(struct world *w, unsigned i)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_FENCING}};
     uint64_t epoch;
 
-    w->hosts[i].guardian.news = false;
-    if (!page_is_fencing(w, i))
+    w->hosts[i].guardian.event_pending = false;
+    if (!machine_is_fencing(w, i))
         return;
     if (!w->leases[i].guardian.fencing)
         member_feed(w, i, &e);
-    if (w->hosts[i].alive && page_has_stopped(w, i, &epoch)) {
+    if (w->hosts[i].alive && machine_has_stopped(w, i, &epoch)) {
         e.guardian.kind = LEASE_GUARDIAN_STOPPED;
         e.guardian.epoch = epoch;
         member_feed(w, i, &e);
     }
 }
 
-static void guardian_again(struct world *w, unsigned i)
+static void restart_guardian(struct world *w, unsigned i)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.kind = LEASE_GUARDIAN_DOWN}};
 
@@ -236,22 +236,22 @@ static void guardian_again(struct world *w, unsigned i)
         start_guardian(w, i);
 }
 
-static bool ask(struct world *w, unsigned i, enum fault fault)
+static bool operator_request(struct world *w, unsigned i, enum fault fault)
 {
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
     const struct lease *l = &w->leases[i];
 
     if (fault == FAULT_STOP) {
-        if (l->shutting_down || !spend(w, fault))
+        if (l->shutting_down || !world_spend_fault(w, fault))
             return false;
         e = (struct lease_event){.type = LEASE_EVENT_STOP};
-    } else if ((l->role != LEASE_LEADER && l->role != LEASE_PROMOTING) || !spend(w, fault)) {
+    } else if ((l->role != LEASE_LEADER && l->role != LEASE_PROMOTING) || !world_spend_fault(w, fault)) {
         return false;
     }
     if (fault == FAULT_SWITCHOVER) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
-        strcpy(e.request.target, host_name((i + 1) % design->hosts));
+        strcpy(e.request.target, host_name((i + 1) % spec->hosts));
     }
     member_feed(w, i, &e);
     return true;
@@ -267,33 +267,34 @@ static void power_off(struct host *h, bool disk_lost)
     h->unattended = false;
 }
 
-static bool killed(struct world *w, unsigned i, enum fault fault)
+static bool kill_sidecar(struct world *w, unsigned i, enum fault fault)
 {
     struct host *h = &w->hosts[i];
     /* Not promised: both lost while a fence is under way, or a sidecar that is paused meanwhile. */
     bool fences = h->guardian.fences || h->guardian.gone || h->guardian.parent_dead;
 
-    if (fault == FAULT_FOR_GOOD && !machine_has_watchdog(w, i)) /* of no use: nothing runs here */
+    if (fault == FAULT_BOTH_PERMANENT && !machine_has_watchdog(w, i)) /* of no use: nothing runs here */
         return false;
-    if ((fault == FAULT_BOTH && fences) || (fault == FAULT_KILL && h->guardian.gone) || !spend(w, fault))
+    if ((fault == FAULT_BOTH && fences) || (fault == FAULT_KILL && h->guardian.gone) ||
+        !world_spend_fault(w, fault))
         return false;
-    member_gone(w, i);
+    member_exit(w, i);
     if (fault == FAULT_KILL)
         return true;
     memset(&h->guardian, 0, sizeof h->guardian);
-    h->hurry = fault == FAULT_BOTH;
-    h->unattended = fault == FAULT_FOR_GOOD;
-    if (!h->hurry && !h->unattended)
+    h->restarts_at_once = fault == FAULT_BOTH;
+    h->unattended = fault == FAULT_BOTH_PERMANENT;
+    if (!h->restarts_at_once && !h->unattended)
         power_off(h, fault == FAULT_DISK_LOST);
     return true;
 }
 
 /* Not in the first tick, so that the election marks the row. */
-static bool discover_released(struct world *w, unsigned i)
+static bool discover_old_sidecar(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];
 
-    if (!design->released || w->ticks == 0 || !h->alive || h->paused || !w->leases[i].peers_read_pulse)
+    if (!spec->has_old_sidecar || w->ticks == 0 || !h->alive || h->paused || !w->leases[i].peers_read_pulse)
         return false;
     feed_members(w, i, true);
     return true;
@@ -308,15 +309,15 @@ bool member_act(struct world *w, struct action a)
     if (a.variant != 0)
         return false;
     switch ((unsigned)a.move) {
-    case MOVE_NEWS:
-        if (!able || !h->guardian.news)
+    case MOVE_GUARDIAN_EVENT:
+        if (!able || !h->guardian.event_pending)
             return false;
-        news(w, i);
+        deliver_guardian_event(w, i);
         return true;
-    case MOVE_GUARD_UP:
+    case MOVE_GUARDIAN_RESTART:
         if (!able || !h->guardian.gone)
             return false;
-        guardian_again(w, i);
+        restart_guardian(w, i);
         return true;
     case MOVE_SAVED:
         if (!able || !h->save.pending)
@@ -328,8 +329,8 @@ bool member_act(struct world *w, struct action a)
             return false;
         member_feed(w, i, &(struct lease_event){.type = LEASE_EVENT_TICK});
         return true;
-    case MOVE_MEMBERS: return discover_released(w, i);
-    case MOVE_THAW:
+    case MOVE_MEMBERS: return discover_old_sidecar(w, i);
+    case MOVE_UNPAUSE:
         if (!h->paused)
             return false;
         h->paused = false;
@@ -345,23 +346,24 @@ bool member_act(struct world *w, struct action a)
         power_off(h, false);
         return true;
     case MOVE_FAULT + FAULT_PAUSE:
-        if (!able || h->guardian.gone || !spend(w, FAULT_PAUSE))
+        if (!able || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
             return false;
         h->paused = true;
         return true;
     case MOVE_FAULT + FAULT_DISK:
-        if (!able || !h->save.pending || !spend(w, FAULT_DISK))
+        if (!able || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
             return false;
         saved(w, i, false);
         return true;
     case MOVE_FAULT + FAULT_STEP_DOWN:
     case MOVE_FAULT + FAULT_SWITCHOVER:
-    case MOVE_FAULT + FAULT_STOP: return able && ask(w, i, (enum fault)(a.move - MOVE_FAULT));
+    case MOVE_FAULT + FAULT_STOP: return able && operator_request(w, i, (enum fault)(a.move - MOVE_FAULT));
     case MOVE_FAULT + FAULT_KILL:
     case MOVE_FAULT + FAULT_BOTH:
-    case MOVE_FAULT + FAULT_FOR_GOOD:
+    case MOVE_FAULT + FAULT_BOTH_PERMANENT:
     case MOVE_FAULT + FAULT_REBOOT:
-    case MOVE_FAULT + FAULT_DISK_LOST: return h->alive && killed(w, i, (enum fault)(a.move - MOVE_FAULT));
+    case MOVE_FAULT + FAULT_DISK_LOST:
+        return h->alive && kill_sidecar(w, i, (enum fault)(a.move - MOVE_FAULT));
     default: return false;
     }
 }

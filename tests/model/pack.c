@@ -5,15 +5,15 @@ static size_t parts(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOS
 {
     at[0] = (uint8_t *)w;
     size[0] = offsetof(struct world, leases);
-    for (unsigned i = 0; i < design->hosts; i++) {
+    for (unsigned i = 0; i < spec->hosts; i++) {
         at[i + 1] = (uint8_t *)&w->leases[i];
         size[i + 1] = offsetof(struct lease, peers);
     }
-    return design->hosts + 1;
+    return spec->hosts + 1;
 }
 
 /* For each group of eight bytes that differs from @base, writes a skip count and the group. */
-size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
+size_t pack_world(const struct world *w, const struct world *base, uint8_t *buf)
 {
     uint8_t *at[HOSTS_MAX + 1], *base_at[HOSTS_MAX + 1], *out = buf;
     size_t size[HOSTS_MAX + 1], skipped = 0;
@@ -38,7 +38,7 @@ size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf)
     return (size_t)(out - buf);
 }
 
-void world_unpack(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes)
+void pack_restore_world(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes)
 {
     uint8_t *at[HOSTS_MAX + 1];
     size_t size[HOSTS_MAX + 1] = {0}, p = 0, i = 0;

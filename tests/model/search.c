@@ -9,13 +9,13 @@
 
 #include "search.h"
 
-#define NOBODY UINT32_MAX
-#define LED    (UINT32_MAX - 1)
+#define NO_STATE   UINT32_MAX
+#define HAS_LEADER (UINT32_MAX - 1)
 
 struct node {
-    struct fingerprint print;
+    struct fingerprint fingerprint;
     uint32_t parent;
-    uint32_t calm; /* the next state without a fault, or LED if a member leads */
+    uint32_t fault_free_next; /* the next state without a fault, or LED if a member leads */
     struct action action;
 };
 
@@ -34,7 +34,7 @@ static struct {
 static struct world base, here, next;
 static uint64_t memory, memory_max;
 
-static void *grown(void *old, size_t before, size_t size)
+static void *grow(void *old, size_t before, size_t size)
 {
     void *p = realloc(old, size);
 
@@ -53,7 +53,7 @@ static uint32_t *slot_of(const struct fingerprint *f)
     uint32_t i = (uint32_t)f->a & seen.mask;
 
     while (seen.table[i] != 0) {
-        const struct fingerprint *other = &seen.nodes[seen.table[i] - 1].print;
+        const struct fingerprint *other = &seen.nodes[seen.table[i] - 1].fingerprint;
 
         if (other->a == f->a && other->b == f->b)
             break;
@@ -68,17 +68,17 @@ static void grow_table(void)
 
     memory -= seen.table ? ((size_t)seen.mask + 1) * sizeof *seen.table : 0;
     free(seen.table);
-    seen.table = grown(NULL, 0, slots * sizeof *seen.table);
+    seen.table = grow(NULL, 0, slots * sizeof *seen.table);
     memset(seen.table, 0, slots * sizeof *seen.table);
     seen.mask = (uint32_t)(slots - 1);
     for (uint32_t i = 0; i < seen.count; i++)
-        *slot_of(&seen.nodes[i].print) = i + 1;
+        *slot_of(&seen.nodes[i].fingerprint) = i + 1;
 }
 
 /* The number of the state; *@ret_new: it was not seen before. */
 static uint32_t visit(const struct world *w, uint32_t parent, struct action a, bool *ret_new)
 {
-    struct fingerprint f = world_fingerprint(w);
+    struct fingerprint f = canon_fingerprint(w);
 
     if (!seen.table || (uint64_t)seen.count * 10 > ((uint64_t)seen.mask + 1) * 6)
         grow_table();
@@ -90,10 +90,11 @@ static uint32_t visit(const struct world *w, uint32_t parent, struct action a, b
     if (seen.count == seen.size) {
         uint32_t size = seen.size ? seen.size + seen.size / 2 : 1 << 15;
 
-        seen.nodes = grown(seen.nodes, seen.size * sizeof *seen.nodes, size * sizeof *seen.nodes);
+        seen.nodes = grow(seen.nodes, seen.size * sizeof *seen.nodes, size * sizeof *seen.nodes);
         seen.size = size;
     }
-    seen.nodes[seen.count] = (struct node){.print = f, .parent = parent, .calm = NOBODY, .action = a};
+    seen.nodes[seen.count] =
+        (struct node){.fingerprint = f, .parent = parent, .fault_free_next = NO_STATE, .action = a};
     *slot = ++seen.count;
     return seen.count - 1;
 }
@@ -107,11 +108,11 @@ static void enqueue(unsigned which, const struct world *w, uint32_t number)
     if (room > queue[which].size) {
         size_t size = room + queue[which].size / 2;
 
-        queue[which].bytes = grown(queue[which].bytes, queue[which].size, size);
+        queue[which].bytes = grow(queue[which].bytes, queue[which].size, size);
         queue[which].size = size;
     }
     uint8_t *at = queue[which].bytes + queue[which].used;
-    uint32_t bytes = (uint32_t)world_pack(w, &base, at + 8);
+    uint32_t bytes = (uint32_t)pack_world(w, &base, at + 8);
 
     memcpy(at, &number, 4);
     memcpy(at + 4, &bytes, 4);
@@ -120,31 +121,31 @@ static void enqueue(unsigned which, const struct world *w, uint32_t number)
 
 /* ------------------------------------------------------------------ one state's successors */
 
-static void found(uint32_t from, struct action a)
+static void record_violation(uint32_t from, struct action a)
 {
     uint32_t to = seen.count;
 
     /* The last step has no number of its own yet. */
-    seen.nodes = grown(seen.nodes, seen.size * sizeof *seen.nodes, (seen.size + 1) * sizeof *seen.nodes);
+    seen.nodes = grow(seen.nodes, seen.size * sizeof *seen.nodes, (seen.size + 1) * sizeof *seen.nodes);
     seen.nodes[to] = (struct node){.parent = from, .action = a};
 }
 
 /* Called after action @a has led from state @number to the world in `next`. */
-static bool arrived(uint32_t number, struct action a, unsigned into, struct search_result *ret)
+static bool add_successor(uint32_t number, struct action a, unsigned into, struct search_result *ret)
 {
     bool is_new;
 
     ret->moves++;
     if (verdict.failed) {
-        found(number, a);
+        record_violation(number, a);
         return false;
     }
     uint32_t to = visit(&next, number, a, &is_new);
 
     if (is_new)
         enqueue(into, &next, to);
-    if (seen.nodes[number].calm == NOBODY && a.move < MOVE_FAULT)
-        seen.nodes[number].calm = to;
+    if (seen.nodes[number].fault_free_next == NO_STATE && a.move < MOVE_FAULT)
+        seen.nodes[number].fault_free_next = to;
     if (next.ticks > ret->ticks)
         ret->ticks = next.ticks;
     world_copy(&next, &here);
@@ -154,45 +155,45 @@ static bool arrived(uint32_t number, struct action a, unsigned into, struct sear
 static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 {
     world_copy(&next, &here);
-    ret->led_by_pulses += check_led_by_pulses(&here);
-    if (check_led(&here))
-        seen.nodes[number].calm = LED;
+    ret->led_by_pulses += check_leads_by_pulses(&here);
+    if (check_has_leader(&here))
+        seen.nodes[number].fault_free_next = HAS_LEADER;
     for (unsigned move = 0; move < MOVES; move++) {
         unsigned variants = world_variants(&here, move);
 
-        for (unsigned host = 0; host < design->hosts; host++)
+        for (unsigned host = 0; host < spec->hosts; host++)
             for (unsigned variant = 0; variant < variants; variant++) {
                 struct action a = {.move = (uint8_t)move, .host = (uint8_t)host, .variant = (uint8_t)variant};
 
-                if (world_act(&next, a) && !arrived(number, a, into, ret))
+                if (world_act(&next, a) && !add_successor(number, a, into, ret))
                     return false;
             }
     }
-    if (seen.nodes[number].calm == NOBODY)
+    if (seen.nodes[number].fault_free_next == NO_STATE)
         check_fail(RULE_STUCK, 0, "nothing can happen any more");
     return !verdict.failed;
 }
 
 /* ------------------------------------------------------------------ L1 */
 
-/* From every state, the fault-free successors (`calm`) must reach a state with a leader. */
+/* From every state, the fault-free successors (`fault_free_next`) must reach a state with a leader. */
 static uint32_t find_leaderless(void)
 {
-    uint8_t *mark = grown(NULL, 0, seen.count);
-    uint32_t bad = NOBODY;
+    uint8_t *mark = grow(NULL, 0, seen.count);
+    uint32_t bad = NO_STATE;
 
     memset(mark, 0, seen.count);
-    for (uint32_t i = 0; i < seen.count && bad == NOBODY; i++) {
+    for (uint32_t i = 0; i < seen.count && bad == NO_STATE; i++) {
         uint32_t k = i;
 
-        while (mark[k] == 0 && seen.nodes[k].calm != LED) {
+        while (mark[k] == 0 && seen.nodes[k].fault_free_next != HAS_LEADER) {
             mark[k] = 1;
-            k = seen.nodes[k].calm;
+            k = seen.nodes[k].fault_free_next;
         }
         if (mark[k] == 1)
             bad = i;
         mark[k] = 2;
-        for (k = i; bad == NOBODY && mark[k] == 1; k = seen.nodes[k].calm)
+        for (k = i; bad == NO_STATE && mark[k] == 1; k = seen.nodes[k].fault_free_next)
             mark[k] = 2;
     }
     free(mark);
@@ -202,27 +203,27 @@ static uint32_t find_leaderless(void)
 
 /* ------------------------------------------------------------------ all */
 
-static void way_to(uint32_t number, struct search_result *ret)
+static void build_path(uint32_t number, struct search_result *ret)
 {
     size_t count = 0;
 
     for (uint32_t k = number; k != 0; k = seen.nodes[k].parent)
         count++;
-    ret->way = malloc((count + 1) * sizeof *ret->way);
-    if (!ret->way)
+    ret->path = malloc((count + 1) * sizeof *ret->path);
+    if (!ret->path)
         exit(3);
-    ret->way_count = count;
+    ret->path_length = count;
     for (uint32_t k = number; k != 0; k = seen.nodes[k].parent)
-        ret->way[--count] = seen.nodes[k].action;
+        ret->path[--count] = seen.nodes[k].action;
 }
 
-static uint32_t levels(struct search_result *ret)
+static uint32_t search_levels(struct search_result *ret)
 {
     unsigned from = 0;
 
     for (;; from = !from) {
         if (queue[from].used == 0)
-            return NOBODY;
+            return NO_STATE;
         queue[!from].used = 0;
         for (size_t at = 0; at < queue[from].used;) {
             const uint8_t *entry = queue[from].bytes + at;
@@ -230,23 +231,23 @@ static uint32_t levels(struct search_result *ret)
 
             memcpy(&number, entry, 4);
             memcpy(&bytes, entry + 4, 4);
-            world_unpack(&here, &base, entry + 8, bytes);
+            pack_restore_world(&here, &base, entry + 8, bytes);
             if (!expand(number, !from, ret))
                 return verdict.rule == RULE_STUCK ? number : seen.count;
             if (memory > memory_max) {
-                ret->cut_short = true;
-                return NOBODY;
+                ret->out_of_memory = true;
+                return NO_STATE;
             }
             at += 8 + bytes;
         }
         ret->depth++;
-        if (ret->each_level)
+        if (ret->verbose)
             fprintf(stderr, "depth %3u: %10u states, %6zu MiB wait\n", ret->depth, seen.count,
                     queue[!from].used >> 20);
     }
 }
 
-static void forget(void)
+static void free_all(void)
 {
     free(seen.nodes);
     free(seen.table);
@@ -257,27 +258,27 @@ static void forget(void)
     memory = 0;
 }
 
-void search(const struct world *first, uint64_t bytes_max, bool verbose, struct search_result *ret)
+void search_run(const struct world *first, uint64_t bytes_max, bool verbose, struct search_result *ret)
 {
     bool is_new;
 
-    *ret = (struct search_result){.each_level = verbose};
+    *ret = (struct search_result){.verbose = verbose};
     memory_max = bytes_max;
-    forget();
+    free_all();
     world_copy(&base, first);
     visit(&base, 0, (struct action){0}, &is_new);
     enqueue(0, &base, 0);
-    uint32_t bad = verdict.failed ? 0 : levels(ret);
+    uint32_t bad = verdict.failed ? 0 : search_levels(ret);
 
-    if (bad == NOBODY && !ret->cut_short) {
+    if (bad == NO_STATE && !ret->out_of_memory) {
         bad = find_leaderless();
-        if (bad != NOBODY)
+        if (bad != NO_STATE)
             check_fail(RULE_L1, 0, "no fault comes any more, and nobody ever leads");
-        else if (design->nodes != 0 && ret->led_by_pulses == 0)
+        else if (spec->nodes != 0 && ret->led_by_pulses == 0)
             check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }
     ret->states = seen.count;
     ret->memory = memory;
-    if (bad != NOBODY)
-        way_to(bad, ret);
+    if (bad != NO_STATE)
+        build_path(bad, ret);
 }

@@ -6,14 +6,14 @@ struct search_result {
     uint64_t states, moves, ticks, memory;
     uint64_t led_by_pulses; /* states */
     unsigned depth;
-    bool each_level;    /* prints progress to stderr */
-    bool cut_short;     /* the memory was used up: nothing is proven */
-    struct action *way; /* path to the violation; the caller frees it */
-    size_t way_count;
+    bool verbose;        /* prints progress to stderr */
+    bool out_of_memory;  /* the memory was used up: nothing is proven */
+    struct action *path; /* path to the violation; the caller frees it */
+    size_t path_length;
 };
 
 /* From @first on. */
-void search(const struct world *first, uint64_t bytes_max, bool verbose, struct search_result *ret);
+void search_run(const struct world *first, uint64_t bytes_max, bool verbose, struct search_result *ret);
 
 /* selftest.c: tests that each checker fires. Returns the number of failures. */
-unsigned selftest(void);
+unsigned selftest_run(void);

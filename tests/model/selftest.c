@@ -9,7 +9,7 @@
 
 #define MEMORY_BYTES (UINT64_C(64) << 20)
 
-static void acts(struct world *w, unsigned host, uint64_t epoch)
+static void start_controller(struct world *w, unsigned host, uint64_t epoch)
 {
     w->hosts[host].controller = (struct controller){.alive = true, .ours = true, .epoch = epoch};
     check_start(w, host);
@@ -17,23 +17,23 @@ static void acts(struct world *w, unsigned host, uint64_t epoch)
 
 static void s1(struct world *w, bool broken)
 {
-    acts(w, 0, 1);
+    start_controller(w, 0, 1);
     w->hosts[0].controller.alive = broken;
-    acts(w, 1, 2);
+    start_controller(w, 1, 2);
 }
 
 static void s2(struct world *w, bool broken)
 {
-    acts(w, 0, 5);
+    start_controller(w, 0, 5);
     w->hosts[0].controller.alive = false;
-    acts(w, 1, broken ? 5 : 6);
+    start_controller(w, 1, broken ? 5 : 6);
 }
 
 static void s4(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_RELEASE}};
 
-    acts(w, 0, 1);
+    start_controller(w, 0, 1);
     w->hosts[0].controller.alive = broken;
     check_command(w, 0, &c);
 }
@@ -46,7 +46,7 @@ static void s4_starting(struct world *w, bool broken)
     check_command(w, 0, &c);
 }
 
-static void promotes(struct world *w, uint64_t epoch, uint64_t shown)
+static void run_promote(struct world *w, uint64_t epoch, uint64_t shown)
 {
     struct lease_command c = {.type = LEASE_COMMAND_HOOK,
                               .hook = {.hook = LEASE_HOOK_PROMOTE, .epoch = epoch}};
@@ -57,8 +57,8 @@ static void promotes(struct world *w, uint64_t epoch, uint64_t shown)
 
 static void s5(struct world *w, bool broken)
 {
-    promotes(w, 1, 1);
-    promotes(w, broken ? 1 : 2, broken ? 1 : 2);
+    run_promote(w, 1, 1);
+    run_promote(w, broken ? 1 : 2, broken ? 1 : 2);
 }
 
 static void s5_demote(struct world *w, bool broken)
@@ -69,7 +69,7 @@ static void s5_demote(struct world *w, bool broken)
     w->leases[0].reason = LEASE_REASON_DEADLINE;
     check_command(w, 0, &c);
     if (!broken)
-        promotes(w, 2, 2); /* another term as leader */
+        run_promote(w, 2, 2); /* another term as leader */
     check_command(w, 0, &c);
 }
 
@@ -85,7 +85,7 @@ static void r3(struct world *w, bool broken)
 
 static void r9(struct world *w, bool broken)
 {
-    promotes(w, 2, broken ? 1 : 2);
+    run_promote(w, 2, broken ? 1 : 2);
 }
 
 /* Corrupts the role in the real core. The core's own invariant must end the step. */
@@ -99,38 +99,38 @@ static void core(struct world *w, bool broken)
     world_act(w, (struct action){.move = MOVE_EXECUTE});
 }
 
-static void look_at_all(const struct world *w)
+static void search_all(const struct world *w)
 {
     struct search_result r;
 
-    search(w, MEMORY_BYTES, false, &r);
-    free(r.way);
+    search_run(w, MEMORY_BYTES, false, &r);
+    free(r.path);
 }
 
 /* A guardian that misses the death of its sidecar blocks the next sidecar forever. */
-static void keep_out(struct world *w)
+static void block_next_sidecar(struct world *w)
 {
     struct host *h = &w->hosts[0];
 
-    member_gone(w, 0);
-    page_words_clear(w, 0);
+    member_exit(w, 0);
+    machine_clear_page(w, 0);
     h->guardian = (struct guardian){.alive = true};
 }
 
 static void l1(struct world *w, bool broken)
 {
     if (broken)
-        keep_out(w);
-    look_at_all(w);
+        block_next_sidecar(w);
+    search_all(w);
 }
 
 static void stuck(struct world *w, bool broken)
 {
     if (broken) {
-        keep_out(w);
-        w->hosts[0].hurry = true; /* and time waits for it */
+        block_next_sidecar(w);
+        w->hosts[0].restarts_at_once = true; /* and time waits for it */
     }
-    look_at_all(w);
+    search_all(w);
 }
 
 static void l2(struct world *w, bool broken)
@@ -148,21 +148,21 @@ static void reach(struct world *w, bool broken)
     if (broken)
         w->leases[0].config.stall_timeout_ns = 0;
     w->cluster.stalled = true;
-    look_at_all(w);
+    search_all(w);
 }
 
-unsigned selftest(void)
+unsigned selftest_run(void)
 {
-    static const struct design both = {
+    static const struct spec both = {
         .name = "both", .hosts = 2, .survives = true, .fast = {1000, 1000}, .slow = {1000, 1000}};
-    static const struct design alone = {.name = "alone", .hosts = 1, .fast = {1000}, .slow = {1000}};
-    static const struct design led = {
-        .name = "led", .hosts = 1, .nodes = 1, .led = true, .fast = {1000}, .slow = {1000}};
+    static const struct spec alone = {.name = "alone", .hosts = 1, .fast = {1000}, .slow = {1000}};
+    static const struct spec led = {
+        .name = "led", .hosts = 1, .nodes = 1, .starts_with_leader = true, .fast = {1000}, .slow = {1000}};
     static const struct {
         enum rule rule;
         const char *what;
         void (*test)(struct world *, bool);
-        const struct design *in;
+        const struct spec *in;
     } tests[] = {
         {RULE_S1, "two act at once", s1, &both},
         {RULE_S2, "an epoch is started twice", s2, &both},
@@ -186,14 +186,14 @@ unsigned selftest(void)
 
         for (unsigned broken = 0; broken < 2; broken++) {
             memset(&verdict, 0, sizeof verdict);
-            design = tests[i].in;
+            spec = tests[i].in;
             world_init(&w);
             tests[i].test(&w, broken);
             failed[broken] = verdict.failed && (!broken || verdict.rule == tests[i].rule);
         }
         bool good = failed[1] && !failed[0];
 
-        printf("%s %-5s %s: %s\n", good ? "ok  " : "FAIL", rule_name(tests[i].rule), tests[i].what,
+        printf("%s %-5s %s: %s\n", good ? "ok  " : "FAIL", check_rule_name(tests[i].rule), tests[i].what,
                !failed[1]  ? "does not fire where its rule is broken"
                : failed[0] ? "fires where its rule is kept"
                            : "fires, and only where its rule is broken");

@@ -10,8 +10,8 @@ static void elect(struct world *w)
 {
     struct action a;
 
-    for (unsigned i = 0; i < ELECTION_MOVES && (w->ticks == 0 || !check_led(w)); i++)
-        world_act_calmly(w, &a);
+    for (unsigned i = 0; i < ELECTION_MOVES && (w->ticks == 0 || !check_has_leader(w)); i++)
+        world_act_fault_free(w, &a);
 }
 
 void world_init(struct world *w)
@@ -21,33 +21,33 @@ void world_init(struct world *w)
     w->before = w->head;
     w->instance = 1;
     cluster_init(w);
-    memcpy(w->left, design->budget, sizeof w->left);
-    w->left_in_all = design->in_all;
-    for (unsigned i = 0; i < design->hosts; i++)
+    memcpy(w->budget, spec->budget, sizeof w->budget);
+    w->budget_total = spec->budget_total;
+    for (unsigned i = 0; i < spec->hosts; i++)
         w->hosts[i].fast_ns = w->hosts[i].slow_ns = 1000 * TICK_NS;
-    w->hosts[0].controller.alive = design->adopts;
-    for (unsigned i = 0; i < design->hosts; i++)
-        member_start(w, i, design->adopts && i == 0);
-    if (design->led)
+    w->hosts[0].controller.alive = spec->adopts;
+    for (unsigned i = 0; i < spec->hosts; i++)
+        member_start(w, i, spec->adopts && i == 0);
+    if (spec->starts_with_leader)
         elect(w);
-    w->cluster.stalled = design->stalled;
+    w->cluster.stalled = spec->stalled;
 }
 
 /* Skips the peers: the model has none, and they are the largest part of struct lease. */
 void world_copy(struct world *to, const struct world *from)
 {
     memcpy(to, from, offsetof(struct world, leases));
-    for (unsigned i = 0; i < design->hosts; i++)
+    for (unsigned i = 0; i < spec->hosts; i++)
         memcpy(&to->leases[i], &from->leases[i], offsetof(struct lease, peers));
 }
 
-bool spend(struct world *w, enum fault fault)
+bool world_spend_fault(struct world *w, enum fault fault)
 {
-    if (w->left[fault] == 0 || w->left_in_all == 0)
+    if (w->budget[fault] == 0 || w->budget_total == 0)
         return false;
-    w->left[fault]--;
-    if (--w->left_in_all == 0) /* merge states that differ only in unusable budget */
-        memset(w->left, 0, sizeof w->left);
+    w->budget[fault]--;
+    if (--w->budget_total == 0) /* merge states that differ only in unusable budget */
+        memset(w->budget, 0, sizeof w->budget);
     return true;
 }
 
@@ -55,14 +55,15 @@ bool spend(struct world *w, enum fault fault)
 static bool settled(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];
-    bool hears = h->alive && !h->paused;
+    bool running = h->alive && !h->paused;
 
-    if (h->hurry || (hears && member_due(w, i)) || (probe_unexecuted(h) & ~(unsigned)h->cut) != 0)
+    if (h->restarts_at_once || (running && member_due(w, i)) ||
+        (cluster_pending_probes(h) & ~(unsigned)h->cut) != 0)
         return false;
     if (!h->silent && !h->statement.slow && !cluster_delays(w, i) &&
-        (h->statement.state == STATEMENT_SENT || (hears && h->statement.state != STATEMENT_NONE)))
+        (h->statement.state == STATEMENT_SENT || (running && h->statement.state != STATEMENT_NONE)))
         return false;
-    if (hears && (h->save.pending || h->guardian.news || h->guardian.gone))
+    if (running && (h->save.pending || h->guardian.event_pending || h->guardian.gone))
         return false;
     return machine_allows_tick(w, i);
 }
@@ -71,16 +72,16 @@ static bool tick(struct world *w)
 {
     if (!cluster_allows_tick(w))
         return false;
-    for (unsigned i = 0; i < design->hosts; i++)
+    for (unsigned i = 0; i < spec->hosts; i++)
         if (!settled(w, i))
             return false;
-    for (unsigned i = 0; i < design->hosts; i++) {
-        w->hosts[i].fast_ns += design->fast[i] * (TICK_NS / 1000);
+    for (unsigned i = 0; i < spec->hosts; i++) {
+        w->hosts[i].fast_ns += spec->fast[i] * (TICK_NS / 1000);
         w->hosts[i].instant_ns = 0;
-        w->hosts[i].slow_ns += design->slow[i] * (TICK_NS / 1000);
+        w->hosts[i].slow_ns += spec->slow[i] * (TICK_NS / 1000);
     }
     w->ticks++;
-    if (design->nodes != 0 && w->row_age < ttl_ticks())
+    if (spec->nodes != 0 && w->row_age < ttl_ticks())
         w->row_age++;
     return true;
 }
@@ -88,11 +89,11 @@ static bool tick(struct world *w)
 static bool act(struct world *w, struct action a)
 {
     switch ((unsigned)a.move) {
-    case MOVE_GUARD:
-    case MOVE_GUARD_KILL:
+    case MOVE_GUARDIAN_POLL:
+    case MOVE_GUARDIAN_KILL:
     case MOVE_HOOK:
     case MOVE_LAUNCH:
-    case MOVE_BEGIN:
+    case MOVE_CONTROLLER_START:
     case MOVE_FAULT + FAULT_GUARDIAN:
     case MOVE_FAULT + FAULT_PROMOTE:
     case MOVE_FAULT + FAULT_MIGRATION:
@@ -129,7 +130,7 @@ bool world_act(struct world *w, struct action a)
 {
     unsigned before = verdict.host;
 
-    if (a.move >= MOVE_FAULT && (w->left[a.move - MOVE_FAULT] == 0 || w->left_in_all == 0))
+    if (a.move >= MOVE_FAULT && (w->budget[a.move - MOVE_FAULT] == 0 || w->budget_total == 0))
         return false;
     if (setjmp(assert_trap_escape) != 0) {
         check_fail(RULE_CORE, verdict.host, "%s, in %s: %s", host_name(verdict.host),
@@ -146,18 +147,18 @@ bool world_act(struct world *w, struct action a)
 unsigned world_variants(const struct world *w, unsigned move)
 {
     if (move >= MOVE_FAULT)
-        return w->left[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
+        return w->budget[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
     if (move == MOVE_PROBE || move == MOVE_UNBLOCK)
-        return design->nodes + design->budget[FAULT_JOIN];
+        return spec->nodes + spec->budget[FAULT_JOIN];
     if (move == MOVE_UNSTALL || move == MOVE_RECONNECT || move == MOVE_MEMBERS)
-        return design->nodes != 0;
+        return spec->nodes != 0;
     return 1;
 }
 
-bool world_act_calmly(struct world *w, struct action *ret_action)
+bool world_act_fault_free(struct world *w, struct action *ret_action)
 {
     for (unsigned move = 0; move < MOVE_FAULT; move++)
-        for (unsigned host = 0; host < design->hosts; host++)
+        for (unsigned host = 0; host < spec->hosts; host++)
             for (unsigned variant = 0; variant < world_variants(w, move); variant++) {
                 *ret_action = (struct action){(uint8_t)move, (uint8_t)host, (uint8_t)variant};
                 if (world_act(w, *ret_action))

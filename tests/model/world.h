@@ -48,49 +48,49 @@
 
 /* What the world's budget is spent on; in brackets the variants. */
 enum fault {
-    FAULT_SILENCE,    /* after this write of a host nothing is answered until its turn is over:
-                         [UNKNOWN and applied, not applied, perhaps later; applied, the answer takes any time] */
-    FAULT_UNKNOWN,    /* a write's answer is UNKNOWN: [applied, not applied, perhaps later] */
-    FAULT_REFUSED,    /* a statement is refused */
-    FAULT_LAG,        /* a node is one write behind: an old row is read, a good write meets MISMATCH */
-    FAULT_LOSS,       /* all servers restart, and the last acknowledged write is gone */
-    FAULT_KILL,       /* the sidecar is killed */
-    FAULT_BOTH,       /* sidecar and guardian are killed, and started again at once */
-    FAULT_FOR_GOOD,   /* ... and not started again: only the watchdog is left */
-    FAULT_GUARDIAN,   /* the guardian is killed */
-    FAULT_PAUSE,      /* the sidecar stands still until it thaws */
-    FAULT_REBOOT,     /* the host loses its power */
-    FAULT_DISK_LOST,  /* ... and the state file too */
-    FAULT_DISK,       /* a save fails */
-    FAULT_PROMOTE,    /* [launched late, hangs, fails with a controller left, fails] */
-    FAULT_DEMOTE,     /* [hangs, fails, claims to have stopped it] */
-    FAULT_CHECK,      /* [hangs, fails] */
-    FAULT_DIES,       /* the controller dies: [its sidecar hears of it at once, only by its checks] */
-    FAULT_ROGUE,      /* a rogue controller starts on a follower */
-    FAULT_STEP_DOWN,  /* an operator asks */
-    FAULT_SWITCHOVER, /* ... and names the next host */
-    FAULT_STOP,       /* SIGTERM */
-    FAULT_STALL,      /* no write commits and no causal read returns, for any time */
-    FAULT_MIGRATION,  /* ... because of a starting controller, whose promote hook waits as long */
-    FAULT_BLOCK,      /* the applier of a node is blocked for any time: [node] */
-    FAULT_LEAVE,      /* a node leaves the cluster, and does not notice: [node] */
-    FAULT_JOIN,       /* a node joins, and a follower moves to it; at most once */
-    FAULT_CUT,        /* a host's probes to a node are held up for any time: [node] */
-    FAULT_SLOW_PULSE, /* a node pulses, and its answer takes any time: [node] */
-    FAULT_SLOW_READ,  /* the answer to a follower's read takes any time */
+    FAULT_SILENCE,        /* after this write of a host nothing is answered until its turn is over:
+                             [UNKNOWN and applied, not applied, perhaps later; applied, the answer takes any time] */
+    FAULT_UNKNOWN,        /* a write's answer is UNKNOWN: [applied, not applied, perhaps later] */
+    FAULT_REFUSED,        /* a statement is refused */
+    FAULT_LAG,            /* a node is one write behind: an old row is read, a good write meets MISMATCH */
+    FAULT_LOSS,           /* all servers restart, and the last acknowledged write is gone */
+    FAULT_KILL,           /* the sidecar is killed */
+    FAULT_BOTH,           /* sidecar and guardian are killed, and started again at once */
+    FAULT_BOTH_PERMANENT, /* ... and not started again: only the watchdog is left */
+    FAULT_GUARDIAN,       /* the guardian is killed */
+    FAULT_PAUSE,          /* the sidecar stands still until it thaws */
+    FAULT_REBOOT,         /* the host loses its power */
+    FAULT_DISK_LOST,      /* ... and the state file too */
+    FAULT_DISK,           /* a save fails */
+    FAULT_PROMOTE,        /* [launched late, hangs, fails with a controller left, fails] */
+    FAULT_DEMOTE,         /* [hangs, fails, claims to have stopped it] */
+    FAULT_CHECK,          /* [hangs, fails] */
+    FAULT_DIES,           /* the controller dies: [its sidecar hears of it at once, only by its checks] */
+    FAULT_ROGUE,          /* a rogue controller starts on a follower */
+    FAULT_STEP_DOWN,      /* an operator asks */
+    FAULT_SWITCHOVER,     /* ... and names the next host */
+    FAULT_STOP,           /* SIGTERM */
+    FAULT_STALL,          /* no write commits and no causal read returns, for any time */
+    FAULT_MIGRATION,      /* ... because of a starting controller, whose promote hook waits as long */
+    FAULT_BLOCK,          /* the applier of a node is blocked for any time: [node] */
+    FAULT_LEAVE,          /* a node leaves the cluster, and does not notice: [node] */
+    FAULT_JOIN,           /* a node joins, and a follower moves to it; at most once */
+    FAULT_CUT,            /* a host's probes to a node are held up for any time: [node] */
+    FAULT_SLOW_PULSE,     /* a node pulses, and its answer takes any time: [node] */
+    FAULT_SLOW_READ,      /* the answer to a follower's read takes any time */
     FAULTS
 };
 
 /* Moves that cost no fault budget. The fault-free run for L1 tries them in this order, the tick last. */
 enum move {
-    MOVE_NEWS,       /* the sidecar hears of its guardian's page */
-    MOVE_GUARD,      /* the guardian looks: fences, or leaves */
-    MOVE_GUARD_KILL, /* its fence has killed, and its check has confirmed it */
-    MOVE_GUARD_UP,   /* the sidecar hears that its guardian died, and starts another */
+    MOVE_GUARDIAN_EVENT,   /* the sidecar hears of its guardian's page */
+    MOVE_GUARDIAN_POLL,    /* the guardian looks: fences, or leaves */
+    MOVE_GUARDIAN_KILL,    /* its fence has killed, and its check has confirmed it */
+    MOVE_GUARDIAN_RESTART, /* the sidecar hears that its guardian died, and starts another */
     MOVE_SAVED,
-    MOVE_HOOK,    /* a hook ends well */
-    MOVE_LAUNCH,  /* a promote hook that outlived its sidecar comes to its last step */
-    MOVE_BEGIN,   /* what a hanging promote hook began is running */
+    MOVE_HOOK,             /* a hook ends well */
+    MOVE_LAUNCH,           /* a promote hook that outlived its sidecar comes to its last step */
+    MOVE_CONTROLLER_START, /* what a hanging promote hook began is running */
     MOVE_EXECUTE, /* the database executes a statement; its answer comes at once, unless that is hindered */
     MOVE_DELIVER,
     MOVE_PROBE, /* a node answers a probe: [node] */
@@ -100,7 +100,7 @@ enum move {
     MOVE_UNBLOCK, /* [node] */
     MOVE_RECONNECT,
     MOVE_MEMBERS, /* a sidecar sees the released one in the member table */
-    MOVE_THAW,
+    MOVE_UNPAUSE,
     MOVE_START,       /* of a sidecar */
     MOVE_RESET,       /* the watchdog resets the host */
     MOVE_LATE_COMMIT, /* a write that was given up commits, if ever */
@@ -188,7 +188,7 @@ struct controller {
 };
 
 struct guardian {
-    bool alive, gone, parent_dead, fences, news;
+    bool alive, gone, parent_dead, fences, event_pending;
     uint64_t view_word, begun_fast_ns;
 };
 
@@ -209,12 +209,12 @@ struct state_file {
 };
 
 struct host {
-    uint64_t fast_ns, slow_ns;         /* at this tick */
-    uint64_t instant_ns;               /* ... and this much into it */
-    bool alive, paused, silent, hurry; /* hurry: starts again before time goes on */
-    bool unattended;                   /* only its watchdog is left */
-    uint8_t node;                      /* that its statements use */
-    uint8_t cut;                       /* one bit for each node */
+    uint64_t fast_ns, slow_ns;                    /* at this tick */
+    uint64_t instant_ns;                          /* ... and this much into it */
+    bool alive, paused, silent, restarts_at_once; /* hurry: starts again before time goes on */
+    bool unattended;                              /* only its watchdog is left */
+    uint8_t node;                                 /* that its statements use */
+    uint8_t cut;                                  /* one bit for each node */
     struct statement statement;
     struct probe probe;
     struct {
@@ -231,17 +231,17 @@ struct host {
     struct page_words page;
     /* what the checkers remember of it */
     bool demoted, demoted_slowly;
-    uint64_t shown_epoch, witness, witnessed;
+    uint64_t shown_epoch, epoch_seen, epoch_seen_at_claim;
 };
 
 struct world {
-    /* the state: world_fingerprint() sees all of it */
+    /* the state: canon_fingerprint() sees all of it */
     struct lease_row head, before; /* the row, and as it was one write ago */
     uint64_t instance, lost_epoch, highest_started, highest_promoted;
     struct late_write late[LATE_MAX];
     struct cluster cluster;
     unsigned row_age; /* ticks since the last commit, up to a ttl; 0 without nodes */
-    uint8_t left[FAULTS], left_in_all;
+    uint8_t budget[FAULTS], budget_total;
     struct host hosts[HOSTS_MAX];
     /* not part of it */
     uint64_t draws, ticks;
@@ -249,11 +249,11 @@ struct world {
 };
 
 /* The design of a world: which faults may happen, and how often. */
-struct design {
-    const char *name, *aims;
+struct spec {
+    const char *name, *description;
     bool deep; /* not part of the short run */
     unsigned hosts;
-    uint8_t budget[FAULTS], in_all;
+    uint8_t budget[FAULTS], budget_total;
     uint32_t restarts, check_failures;
     bool slow_demotes;                         /* they may take their whole budget */
     unsigned stop_ticks;                       /* ... which for planned stops is this, if more than D */
@@ -261,24 +261,24 @@ struct design {
     bool checks;                               /* interval checks, every tick */
     unsigned nodes;                            /* at the start; 0: R15 is off */
     unsigned extra_ticks;                      /* added to the ttl */
-    bool led;                                  /* the search begins when m1 leads */
+    bool starts_with_leader;                   /* the search begins when m1 leads */
     bool stalled;                              /* ... in a stall; all faults end when m1 has stopped */
-    bool released;                             /* m2 is a sidecar from before R15 */
+    bool has_old_sidecar;                      /* m2 is a sidecar from before R15 */
     bool survives;                             /* no fault may stop a leader (L2) */
     uint16_t fast[HOSTS_MAX], slow[HOSTS_MAX]; /* what a tick is on each host's clocks, in thousandths */
 };
-extern const struct design designs[];
-extern const unsigned design_count;
-extern const struct design *design; /* the selected world */
+extern const struct spec world_specs[];
+extern const unsigned world_spec_count;
+extern const struct spec *spec; /* the selected world */
 
 static inline unsigned ttl_ticks(void)
 {
-    return TTL_TICKS + design->extra_ticks;
+    return TTL_TICKS + spec->extra_ticks;
 }
 
-static inline bool is_released(unsigned host)
+static inline bool is_old_sidecar(unsigned host)
 {
-    return design->released && host == 1;
+    return spec->has_old_sidecar && host == 1;
 }
 
 enum rule {
@@ -306,13 +306,13 @@ extern struct verdict verdict;
 
 /* check.c */
 void check_fail(enum rule rule, unsigned host, const char *format, ...) __attribute__((format(printf, 3, 4)));
-const char *rule_name(enum rule rule);
+const char *check_rule_name(enum rule rule);
 const char *host_name(unsigned host);
 void check_start(struct world *w, unsigned host);
 void check_command(struct world *w, unsigned host, const struct lease_command *c);
 void check_event(struct world *w, unsigned host, const struct lease_event *e);
-bool check_led(const struct world *w);
-bool check_led_by_pulses(const struct world *w);
+bool check_has_leader(const struct world *w);
+bool check_leads_by_pulses(const struct world *w);
 
 /* world.c */
 void world_init(struct world *w);
@@ -321,19 +321,19 @@ void world_copy(struct world *to, const struct world *from);
 bool world_act(struct world *w, struct action a);
 unsigned world_variants(const struct world *w, unsigned move); /* that are worth trying */
 /* Performs the first possible move that is no fault. False: there is none. */
-bool world_act_calmly(struct world *w, struct action *ret_action);
-bool spend(struct world *w, enum fault fault);
+bool world_act_fault_free(struct world *w, struct action *ret_action);
+bool world_spend_fault(struct world *w, enum fault fault);
 
 /* member.c: the sidecar around the core */
 void member_start(struct world *w, unsigned host, bool adopt);
 void member_feed(struct world *w, unsigned host, struct lease_event *e);
 bool member_due(const struct world *w, unsigned host);
-void member_gone(struct world *w, unsigned host);
+void member_exit(struct world *w, unsigned host);
 bool member_act(struct world *w, struct action a);
 
 /* database.c */
-void statement_send(struct world *w, unsigned host, const struct lease_command *c);
-void statement_given_up(struct world *w, unsigned host);
+void database_send(struct world *w, unsigned host, const struct lease_command *c);
+void database_abandon(struct world *w, unsigned host);
 bool database_act(struct world *w, struct action a);
 
 /* cluster.c */
@@ -341,21 +341,21 @@ void cluster_init(struct world *w);
 uint64_t cluster_instance(const struct world *w, unsigned node);
 struct lease_row cluster_row(const struct world *w, unsigned node);
 bool cluster_delays(const struct world *w, unsigned host); /* its statement must wait */
-void probe_send(struct world *w, unsigned host, const struct lease_command *c);
-unsigned probe_unexecuted(const struct host *h); /* one bit for each node */
+void cluster_send_probe(struct world *w, unsigned host, const struct lease_command *c);
+unsigned cluster_pending_probes(const struct host *h); /* one bit for each node */
 bool cluster_allows_tick(const struct world *w);
 bool cluster_act(struct world *w, struct action a);
 
 /* machine.c: guardian, hooks, controller */
-void page_words_clear(struct world *w, unsigned host);
-bool page_is_fencing(struct world *w, unsigned host);
-bool page_has_stopped(struct world *w, unsigned host, uint64_t *ret_epoch);
+void machine_clear_page(struct world *w, unsigned host);
+bool machine_is_fencing(struct world *w, unsigned host);
+bool machine_has_stopped(struct world *w, unsigned host, uint64_t *ret_epoch);
 bool machine_arm(struct world *w, unsigned host, const struct lease_command *c); /* true: it is fencing */
 bool machine_extend(struct world *w, unsigned host, const struct lease_command *c);
 bool machine_disarm(struct world *w, unsigned host);
 void machine_fence(struct world *w, unsigned host, uint64_t epoch);
-void hook_begin(struct world *w, unsigned host, const struct lease_command *c);
-void hook_kill(struct world *w, unsigned host);
+void machine_start_hook(struct world *w, unsigned host, const struct lease_command *c);
+void machine_kill_hook(struct world *w, unsigned host);
 bool machine_has_watchdog(struct world *w, unsigned host); /* that runs now */
 bool machine_allows_tick(struct world *w, unsigned host);
 bool machine_act(struct world *w, struct action a);
@@ -364,15 +364,15 @@ bool machine_act(struct world *w, struct action a);
 struct fingerprint {
     uint64_t a, b;
 };
-struct fingerprint world_fingerprint(const struct world *w);
+struct fingerprint canon_fingerprint(const struct world *w);
 
 /* pack.c */
-size_t world_pack(const struct world *w, const struct world *base, uint8_t *buf); /* bytes */
-void world_unpack(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes);
+size_t pack_world(const struct world *w, const struct world *base, uint8_t *buf); /* bytes */
+void pack_restore_world(struct world *w, const struct world *base, const uint8_t *buf, size_t bytes);
 #define PACKED_MAX (sizeof(struct world))
 
-/* tell.c: prints the path to a violation, as steps and as a scenario */
-extern bool telling;
-void tell_event(const struct world *w, unsigned host, const struct lease_event *e);
-void tell_command(const struct lease_command *c);
-void tell(const struct action *way, size_t count, const char *program);
+/* report.c: prints the path to a violation, as steps and as a scenario */
+extern bool report_enabled;
+void report_event(const struct world *w, unsigned host, const struct lease_event *e);
+void report_command(const struct lease_command *c);
+void report_violation(const struct action *path, size_t count, const char *program);

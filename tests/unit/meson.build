@@ -58,7 +58,7 @@ unit_tests = {
     'link_args': ['-Wl,--wrap=fsync,--wrap=rename']},
   'trace': {'deps': [trace_dep]},
   'trace_file': {'deps': [trace_file_dep, driver_dep],
-    'sources': ['trace_file/main.c', 'trace_file/kit.c', 'trace_file/ring.c', 'trace_file/writer.c',
+    'sources': ['trace_file/main.c', 'trace_file/fixture.c', 'trace_file/ring.c', 'trace_file/writer.c',
       'trace_file/replay.c'],
     'link_args': ['-Wl,--wrap=write']},
   'utf8': {'deps': [util_dep]},

@@ -17,7 +17,7 @@
 
 #define ROUNDS 20000
 
-static uint64_t seed, dice;
+static uint64_t seed, random_state;
 static char text[TRACE_LIST_MAX], again[TRACE_LIST_MAX];
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
@@ -26,66 +26,66 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     abort();
 }
 
-static uint64_t roll(void) /* xorshift */
+static uint64_t random_u64(void) /* xorshift */
 {
-    dice ^= dice << 13;
-    dice ^= dice >> 7;
-    dice ^= dice << 17;
-    return dice;
+    random_state ^= random_state << 13;
+    random_state ^= random_state >> 7;
+    random_state ^= random_state << 17;
+    return random_state;
 }
 
 /* Zero, small, round, or anything. */
-static uint64_t number(void)
+static uint64_t random_number(void)
 {
-    switch (roll() % 4) {
+    switch (random_u64() % 4) {
     case 0: return 0;
-    case 1: return roll() % 100;
-    case 2: return roll() % 100000 * 1000000;
-    default: return roll();
+    case 1: return random_u64() % 100;
+    case 2: return random_u64() % 100000 * 1000000;
+    default: return random_u64();
     }
 }
 
-static unsigned below(unsigned n)
+static unsigned random_below(unsigned n)
 {
-    return (unsigned)(roll() % n);
+    return (unsigned)(random_u64() % n);
 }
 
 static void name(char *to)
 {
-    size_t length = below(LEASE_NAME_MAX + 1);
+    size_t length = random_below(LEASE_NAME_MAX + 1);
 
     for (size_t i = 0; i < length; i++)
-        to[i] = (char)(1 + below(255));
+        to[i] = (char)(1 + random_below(255));
 }
 
 static void nonce(uint8_t *to)
 {
-    size_t length = below(LEASE_NONCE_SIZE + 1);
+    size_t length = random_below(LEASE_NONCE_SIZE + 1);
 
     for (size_t i = 0; i < length; i++)
-        to[i] = (uint8_t)roll();
+        to[i] = (uint8_t)random_u64();
 }
 
 static void version(struct lease_version *v)
 {
-    v->epoch = number();
-    v->counter = number();
+    v->epoch = random_number();
+    v->counter = random_number();
     nonce(v->nonce.bytes);
 }
 
 static void row(struct lease_row *r)
 {
     version(&r->version);
-    r->ttl_ms = (uint32_t)number();
-    r->state = below(3);
+    r->ttl_ms = (uint32_t)random_number();
+    r->state = random_below(3);
     name(r->holder);
     name(r->target);
-    r->epoch_table = number();
-    r->hold_ms = (uint32_t)number();
-    r->hold_request = number();
-    r->marked = below(2);
-    r->pulse_ttl_ms = (uint32_t)number();
-    r->pulse = number();
+    r->epoch_table = random_number();
+    r->hold_ms = (uint32_t)random_number();
+    r->hold_request = random_number();
+    r->marked = random_below(2);
+    r->pulse_ttl_ms = (uint32_t)random_number();
+    r->pulse = random_number();
 }
 
 static void random_event(struct trace_event *t)
@@ -93,97 +93,97 @@ static void random_event(struct trace_event *t)
     struct lease_event *e = &t->event;
 
     memset(t, 0, sizeof *t);
-    e->type = below(LEASE_EVENT_STOP + 1);
-    e->now.fast_ns = number();
-    e->now.slow_ns = below(2) ? e->now.fast_ns : number() + 1;
+    e->type = random_below(LEASE_EVENT_STOP + 1);
+    e->now.fast_ns = random_number();
+    e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     nonce(e->entropy);
     switch (e->type) {
     case LEASE_EVENT_START:
-        e->start = (struct lease_saved_state){.epoch_seen = number(),
-                                              .epoch = number(),
-                                              .remaining_ns = number(),
-                                              .unfinished = below(2),
-                                              .rebooted = below(2)};
+        e->start = (struct lease_saved_state){.epoch_seen = random_number(),
+                                              .epoch = random_number(),
+                                              .remaining_ns = random_number(),
+                                              .unfinished = random_below(2),
+                                              .rebooted = random_below(2)};
         nonce(e->start.nonce.bytes);
         nonce(e->start.next.bytes);
         nonce(e->start.incarnation.bytes);
-        e->start.adopt = below(2);
+        e->start.adopt = random_below(2);
         break;
     case LEASE_EVENT_READ:
-        e->read.op = (uint32_t)number();
-        e->read.result = below(5);
-        e->read.non_primary = below(2);
-        e->read.instance = number();
-        e->read.instance_up_ns = number();
+        e->read.op = (uint32_t)random_number();
+        e->read.result = random_below(5);
+        e->read.non_primary = random_below(2);
+        e->read.instance = random_number();
+        e->read.instance_up_ns = random_number();
         row(&e->read.row);
         break;
     case LEASE_EVENT_WRITE:
-        e->write.op = (uint32_t)number();
-        e->write.result = below(5);
-        e->write.denied = below(2);
+        e->write.op = (uint32_t)random_number();
+        e->write.result = random_below(5);
+        e->write.denied = random_below(2);
         break;
     case LEASE_EVENT_PROBE:
-        e->probe.id = (uint32_t)number();
-        e->probe.endpoint = (uint32_t)number();
-        e->probe.ok = below(2);
-        e->probe.instance = number();
-        e->probe.view = number();
-        e->probe.size = (uint32_t)number();
+        e->probe.id = (uint32_t)random_number();
+        e->probe.endpoint = (uint32_t)random_number();
+        e->probe.ok = random_below(2);
+        e->probe.instance = random_number();
+        e->probe.view = random_number();
+        e->probe.size = (uint32_t)random_number();
         break;
     case LEASE_EVENT_HOOK:
-        e->hook.id = (uint32_t)number();
-        e->hook.result = below(3);
+        e->hook.id = (uint32_t)random_number();
+        e->hook.result = random_below(3);
         break;
     case LEASE_EVENT_GUARDIAN:
-        e->guardian.kind = below(4);
-        e->guardian.epoch = number();
+        e->guardian.kind = random_below(4);
+        e->guardian.epoch = random_number();
         break;
     case LEASE_EVENT_SAVED:
-        e->saved.id = (uint32_t)number();
-        e->saved.ok = below(2);
+        e->saved.id = (uint32_t)random_number();
+        e->saved.ok = random_below(2);
         break;
     case LEASE_EVENT_MEMBERS:
         e->members.list = t->members;
-        e->members.count = below(4);
+        e->members.count = random_below(4);
         for (size_t i = 0; i < e->members.count; i++) {
             struct lease_member *m = &t->members[i];
 
             m->name[0] = 'm'; /* a member needs a name */
             name(m->name + 1 - (m->name[1] != 0));
             nonce(m->incarnation.bytes);
-            m->heartbeat = number();
-            m->epoch_seen = number();
-            m->priority = (uint32_t)number();
-            m->drifted = below(2);
-            m->reads_pulse = below(2);
+            m->heartbeat = random_number();
+            m->epoch_seen = random_number();
+            m->priority = (uint32_t)random_number();
+            m->drifted = random_below(2);
+            m->reads_pulse = random_below(2);
             m->name[0] = 'm';
             m->name[LEASE_NAME_MAX] = '\0';
         }
         break;
     case LEASE_EVENT_REQUEST:
-        e->request.kind = below(3);
-        e->request.id = number();
-        e->request.reason = below(LEASE_REASONS);
-        e->request.hold_ns = number();
+        e->request.kind = random_below(3);
+        e->request.id = random_number();
+        e->request.reason = random_below(LEASE_REASONS);
+        e->request.hold_ns = random_number();
         name(e->request.target);
         break;
-    case LEASE_EVENT_FITNESS: e->fitness.fit = below(2); break;
+    case LEASE_EVENT_FITNESS: e->fitness.fit = random_below(2); break;
     case LEASE_EVENT_SETTINGS:
-        e->settings.priority = (uint32_t)number();
-        e->settings.restarts = (uint32_t)number();
-        e->settings.check_failures = (uint32_t)number();
-        e->settings.restart_window_ns = number();
-        e->settings.start_timeout_ns = number();
-        e->settings.stop_timeout_ns = number();
-        e->settings.stall_timeout_ns = number();
+        e->settings.priority = (uint32_t)random_number();
+        e->settings.restarts = (uint32_t)random_number();
+        e->settings.check_failures = (uint32_t)random_number();
+        e->settings.restart_window_ns = random_number();
+        e->settings.start_timeout_ns = random_number();
+        e->settings.stop_timeout_ns = random_number();
+        e->settings.stall_timeout_ns = random_number();
         break;
     case LEASE_EVENT_HEALTH:
-        e->health.epoch = below(100);
-        e->health.healthy = below(2);
+        e->health.epoch = random_below(100);
+        e->health.healthy = random_below(2);
         break;
     case LEASE_EVENT_ENDED:
-        e->ended.left = below(2);
-        e->ended.dead = below(2);
+        e->ended.left = random_below(2);
+        e->ended.dead = random_below(2);
         break;
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_STOP: break;
@@ -192,7 +192,7 @@ static void random_event(struct trace_event *t)
         e->now.slow_ns = 0; /* at time zero both are */
 }
 
-static void test_events(void **state)
+static void test_events_round_trip(void **state)
 {
     static struct trace_event t, back;
     struct trace_error error;
@@ -216,65 +216,65 @@ static void test_events(void **state)
 static void random_command(struct lease_command *c)
 {
     memset(c, 0, sizeof *c);
-    c->type = below(LEASE_COMMAND_EXIT + 1);
+    c->type = random_below(LEASE_COMMAND_EXIT + 1);
     switch (c->type) {
     case LEASE_COMMAND_READ:
-        c->read.op = (uint32_t)number();
-        c->read.causal = below(2);
-        c->read.controller_endpoint = below(2);
+        c->read.op = (uint32_t)random_number();
+        c->read.causal = random_below(2);
+        c->read.controller_endpoint = random_below(2);
         break;
     case LEASE_COMMAND_WRITE:
-        c->write.op = (uint32_t)number();
-        c->write.kind = below(5);
+        c->write.op = (uint32_t)random_number();
+        c->write.kind = random_below(5);
         version(&c->write.expected);
         row(&c->write.wanted);
         break;
-    case LEASE_COMMAND_CANCEL: c->cancel.op = (uint32_t)number(); break;
+    case LEASE_COMMAND_CANCEL: c->cancel.op = (uint32_t)random_number(); break;
     case LEASE_COMMAND_HOOK:
-        c->hook.id = (uint32_t)number();
-        c->hook.hook = below(3);
-        c->hook.budget_ns = number();
-        c->hook.epoch = number();
+        c->hook.id = (uint32_t)random_number();
+        c->hook.hook = random_below(3);
+        c->hook.budget_ns = random_number();
+        c->hook.epoch = random_number();
         nonce(c->hook.nonce.bytes);
-        c->hook.reason = below(LEASE_REASONS);
+        c->hook.reason = random_below(LEASE_REASONS);
         name(c->hook.previous);
         break;
-    case LEASE_COMMAND_HOOK_KILL: c->hook_kill.id = (uint32_t)number(); break;
+    case LEASE_COMMAND_HOOK_KILL: c->hook_kill.id = (uint32_t)random_number(); break;
     case LEASE_COMMAND_ARM:
     case LEASE_COMMAND_EXTEND:
     case LEASE_COMMAND_FENCE:
     case LEASE_COMMAND_DISARM:
-        c->guard.epoch = number();
-        c->guard.deadline_ns = number();
+        c->guard.epoch = random_number();
+        c->guard.deadline_ns = random_number();
         nonce(c->guard.nonce.bytes);
         break;
     case LEASE_COMMAND_SAVE:
-        c->save.id = (uint32_t)number();
-        c->save.durable = below(2);
-        c->save.epoch_seen = number();
+        c->save.id = (uint32_t)random_number();
+        c->save.durable = random_below(2);
+        c->save.epoch_seen = random_number();
         nonce(c->save.nonce.bytes);
         nonce(c->save.next.bytes);
-        c->save.epoch = number();
-        c->save.deadline_ns = number();
+        c->save.epoch = random_number();
+        c->save.deadline_ns = random_number();
         break;
     case LEASE_COMMAND_NOTE:
-        c->note.note = below(LEASE_NOTE_LAST + 1);
-        c->note.from = below(LEASE_ROLES);
-        c->note.role = below(LEASE_ROLES);
-        c->note.reason = below(LEASE_REASONS);
-        c->note.epoch = number();
+        c->note.note = random_below(LEASE_NOTE_LAST + 1);
+        c->note.from = random_below(LEASE_ROLES);
+        c->note.role = random_below(LEASE_ROLES);
+        c->note.reason = random_below(LEASE_REASONS);
+        c->note.epoch = random_number();
         break;
     case LEASE_COMMAND_PROBE:
-        c->probe.id = (uint32_t)number();
-        c->probe.endpoints = (uint32_t)number();
-        c->probe.pulse = below(2);
+        c->probe.id = (uint32_t)random_number();
+        c->probe.endpoints = (uint32_t)random_number();
+        c->probe.pulse = random_below(2);
         nonce(c->probe.nonce.bytes);
         break;
     case LEASE_COMMAND_EXIT: break;
     }
 }
 
-static void test_commands(void **state)
+static void test_commands_round_trip(void **state)
 {
     struct lease_command c, back;
     struct trace_error error;
@@ -289,7 +289,7 @@ static void test_commands(void **state)
     }
 }
 
-static void test_states(void **state)
+static void test_states_round_trip(void **state)
 {
     static struct lease lease, back;
     static char line[TRACE_STATE_MAX];
@@ -300,7 +300,7 @@ static void test_states(void **state)
     lease_timing_defaults(20 * LEASE_NS_PER_S, &config.timing);
     lease_init(&lease, &config);
     for (unsigned i = 0; i < 200; i++) {
-        ((uint8_t *)&lease)[roll() % sizeof lease] = (uint8_t)roll();
+        ((uint8_t *)&lease)[random_u64() % sizeof lease] = (uint8_t)random_u64();
         assert_true(trace_state_print(&lease, line, sizeof line) > 0);
         assert_int_equal(trace_state_parse(line, &back, &error), 0);
         assert_memory_equal(&back, &lease, sizeof lease);
@@ -313,7 +313,7 @@ static void test_states(void **state)
     assert_true(trace_state_print(&lease, line, sizeof line) > 0);
 }
 
-static void test_exact_text(void **state)
+static void test_parsed_line_prints_the_same(void **state)
 {
     static struct trace_event t;
     struct trace_error error;
@@ -337,7 +337,7 @@ static void test_exact_text(void **state)
     assert_int_equal(trace_event_print(&t.event, text, 10), -ENOSPC);
 }
 
-static void test_mistakes(void **state)
+static void test_bad_line_reports_column_and_error(void **state)
 {
     static struct trace_event t;
     struct lease_command c;
@@ -382,7 +382,7 @@ static void assert_word_count(const char *const *words, unsigned count)
     assert_null(words[count]);
 }
 
-static void test_words(void **state)
+static void test_every_enum_value_has_a_word(void **state)
 {
     (void)state;
     assert_word_count(lease_reason_names, LEASE_REASONS);
@@ -405,12 +405,16 @@ static void test_words(void **state)
 int main(int argc, char *argv[])
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_events),     cmocka_unit_test(test_commands), cmocka_unit_test(test_states),
-        cmocka_unit_test(test_exact_text), cmocka_unit_test(test_mistakes), cmocka_unit_test(test_words),
+        cmocka_unit_test(test_events_round_trip),
+        cmocka_unit_test(test_commands_round_trip),
+        cmocka_unit_test(test_states_round_trip),
+        cmocka_unit_test(test_parsed_line_prints_the_same),
+        cmocka_unit_test(test_bad_line_reports_column_and_error),
+        cmocka_unit_test(test_every_enum_value_has_a_word),
     };
 
     seed = argc > 1 ? strtoull(argv[1], NULL, 10) : (uint64_t)time(NULL);
-    dice = seed | 1;
+    random_state = seed | 1;
     printf("seed %llu\n", (unsigned long long)seed);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,7 +30,7 @@ static void test_unsettled_nonce_is_not_replaced(void **state)
     assert_int_equal(w.promotes, 0);
 }
 
-static void test_claim_is_not_repeated_on_a_restarted_server(void **state)
+static void test_claim_is_not_repeated_on_restarted_server(void **state)
 {
     struct lease_row row = {.ttl_ms = 20000, .version = {.epoch = 3, .counter = 30}, .epoch_table = 3};
     struct world w;
@@ -44,7 +44,7 @@ static void test_claim_is_not_repeated_on_a_restarted_server(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4: what we saw free may have been taken, and lost */
 }
 
-static void test_claim_behind_a_lost_row_is_given_up(void **state)
+static void test_claim_is_replaced_after_row_went_back(void **state)
 {
     struct lease_row row = {.ttl_ms = 20000, .version = {.epoch = 3, .counter = 30}, .epoch_table = 3};
     struct lease_nonce first;
@@ -63,7 +63,7 @@ static void test_claim_behind_a_lost_row_is_given_up(void **state)
     assert_memory_not_equal(&w.lease.claim.nonce, &first, sizeof first);
 }
 
-static void test_claim_rises_above_what_others_remember(void **state)
+static void test_claim_epoch_rises_above_remembered_epochs(void **state)
 {
     struct lease_row row = {.ttl_ms = 20000, .version = {.epoch = 3, .counter = 30}, .epoch_table = 3};
     struct lease_member m = {.name = "m2", .heartbeat = 1, .epoch_seen = 4, .priority = 100};
@@ -80,19 +80,21 @@ static void test_claim_rises_above_what_others_remember(void **state)
     assert_int_equal(w.promotes, 0);
 }
 
-static void test_resume_is_a_new_nonce_and_a_new_epoch(void **state)
+static void test_resume_uses_new_nonce_and_restart_new_epoch(void **state)
 {
     struct world w;
-    struct lease_saved_state memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 15 * S};
+    struct lease_saved_state saved_state = {
+        .epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 15 * S};
 
     (void)state;
-    start(&w, &memory);
+    start(&w, &saved_state);
     assert_int_equal(w.guard.type, LEASE_COMMAND_ARM);
     w.row = held_row(4, 40);
     guardian(&w, LEASE_GUARDIAN_UP);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME); /* R7 */
-    assert_true(memcmp(&w.write.write.wanted.version.nonce, &memory.nonce, sizeof memory.nonce) != 0);
+    assert_true(memcmp(&w.write.write.wanted.version.nonce, &saved_state.nonce, sizeof saved_state.nonce) !=
+                0);
     answer_write(&w, LEASE_RESULT_OK);
     hook_ends(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP); /* R9 */
@@ -102,11 +104,12 @@ static void test_resume_is_a_new_nonce_and_a_new_epoch(void **state)
 
 static void test_late_resume_never_starts_under_its_old_epoch(void **state)
 {
-    struct lease_saved_state memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 15 * S, .nonce = {{9}}};
+    struct lease_saved_state saved_state = {
+        .epoch_seen = 5, .epoch = 5, .remaining_ns = 15 * S, .nonce = {{9}}};
     struct world w;
 
     (void)state;
-    start(&w, &memory);
+    start(&w, &saved_state);
     guardian(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
     answer_read(&w, LEASE_RESULT_OK);
@@ -127,13 +130,14 @@ static void test_late_resume_never_starts_under_its_old_epoch(void **state)
     assert_true(w.write.write.wanted.version.epoch > 5); /* R8, R9: never the epoch of the start before */
 }
 
-static void test_claim_given_up_and_confirmed_is_no_hold(void **state)
+static void test_late_confirmation_of_abandoned_claim_is_ignored(void **state)
 {
-    struct lease_saved_state memory = {.epoch_seen = 5, .epoch = 5, .remaining_ns = 12 * S, .nonce = {{9}}};
+    struct lease_saved_state saved_state = {
+        .epoch_seen = 5, .epoch = 5, .remaining_ns = 12 * S, .nonce = {{9}}};
     struct world w;
 
     (void)state;
-    start(&w, &memory);
+    start(&w, &saved_state);
     guardian(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
     answer_read(&w, LEASE_RESULT_OK);
@@ -154,12 +158,12 @@ int core_claim(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unsettled_nonce_is_not_replaced),
-        cmocka_unit_test(test_claim_is_not_repeated_on_a_restarted_server),
-        cmocka_unit_test(test_claim_behind_a_lost_row_is_given_up),
-        cmocka_unit_test(test_claim_rises_above_what_others_remember),
-        cmocka_unit_test(test_resume_is_a_new_nonce_and_a_new_epoch),
+        cmocka_unit_test(test_claim_is_not_repeated_on_restarted_server),
+        cmocka_unit_test(test_claim_is_replaced_after_row_went_back),
+        cmocka_unit_test(test_claim_epoch_rises_above_remembered_epochs),
+        cmocka_unit_test(test_resume_uses_new_nonce_and_restart_new_epoch),
         cmocka_unit_test(test_late_resume_never_starts_under_its_old_epoch),
-        cmocka_unit_test(test_claim_given_up_and_confirmed_is_no_hold),
+        cmocka_unit_test(test_late_confirmation_of_abandoned_claim_is_ignored),
     };
 
     return cmocka_run_group_tests_name("claim", tests, NULL, NULL);

@@ -46,7 +46,7 @@ static void test_challenger_counts_on_the_slow_clock(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
 
-static void test_free_row_below_memory_is_watched(void **state)
+static void test_free_row_below_remembered_epoch_is_watched(void **state)
 {
     struct world w;
     struct lease_row row = {
@@ -73,7 +73,7 @@ static void test_free_row_below_memory_is_watched(void **state)
     assert_int_equal(w.write.write.wanted.version.epoch, 10); /* R8: above every memory */
 }
 
-static void test_row_made_again_is_watched(void **state)
+static void test_recreated_row_is_watched(void **state)
 {
     struct lease_row row = held_row(3, 30), again = {.ttl_ms = 20000, .epoch_table = 3};
     struct world w;
@@ -88,7 +88,7 @@ static void test_row_made_again_is_watched(void **state)
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
-static void test_edited_ttl_is_not_believed_below_ours(void **state)
+static void test_short_edited_ttl_does_not_shorten_watch(void **state)
 {
     struct lease_row row = held_row(3, 30);
     struct world w;
@@ -102,7 +102,7 @@ static void test_edited_ttl_is_not_believed_below_ours(void **state)
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
-static void test_restarted_server_begins_the_watch_anew(void **state)
+static void test_server_restart_restarts_watch(void **state)
 {
     struct lease_row row = held_row(3, 30);
     struct world w;
@@ -145,11 +145,11 @@ static void test_rank_follows_priority_then_name(void **state)
 }
 
 /* The names of departed hosts must not take the slots of live hosts. */
-static void test_a_full_memory_of_names_makes_room(void **state)
+static void test_full_peer_table_reuses_slots(void **state)
 {
     struct world w;
     struct lease_row row = held_row(3, 30);
-    struct lease_member gone[LEASE_MEMBERS_MAX] = {0}, living[] = {{.name = "new", .priority = 200}};
+    struct lease_member gone[LEASE_MEMBERS_MAX] = {0}, alive[] = {{.name = "new", .priority = 200}};
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
                             .members = {.list = gone, .count = LEASE_MEMBERS_MAX}};
 
@@ -158,10 +158,10 @@ static void test_a_full_memory_of_names_makes_room(void **state)
     for (unsigned i = 0; i < LEASE_MEMBERS_MAX; i++)
         snprintf(gone[i].name, sizeof gone[i].name, "gone%u", i);
     feed(&w, &e);
-    e.members.list = living;
+    e.members.list = alive;
     e.members.count = 1;
     feed(&w, &e);
-    living[0].heartbeat++;
+    alive[0].heartbeat++;
     feed(&w, &e);
     assert_int_equal(lease_rank(&w.lease), 1); /* R11 */
     /* Our own row is processed even if the member list is full. */
@@ -177,12 +177,12 @@ int core_follow(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_held_row_is_watched_for_a_whole_ttl),
         cmocka_unit_test(test_challenger_counts_on_the_slow_clock),
-        cmocka_unit_test(test_free_row_below_memory_is_watched),
-        cmocka_unit_test(test_row_made_again_is_watched),
-        cmocka_unit_test(test_edited_ttl_is_not_believed_below_ours),
-        cmocka_unit_test(test_restarted_server_begins_the_watch_anew),
+        cmocka_unit_test(test_free_row_below_remembered_epoch_is_watched),
+        cmocka_unit_test(test_recreated_row_is_watched),
+        cmocka_unit_test(test_short_edited_ttl_does_not_shorten_watch),
+        cmocka_unit_test(test_server_restart_restarts_watch),
         cmocka_unit_test(test_rank_follows_priority_then_name),
-        cmocka_unit_test(test_a_full_memory_of_names_makes_room),
+        cmocka_unit_test(test_full_peer_table_reuses_slots),
     };
 
     return cmocka_run_group_tests_name("follow", tests, NULL, NULL);

@@ -8,7 +8,7 @@
 
 #include "world.h"
 
-static void ask(struct world *w, enum lease_request kind, uint64_t hold_ns)
+static void send_request(struct world *w, enum lease_request kind, uint64_t hold_ns)
 {
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = kind, .id = 8, .hold_ns = hold_ns}};
@@ -16,13 +16,13 @@ static void ask(struct world *w, enum lease_request kind, uint64_t hold_ns)
     feed(w, &e);
 }
 
-static void test_hold_lengthens_and_shortens_first(void **state)
+static void test_hold_extends_after_and_shortens_before_write(void **state)
 {
     struct world w;
 
     (void)state;
     lead(&w);
-    ask(&w, LEASE_REQUEST_HOLD, 600 * S);
+    send_request(&w, LEASE_REQUEST_HOLD, 600 * S);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW); /* at once */
     assert_int_equal(w.write.write.wanted.ttl_ms, 600000);   /* R12 */
     assert_int_equal(w.write.write.wanted.hold_ms, 600000);
@@ -39,7 +39,7 @@ static void test_hold_lengthens_and_shortens_first(void **state)
     assert_true(w.lease.deadline_ns >= before && w.lease.deadline_ns <= before + S);
     while (w.lease.hook.id != 0)
         hook_ends(&w, LEASE_HOOK_DONE);
-    ask(&w, LEASE_REQUEST_UNHOLD, 0);
+    send_request(&w, LEASE_REQUEST_UNHOLD, 0);
     assert_int_equal(w.lease.op.id, 0); /* R7: a restart would count on what the disk says */
     assert_int_equal(w.lease.save.deadline_ns, w.now.fast_ns + 19800 * MS);
     saved(&w);
@@ -56,7 +56,7 @@ static void test_hold_ends_by_itself(void **state)
 
     (void)state;
     lead(&w);
-    ask(&w, LEASE_REQUEST_HOLD, 30 * S);
+    send_request(&w, LEASE_REQUEST_HOLD, 30 * S);
     for (unsigned i = 0; i < 70; i++) {
         if (w.lease.op.id != 0)
             answer_write(&w, LEASE_RESULT_OK);
@@ -71,13 +71,14 @@ static void test_hold_ends_by_itself(void **state)
     assert_false(w.lease.hold.confirmed);
 }
 
-static void test_hold_outlives_its_sidecar(void **state)
+static void test_hold_survives_resume(void **state)
 {
     struct world w;
-    struct lease_saved_state memory = {.epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 300 * S};
+    struct lease_saved_state saved_state = {
+        .epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 300 * S};
 
     (void)state;
-    start(&w, &memory);
+    start(&w, &saved_state);
     w.row = held_row(4, 40);
     w.row.ttl_ms = 400000;
     guardian(&w, LEASE_GUARDIAN_UP);
@@ -113,9 +114,9 @@ static void test_lost_hold_is_watched_in_full(void **state)
 int core_hold(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hold_lengthens_and_shortens_first),
+        cmocka_unit_test(test_hold_extends_after_and_shortens_before_write),
         cmocka_unit_test(test_hold_ends_by_itself),
-        cmocka_unit_test(test_hold_outlives_its_sidecar),
+        cmocka_unit_test(test_hold_survives_resume),
         cmocka_unit_test(test_lost_hold_is_watched_in_full),
     };
 

@@ -43,7 +43,7 @@ static void test_deadline_counts_from_send(void **state)
     assert_int_equal(w.guard.guard.deadline_ns, w.lease.deadline_ns);
 }
 
-static void test_unknown_extends_nothing_and_loses_nothing(void **state)
+static void test_unknown_write_neither_extends_nor_loses(void **state)
 {
     struct world w;
     uint64_t deadline;
@@ -68,7 +68,7 @@ static void test_unknown_extends_nothing_and_loses_nothing(void **state)
     assert_true(w.lease.deadline_ns > deadline);
 }
 
-static void test_another_nonce_fences_now(void **state)
+static void test_foreign_nonce_fences_at_once(void **state)
 {
     struct world w;
 
@@ -85,7 +85,7 @@ static void test_another_nonce_fences_now(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
 
-static void test_twin_is_lost(void **state)
+static void test_twin_write_fences(void **state)
 {
     struct world w;
 
@@ -184,7 +184,7 @@ static void test_restart_in_place_bumps_the_epoch(void **state)
     assert_int_equal(w.write.write.wanted.version.epoch, 2);
 }
 
-static void test_two_dead_guardians_and_no_start(void **state)
+static void test_two_guardian_deaths_prevent_start(void **state)
 {
     struct world w;
 
@@ -200,7 +200,7 @@ static void test_two_dead_guardians_and_no_start(void **state)
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
 }
 
-static void test_renewal_of_a_hold_given_up_is_no_hold(void **state)
+static void test_late_renewal_of_abandoned_lease_is_ignored(void **state)
 {
     struct world w;
 
@@ -227,15 +227,15 @@ int core_lead(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_start_needs_epoch_saved_and_seen),
         cmocka_unit_test(test_deadline_counts_from_send),
-        cmocka_unit_test(test_unknown_extends_nothing_and_loses_nothing),
-        cmocka_unit_test(test_another_nonce_fences_now),
-        cmocka_unit_test(test_twin_is_lost),
+        cmocka_unit_test(test_unknown_write_neither_extends_nor_loses),
+        cmocka_unit_test(test_foreign_nonce_fences_at_once),
+        cmocka_unit_test(test_twin_write_fences),
         cmocka_unit_test(test_silence_demotes_in_time),
         cmocka_unit_test(test_release_only_after_confirmed_stop),
         cmocka_unit_test(test_rogue_controller_is_stopped),
         cmocka_unit_test(test_restart_in_place_bumps_the_epoch),
-        cmocka_unit_test(test_two_dead_guardians_and_no_start),
-        cmocka_unit_test(test_renewal_of_a_hold_given_up_is_no_hold),
+        cmocka_unit_test(test_two_guardian_deaths_prevent_start),
+        cmocka_unit_test(test_late_renewal_of_abandoned_lease_is_ignored),
     };
 
     return cmocka_run_group_tests_name("lead", tests, NULL, NULL);

@@ -34,7 +34,7 @@ static void start_named(struct world *w, uint8_t previous)
     assert_int_equal(lease_heartbeat_mode(&w->lease), LEASE_HEARTBEAT_WAIT);
 }
 
-static void test_newcomer_of_a_live_name_ends(void **state)
+static void test_newer_sidecar_with_live_name_exits(void **state)
 {
     struct world w;
 
@@ -49,7 +49,7 @@ static void test_newcomer_of_a_live_name_ends(void **state)
     assert_int_equal(w.exits, 1);
 }
 
-static void test_dead_name_is_taken(void **state)
+static void test_name_of_dead_sidecar_is_taken(void **state)
 {
     struct world w;
 
@@ -98,8 +98,8 @@ static void test_leader_keeps_its_name(void **state)
 int core_name(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_newcomer_of_a_live_name_ends),
-        cmocka_unit_test(test_dead_name_is_taken),
+        cmocka_unit_test(test_newer_sidecar_with_live_name_exits),
+        cmocka_unit_test(test_name_of_dead_sidecar_is_taken),
         cmocka_unit_test(test_leader_keeps_its_name),
     };
 

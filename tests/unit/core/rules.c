@@ -9,7 +9,7 @@
 
 #include "world.h"
 
-static void test_edges(void **state)
+static void test_illegal_role_changes_are_rejected(void **state)
 {
     (void)state;
     assert_false(lease_edge_legal(LEASE_DEMOTING, LEASE_LEADER));
@@ -19,7 +19,7 @@ static void test_edges(void **state)
     assert_true(lease_edge_legal(LEASE_FENCED, LEASE_FOLLOWER));
 }
 
-static void test_timing(void **state)
+static void test_default_times_are_valid(void **state)
 {
     struct lease_timing t;
 
@@ -49,7 +49,7 @@ static void test_timing(void **state)
  * With Galera's default timeouts, a dying node stops all writes for 6.5 s. The lease survives this with a
  * tenth to spare. No member counts as dead because of the missed heartbeats.
  */
-static void test_a_node_dies(void **state)
+static void test_default_times_survive_node_failure(void **state)
 {
     struct lease_timing t;
 
@@ -65,14 +65,14 @@ static void test_a_node_dies(void **state)
 }
 
 /* A configuration that set the ttl and one other time under the old defaults is still valid. */
-static void test_named_times_stay_sound(void **state)
+static void test_old_single_overrides_stay_valid(void **state)
 {
     static const size_t fields[] = {
         offsetof(struct lease_timing, renew_ns),         offsetof(struct lease_timing, demote_budget_ns),
         offsetof(struct lease_timing, kill_budget_ns),   offsetof(struct lease_timing, margin_ns),
         offsetof(struct lease_timing, check_budget_ns),  offsetof(struct lease_timing, poll_ns),
         offsetof(struct lease_timing, check_interval_ns)};
-    unsigned sound = 0;
+    unsigned valid = 0;
 
     (void)state;
     for (uint64_t ttl = S; ttl <= 40 * S; ttl += S / 2)
@@ -94,14 +94,14 @@ static void test_named_times_stay_sound(void **state)
                 memcpy((char *)&is + fields[i], &named, sizeof named);
                 if (lease_timing_check(&was) != LEASE_TIMING_OK || was.check_budget_ns > was.kill_budget_ns)
                     continue;
-                sound++;
+                valid++;
                 assert_int_equal(lease_timing_check(&is), LEASE_TIMING_OK);
             }
-    assert_true(sound > 1000);
+    assert_true(valid > 1000);
 }
 
 /* With whatever budgets that are allowed, one silent endpoint leaves time for a write on the next one. */
-static void test_one_endpoint_is_silent(void **state)
+static void test_silent_endpoint_leaves_time_for_next(void **state)
 {
     struct lease_timing t;
     unsigned allowed = 0;
@@ -126,11 +126,11 @@ static void test_one_endpoint_is_silent(void **state)
 int core_rules(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_edges),
-        cmocka_unit_test(test_timing),
-        cmocka_unit_test(test_a_node_dies),
-        cmocka_unit_test(test_named_times_stay_sound),
-        cmocka_unit_test(test_one_endpoint_is_silent),
+        cmocka_unit_test(test_illegal_role_changes_are_rejected),
+        cmocka_unit_test(test_default_times_are_valid),
+        cmocka_unit_test(test_default_times_survive_node_failure),
+        cmocka_unit_test(test_old_single_overrides_stay_valid),
+        cmocka_unit_test(test_silent_endpoint_leaves_time_for_next),
     };
 
     return cmocka_run_group_tests_name("rules", tests, NULL, NULL);

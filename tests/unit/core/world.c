@@ -117,11 +117,11 @@ void hook_ends(struct world *w, enum lease_hook_result result)
     feed(w, &e);
 }
 
-void guardian(struct world *w, enum lease_guardian_event news)
+void guardian(struct world *w, enum lease_guardian_event kind)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
 
-    e.guardian.kind = news;
+    e.guardian.kind = kind;
     e.guardian.epoch = w->lease.guardian.epoch;
     feed(w, &e);
 }
@@ -134,7 +134,7 @@ void saved(struct world *w)
     feed(w, &e);
 }
 
-void start(struct world *w, const struct lease_saved_state *memory)
+void start(struct world *w, const struct lease_saved_state *saved_state)
 {
     struct lease_config config = {
         .member = "m1", .priority = 100, .restarts = 1, .check_failures = 2, .restart_window_ns = 600 * S};
@@ -145,8 +145,8 @@ void start(struct world *w, const struct lease_saved_state *memory)
     w->now = (struct lease_now){.fast_ns = 1 * S, .slow_ns = 1 * S};
     w->row.ttl_ms = 20000;
     lease_init(&w->lease, &config);
-    if (memory)
-        e.start = *memory;
+    if (saved_state)
+        e.start = *saved_state;
     feed(w, &e);
 }
 

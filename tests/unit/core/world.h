@@ -31,12 +31,12 @@ void answer_write(struct world *w, enum lease_result answer);
 /* The same read, answered by a server that has just been started. */
 void answer_read_of_new_server(struct world *w);
 void hook_ends(struct world *w, enum lease_hook_result result);
-void guardian(struct world *w, enum lease_guardian_event news);
+void guardian(struct world *w, enum lease_guardian_event kind);
 /* The state file that is being written is on disk. */
 void saved(struct world *w);
 
 /* A sidecar called m1 with a ttl of 20 s; @memory is what its state file says, or NULL. */
-void start(struct world *w, const struct lease_saved_state *memory);
+void start(struct world *w, const struct lease_saved_state *saved_state);
 /* Up to FOLLOWER, with the row read once. */
 void follow(struct world *w, const struct lease_row *row);
 void lead(struct world *w);

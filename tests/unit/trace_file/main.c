@@ -1,4 +1,4 @@
-#include "kit.h"
+#include "fixture.h"
 
 int main(void)
 {

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 /* One change to a trace of 200 steps, and what replay says. */
-static void test_changes(void **state)
+static void test_edited_trace_is_reported(void **state)
 {
     static const struct {
         const char *from, *to;
@@ -25,12 +25,12 @@ static void test_changes(void **state)
         {"start at=1s", "  READ op=1\nstart at=1s", REPLAY_DAMAGED, "a command without an event"},
         {"result=stopped", "result=failed", REPLAY_DIFFERS, NULL},
     };
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
 
     (void)state;
-    put(r, 200);
-    trace_writer_end(r, PATIENCE);
-    char *all = slurp(path);
+    put_steps(r, 200);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    char *all = read_file(path);
 
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         char *at = strstr(all, changes[i].from), *changed;
@@ -54,15 +54,15 @@ static void test_changes(void **state)
 }
 
 /* Every command left out, one after the other; and one too many. */
-static void test_commands_missing(void **state)
+static void test_missing_or_extra_command_differs(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
     unsigned found = 0;
 
     (void)state;
-    put(r, 60);
-    trace_writer_end(r, PATIENCE);
-    char *all = slurp(path);
+    put_steps(r, 60);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    char *all = read_file(path);
 
     for (char *at = all; (at = strstr(at, "\n  ")); at++) {
         char *next = strchr(at + 1, '\n'), *changed;
@@ -82,14 +82,14 @@ static void test_commands_missing(void **state)
 }
 
 /* Cut after every byte: never a difference, at most damage. */
-static void test_cut_anywhere(void **state)
+static void test_truncated_trace_never_differs(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
 
     (void)state;
-    put(r, 25);
-    trace_writer_end(r, PATIENCE);
-    char *all = slurp(path);
+    put_steps(r, 25);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    char *all = read_file(path);
 
     for (size_t length = 0; length < strlen(all); length++) {
         char *part = strndup(all, length);
@@ -106,14 +106,14 @@ static void test_cut_anywhere(void **state)
     free(all);
 }
 
-static void test_other_core(void **state)
+static void test_segment_of_other_core_is_skipped(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
 
     (void)state;
-    put(r, 25);
-    trace_writer_end(r, PATIENCE);
-    char *all = slurp(path), *core = strstr(all, "core=");
+    put_steps(r, 25);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    char *all = read_file(path), *core = strstr(all, "core=");
 
     core[5] = core[5] == '0' ? '1' : '0';
     char *read = strstr(all, "READ op=1");
@@ -130,10 +130,10 @@ static void test_other_core(void **state)
 int trace_file_replay(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_changes, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_commands_missing, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_cut_anywhere, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_other_core, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_edited_trace_is_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_missing_or_extra_command_differs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_truncated_trace_never_differs, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_segment_of_other_core_is_skipped, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("replay", tests, NULL, NULL);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "trace/ring.h"
-#include "kit.h"
+#include "fixture.h"
 
 static struct ring ring;
 
@@ -15,22 +15,22 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     struct lease_event e;
 
     replay_assertion(expression, file, line);
-    /* the child of test_assertion(): the event is the one that it was told */
+    /* the child of test_failed_assertion_replays(): the event is the one that it was told */
     member.steps--;
     member_event(&member, &e);
     a.event = &e;
     _exit(ring_save(&ring, &a, path) == 0 ? 42 : 1);
 }
 
-static void test_ring(void **state)
+static void test_full_ring_replays(void **state)
 {
     struct ring_assertion a = {.expression = "x > 0", .file = "somewhere/else.c", .line = 7};
     struct ring_line lines[12];
 
     (void)state;
-    for (unsigned turn = 0; turn < 2; turn++) {
+    for (unsigned pass = 0; pass < 2; pass++) {
         member_init(&member);
-        member.others = turn == 1 ? LEASE_MEMBERS_MAX : 3;
+        member.others = pass == 1 ? LEASE_MEMBERS_MAX : 3;
         ring_init(&ring, "cmon", &member.lease);
         for (unsigned i = 0; i < 3000; i++) {
             size_t length = step(&member);
@@ -49,12 +49,12 @@ static void test_ring(void **state)
         assert_as_recorded();
         assert_int_equal(replay.segments, 2);
         assert_int_equal(replay.gaps, 0);
-        assert_true(replay.steps > (turn == 1 ? 10 : 100));
+        assert_true(replay.steps > (pass == 1 ? 10 : 100));
         assert_memory_equal(&replay.lease.own, &member.lease.own, sizeof member.lease.own);
     }
 }
 
-static void test_ring_of_few(void **state)
+static void test_short_ring_with_gap_replays(void **state)
 {
     struct ring_assertion a = {.expression = "x > 0", .file = "else.c", .line = 7};
     struct ring_line lines[12];
@@ -73,7 +73,7 @@ static void test_ring_of_few(void **state)
 }
 
 /* The core reaches an invalid state. The saved trace must fail in the same step, on the same assertion. */
-static void test_assertion(void **state)
+static void test_failed_assertion_replays(void **state)
 {
     int status;
 
@@ -92,7 +92,7 @@ static void test_assertion(void **state)
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 42);
     assert_as_recorded();
     assert_int_equal(replay.steps, 1);
-    char *all = slurp(path), *last = strstr(all, "\nassert in_step file=invariant.c line=");
+    char *all = read_file(path), *last = strstr(all, "\nassert in_step file=invariant.c line=");
 
     assert_non_null(last);
     /* simulate a core that no longer fails on this assertion */
@@ -108,9 +108,9 @@ static void test_assertion(void **state)
 int trace_file_ring(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_ring, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_ring_of_few, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_assertion, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_full_ring_replays, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_short_ring_with_gap_replays, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_failed_assertion_replays, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("ring", tests, NULL, NULL);

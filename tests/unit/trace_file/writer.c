@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 
 #define MS UINT64_C(1000000)
 
@@ -18,17 +18,17 @@ static uint64_t size_of(const char *of)
     return stat(of, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-static void test_recorder(void **state)
+static void test_written_trace_replays(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
     struct trace_writer_counts counts;
     struct stat st;
 
     (void)state;
-    put(r, 300);
+    put_steps(r, 300);
     trace_writer_counts(r, &counts);
     assert_int_equal(counts.recorded, 300);
-    trace_writer_end(r, PATIENCE);
+    trace_writer_end(r, END_TIMEOUT_NS);
     assert_int_equal(counts.dropped, 0);
     assert_as_recorded();
     assert_int_equal(replay.steps, 300);
@@ -39,19 +39,19 @@ static void test_recorder(void **state)
     assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-static void test_bounded(void **state)
+static void test_files_stay_within_size_limit(void **state)
 {
-    const uint64_t bound = 100000;
-    struct trace_writer *r = record(bound);
+    const uint64_t max_size = 100000;
+    struct trace_writer *r = open_writer(max_size);
 
     (void)state;
     for (unsigned i = 0; i < 400; i++) {
-        put(r, 5);
+        put_steps(r, 5);
         usleep(200);
-        assert_true(size_of(path) + size_of(old_path) < bound + UINT64_C(2) * TRACE_WRITER_QUEUE);
+        assert_true(size_of(path) + size_of(old_path) < max_size + UINT64_C(2) * TRACE_WRITER_QUEUE);
     }
-    trace_writer_end(r, PATIENCE);
-    assert_true(size_of(old_path) > bound / 2);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    assert_true(size_of(old_path) > max_size / 2);
     assert_as_recorded();
     assert_int_equal(replay.segments, 2);
     assert_int_equal(replay.gaps, 0);
@@ -61,75 +61,75 @@ static void test_bounded(void **state)
 /*
  * The caller does not wait for a hanging disk. Lost steps are counted, and the other steps can be replayed.
  */
-static void test_gap(void **state)
+static void test_hanging_disk_drops_steps(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
     struct trace_writer_counts counts;
-    struct timespec begun, done;
+    struct timespec start, done;
 
     (void)state;
-    pthread_mutex_lock(&gate);
-    clock_gettime(CLOCK_MONOTONIC, &begun);
-    put(r, 5000);
+    pthread_mutex_lock(&disk_lock);
+    clock_gettime(CLOCK_MONOTONIC, &start);
+    put_steps(r, 5000);
     clock_gettime(CLOCK_MONOTONIC, &done);
-    assert_true(done.tv_sec - begun.tv_sec < 10);
+    assert_true(done.tv_sec - start.tv_sec < 10);
     trace_writer_counts(r, &counts);
     assert_true(counts.dropped > 1000);
-    pthread_mutex_unlock(&gate);
+    pthread_mutex_unlock(&disk_lock);
     while (size_of(path) < UINT64_C(9) * TRACE_WRITER_QUEUE / 10) /* the last line may not have fitted */
         usleep(1000);
-    put(r, 10); /* room again */
+    put_steps(r, 10); /* room again */
     trace_writer_counts(r, &counts);
-    trace_writer_end(r, PATIENCE);
+    trace_writer_end(r, END_TIMEOUT_NS);
     assert_as_recorded();
     assert_in_range(replay.gaps, 1, 2); /* two where the thread began late */
     assert_int_equal(replay.dropped, counts.dropped);
     assert_int_equal(replay.steps + replay.dropped, 5010);
 }
 
-static void test_disk_full(void **state)
+static void test_full_disk_leaves_counted_gap(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
     struct trace_writer_counts counts = {0};
 
     (void)state;
-    put(r, 50);
+    put_steps(r, 50);
     while (size_of(path) == 0)
         usleep(1000);
     set_disk_room(3000); /* in the middle of some line */
     while (counts.error == 0) {
-        put(r, 10);
+        put_steps(r, 10);
         usleep(1000);
         trace_writer_counts(r, &counts);
     }
     assert_int_equal(counts.error, -ENOSPC);
     for (unsigned i = 0; i < 10; i++) { /* openings that say what is missing are lost as well */
-        put(r, 10);
+        put_steps(r, 10);
         usleep(2000);
     }
     set_disk_room(-1);
     while (counts.error != 0) {
-        put(r, 10);
+        put_steps(r, 10);
         usleep(1000);
         trace_writer_counts(r, &counts);
     }
-    put(r, 50);
-    trace_writer_end(r, PATIENCE);
+    put_steps(r, 50);
+    trace_writer_end(r, END_TIMEOUT_NS);
     assert_as_recorded();
     assert_true(replay.gaps >= 1);
     assert_int_equal(replay.steps + replay.dropped, member.steps);
 }
 
 /* The next sidecar appends to the same file, in whatever state the previous sidecar left it. */
-static void test_restart(void **state)
+static void test_restart_appends_after_partial_line(void **state)
 {
     static const char half[] = "tick at=100.5s entr";
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
 
     (void)state;
-    put(r, 100);
-    trace_writer_end(r, PATIENCE);
-    char *all = slurp(path);
+    put_steps(r, 100);
+    trace_writer_end(r, END_TIMEOUT_NS);
+    char *all = read_file(path);
     FILE *f = fopen(path, "we"); /* without its "end": killed */
 
     assert_int_equal(fprintf(f, "%.*s%s", (int)strlen(all) - 4, all, half),
@@ -137,9 +137,9 @@ static void test_restart(void **state)
     fclose(f);
     free(all);
     member_init(&member);
-    r = record(WIDE);
-    put(r, 100);
-    trace_writer_end(r, PATIENCE);
+    r = open_writer(LARGE_SIZE);
+    put_steps(r, 100);
+    trace_writer_end(r, END_TIMEOUT_NS);
     assert_as_recorded();
     assert_int_equal(replay.segments, 2);
     assert_int_equal(replay.starts, 2);
@@ -147,7 +147,7 @@ static void test_restart(void **state)
     assert_int_equal(replay.steps, 200);
 }
 
-static void test_no_place(void **state)
+static void test_unusable_path_is_refused(void **state)
 {
     struct trace_writer *r = NULL, *first;
     FILE *f = fopen(path, "we");
@@ -155,44 +155,44 @@ static void test_no_place(void **state)
     (void)state;
     fprintf(f, "root:x:0:0:\n");
     fclose(f);
-    assert_int_equal(trace_writer_new(path, WIDE, "cmon", &member.lease, &r), -EINVAL);
+    assert_int_equal(trace_writer_new(path, LARGE_SIZE, "cmon", &member.lease, &r), -EINVAL);
     assert_int_equal(size_of(path), 12);
     unlink(path);
     assert_int_equal(mkfifo(path, 0600), 0);
-    assert_int_equal(trace_writer_new(path, WIDE, "cmon", &member.lease, &r), -EINVAL);
+    assert_int_equal(trace_writer_new(path, LARGE_SIZE, "cmon", &member.lease, &r), -EINVAL);
     unlink(path);
     assert_int_equal(symlink(old_path, path), 0);
-    assert_int_equal(trace_writer_new(path, WIDE, "cmon", &member.lease, &r), -ELOOP);
+    assert_int_equal(trace_writer_new(path, LARGE_SIZE, "cmon", &member.lease, &r), -ELOOP);
     unlink(path);
-    assert_int_equal(trace_writer_new("/nowhere/trace", WIDE, "cmon", &member.lease, &r), -ENOENT);
-    first = record(WIDE);
-    assert_int_equal(trace_writer_new(path, WIDE, "cmon", &member.lease, &r), -EWOULDBLOCK);
-    trace_writer_end(first, PATIENCE);
+    assert_int_equal(trace_writer_new("/nowhere/trace", LARGE_SIZE, "cmon", &member.lease, &r), -ENOENT);
+    first = open_writer(LARGE_SIZE);
+    assert_int_equal(trace_writer_new(path, LARGE_SIZE, "cmon", &member.lease, &r), -EWOULDBLOCK);
+    trace_writer_end(first, END_TIMEOUT_NS);
 }
 
 /* A disk that hangs for good does not keep the sidecar from ending. */
-static void test_end_does_not_wait(void **state)
+static void test_end_does_not_wait_for_hanging_disk(void **state)
 {
-    struct trace_writer *r = record(WIDE);
+    struct trace_writer *r = open_writer(LARGE_SIZE);
 
     (void)state;
-    pthread_mutex_lock(&gate);
-    put(r, 50);
+    pthread_mutex_lock(&disk_lock);
+    put_steps(r, 50);
     trace_writer_end(r, 50 * MS); /* it comes back */
-    pthread_mutex_unlock(&gate);
+    pthread_mutex_unlock(&disk_lock);
     usleep(20000); /* the thread that was left behind ends with its file */
 }
 
 int trace_file_writer(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_recorder, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_bounded, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_gap, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_disk_full, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_no_place, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_end_does_not_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_written_trace_replays, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_files_stay_within_size_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_hanging_disk_drops_steps, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_full_disk_leaves_counted_gap, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restart_appends_after_partial_line, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unusable_path_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_end_does_not_wait_for_hanging_disk, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("recorder", tests, NULL, NULL);

@@ -4,11 +4,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "kit.h"
+#include "fixture.h"
 
-static char folder[64];
+static char directory[64];
 char path[96], old_path[100];
-pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+pthread_mutex_t disk_lock = PTHREAD_MUTEX_INITIALIZER;
 static int disk_room = -1;
 struct member member;
 char text[TRACE_STEP_MAX];
@@ -20,9 +20,9 @@ ssize_t __real_write(int fd, const void *data, size_t length);
 ssize_t __wrap_write(int fd, const void *data, size_t length);
 ssize_t __wrap_write(int fd, const void *data, size_t length)
 {
-    pthread_mutex_lock(&gate);
+    pthread_mutex_lock(&disk_lock);
     if (disk_room == 0) {
-        pthread_mutex_unlock(&gate);
+        pthread_mutex_unlock(&disk_lock);
         errno = ENOSPC;
         return -1;
     }
@@ -30,15 +30,15 @@ ssize_t __wrap_write(int fd, const void *data, size_t length)
         length = (size_t)disk_room;
     if (disk_room > 0)
         disk_room -= (int)length;
-    pthread_mutex_unlock(&gate);
+    pthread_mutex_unlock(&disk_lock);
     return __real_write(fd, data, length);
 }
 
 void set_disk_room(int room)
 {
-    pthread_mutex_lock(&gate);
+    pthread_mutex_lock(&disk_lock);
     disk_room = room;
-    pthread_mutex_unlock(&gate);
+    pthread_mutex_unlock(&disk_lock);
 }
 
 size_t step(struct member *m)
@@ -54,15 +54,15 @@ size_t step(struct member *m)
     return (size_t)length;
 }
 
-struct trace_writer *record(uint64_t bound)
+struct trace_writer *open_writer(uint64_t max_size)
 {
     struct trace_writer *r = NULL;
 
-    assert_int_equal(trace_writer_new(path, bound, "cmon", &member.lease, &r), 0);
+    assert_int_equal(trace_writer_new(path, max_size, "cmon", &member.lease, &r), 0);
     return r;
 }
 
-void put(struct trace_writer *r, unsigned steps)
+void put_steps(struct trace_writer *r, unsigned steps)
 {
     for (unsigned i = 0; i < steps; i++) {
         size_t length = step(&member);
@@ -71,7 +71,7 @@ void put(struct trace_writer *r, unsigned steps)
     }
 }
 
-char *slurp(const char *from)
+char *read_file(const char *from)
 {
     FILE *f = fopen(from, "re");
     char *all = NULL;
@@ -108,7 +108,7 @@ static enum replay_result replay_files(void)
     for (unsigned i = 0; i < 2 && result == REPLAY_OK; i++) {
         if (i == 0 && access(old_path, F_OK) < 0)
             continue;
-        char *all = slurp(files[i]);
+        char *all = read_file(files[i]);
 
         result = replay_lines(all);
         free(all);
@@ -126,10 +126,10 @@ void assert_as_recorded(void)
 int setup(void **state)
 {
     (void)state;
-    snprintf(folder, sizeof folder, "/tmp/test_record.XXXXXX");
-    if (!mkdtemp(folder))
+    snprintf(directory, sizeof directory, "/tmp/test_record.XXXXXX");
+    if (!mkdtemp(directory))
         return -1;
-    snprintf(path, sizeof path, "%s/trace", folder);
+    snprintf(path, sizeof path, "%s/trace", directory);
     snprintf(old_path, sizeof old_path, "%s.1", path);
     member_init(&member);
     set_disk_room(-1);
@@ -141,6 +141,6 @@ int teardown(void **state)
     char command[128];
 
     (void)state;
-    snprintf(command, sizeof command, "rm -rf %s", folder);
+    snprintf(command, sizeof command, "rm -rf %s", directory);
     return system(command);
 }

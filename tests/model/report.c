@@ -5,19 +5,19 @@
 #include "trace/trace.h"
 #include "world.h"
 
-#define CALM_MOVES 60 /* moves printed for a run without a leader */
+#define FAULT_FREE_MOVES 60 /* moves printed for a run without a leader */
 
-bool telling;
+bool report_enabled;
 
 static const char *const moves[MOVE_FAULT] = {
-    [MOVE_NEWS] = "hears of its guardian",
-    [MOVE_GUARD] = "the guardian looks",
-    [MOVE_GUARD_KILL] = "the guardian has killed",
-    [MOVE_GUARD_UP] = "starts another guardian",
+    [MOVE_GUARDIAN_EVENT] = "hears of its guardian",
+    [MOVE_GUARDIAN_POLL] = "the guardian looks",
+    [MOVE_GUARDIAN_KILL] = "the guardian has killed",
+    [MOVE_GUARDIAN_RESTART] = "starts another guardian",
     [MOVE_SAVED] = "the state file is written",
     [MOVE_HOOK] = "the hook ends",
     [MOVE_LAUNCH] = "a promote hook goes on without its sidecar",
-    [MOVE_BEGIN] = "the controller acts, its promote hook still hangs",
+    [MOVE_CONTROLLER_START] = "the controller acts, its promote hook still hangs",
     [MOVE_EXECUTE] = "the database executes its statement",
     [MOVE_DELIVER] = "the answer comes",
     [MOVE_WAKE] = "wakes",
@@ -27,7 +27,7 @@ static const char *const moves[MOVE_FAULT] = {
     [MOVE_UNBLOCK] = "the applier catches up",
     [MOVE_RECONNECT] = "its probes arrive again",
     [MOVE_MEMBERS] = "sees the released sidecar in the member table",
-    [MOVE_THAW] = "the sidecar goes on",
+    [MOVE_UNPAUSE] = "the sidecar goes on",
     [MOVE_START] = "the sidecar starts",
     [MOVE_RESET] = "the watchdog resets the host",
     [MOVE_LATE_COMMIT] = "a write that was given up commits",
@@ -42,7 +42,7 @@ static const char *const faults[FAULTS] = {
     [FAULT_LOSS] = "FAULT: all servers restart, the last write is lost",
     [FAULT_KILL] = "FAULT: the sidecar is killed",
     [FAULT_BOTH] = "FAULT: sidecar and guardian are killed",
-    [FAULT_FOR_GOOD] = "FAULT: sidecar and guardian are killed for good",
+    [FAULT_BOTH_PERMANENT] = "FAULT: sidecar and guardian are killed for good",
     [FAULT_GUARDIAN] = "FAULT: the guardian is killed",
     [FAULT_PAUSE] = "FAULT: the sidecar stands still",
     [FAULT_REBOOT] = "FAULT: the host loses its power",
@@ -97,7 +97,7 @@ static const char *variant_name(struct action a)
     }
 }
 
-static void tell_action(const struct world *w, struct action a)
+static void print_action(const struct world *w, struct action a)
 {
     bool at_host = a.move != MOVE_TICK && a.move != MOVE_LATE_COMMIT && a.move != MOVE_FAULT + FAULT_LOSS &&
                    a.move != MOVE_UNSTALL && a.move != MOVE_UNBLOCK && a.move != MOVE_FAULT + FAULT_STALL &&
@@ -107,7 +107,7 @@ static void tell_action(const struct world *w, struct action a)
            a.move < MOVE_FAULT ? moves[a.move] : faults[a.move - MOVE_FAULT], variant_name(a));
 }
 
-void tell_event(const struct world *w, unsigned i, const struct lease_event *e)
+void report_event(const struct world *w, unsigned i, const struct lease_event *e)
 {
     char text[TRACE_LINE_MAX];
 
@@ -116,7 +116,7 @@ void tell_event(const struct world *w, unsigned i, const struct lease_event *e)
         printf("         < %s\n", text);
 }
 
-void tell_command(const struct lease_command *c)
+void report_command(const struct lease_command *c)
 {
     char text[TRACE_LINE_MAX];
 
@@ -125,47 +125,47 @@ void tell_command(const struct lease_command *c)
 }
 
 /* Takes the first possible move, as the L1 check does. */
-static bool calm_move(struct world *w)
+static bool fault_free_move(struct world *w)
 {
     static struct world trial;
     struct action a;
 
     world_copy(&trial, w);
-    telling = false;
-    bool possible = world_act_calmly(&trial, &a);
+    report_enabled = false;
+    bool possible = world_act_fault_free(&trial, &a);
 
-    telling = true;
+    report_enabled = true;
     if (!possible)
         return false;
-    tell_action(w, a);
+    print_action(w, a);
     return world_act(w, a);
 }
 
-void tell(const struct action *way, size_t count, const char *program)
+void report_violation(const struct action *path, size_t count, const char *program)
 {
     static struct world w;
     struct verdict found = verdict;
 
     printf("FAIL %s, world %s: %s\n  the shortest way there, %zu steps; first the tick:\n",
-           rule_name(found.rule), design->name, found.text, count);
-    telling = true;
+           check_rule_name(found.rule), spec->name, found.text, count);
+    report_enabled = true;
     scenario_export_reset();
     memset(&verdict, 0, sizeof verdict);
     world_init(&w);
     for (size_t i = 0; i < count; i++) {
-        tell_action(&w, way[i]);
-        if (!world_act(&w, way[i]))
+        print_action(&w, path[i]);
+        if (!world_act(&w, path[i]))
             printf("(this can't happen: the model is not deterministic)\n");
     }
     if (found.rule == RULE_L1) {
         printf("  and so on, without another fault:\n");
-        for (unsigned i = 0; i < CALM_MOVES && calm_move(&w); i++)
+        for (unsigned i = 0; i < FAULT_FREE_MOVES && fault_free_move(&w); i++)
             ;
     }
-    telling = false;
+    report_enabled = false;
     printf("  as a scenario of %s (its outcome: scenario --rewrite FILE):\n", host_name(found.host));
-    printf("# World %s, %s: %s\n", design->name, rule_name(found.rule), found.text);
+    printf("# World %s, %s: %s\n", spec->name, check_rule_name(found.rule), found.text);
     scenario_export_print(found.host);
-    printf("  Again: %s --world %s\n", program, design->name);
+    printf("  Again: %s --world %s\n", program, spec->name);
     verdict = found;
 }

@@ -2,8 +2,8 @@
  * A member that takes steps, a trace writer, and a replay of the trace. Tests control the disk: every write()
  * of this program goes through the kit (the linker's --wrap).
  */
-#ifndef TEST_TRACE_FILE_KIT_H
-#define TEST_TRACE_FILE_KIT_H
+#ifndef TEST_TRACE_FILE_FIXTURE_H
+#define TEST_TRACE_FILE_FIXTURE_H
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -17,8 +17,8 @@
 #include "trace/writer.h"
 #include "trace/replay.h"
 
-#define PATIENCE (10 * LEASE_NS_PER_S)
-#define WIDE     (64u << 20) /* a bound that is not reached */
+#define END_TIMEOUT_NS (10 * LEASE_NS_PER_S)
+#define LARGE_SIZE     (64u << 20) /* a bound that is not reached */
 
 extern char path[96], old_path[100]; /* the trace, and what came before it; each test has its own */
 
@@ -27,20 +27,20 @@ int setup(void **state);
 int teardown(void **state);
 
 /* The disk. */
-extern pthread_mutex_t gate;  /* held: writing hangs */
-void set_disk_room(int room); /* bytes until it is full; -1: no end */
+extern pthread_mutex_t disk_lock; /* held: writing hangs */
+void set_disk_room(int room);     /* bytes until it is full; -1: no end */
 
 /* The steps. */
 extern struct member member;
 extern char text[TRACE_STEP_MAX]; /* of the last step */
 size_t step(struct member *m);    /* the length of its text */
-struct trace_writer *record(uint64_t bound);
-void put(struct trace_writer *r, unsigned steps);
+struct trace_writer *open_writer(uint64_t max_size);
+void put_steps(struct trace_writer *r, unsigned steps);
 
 /* The replay. */
 extern struct replay replay;
 extern struct replay_error error;
-char *slurp(const char *from);              /* a whole file; free() it */
+char *read_file(const char *from);          /* a whole file; free() it */
 enum replay_result replay_lines(char *all); /* after replay_init(); cuts @all into lines */
 void assert_as_recorded(void);              /* both files, from beginning to end */
 
