@@ -76,7 +76,7 @@ int enable_options_compare(const struct cli_options *o, const struct config *c, 
         if (!unit_set_find(&units->set, unit.word))
             return refuse_given(c, "unit", c->controller_unit, "unit", unit.word);
     WORDLIST_FOREACH (unit, o->excluded)
-        if (!unit_names_contain(c->controller_exclude, unit.word))
+        if (!unit_name_is_listed(c->controller_exclude, unit.word))
             return refuse_given(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
     if (o->accept_risk && !c->controller_accept_risk)
         return refuse_setting(c, "accept-risk", "set controller_accept_risk = true");

@@ -140,7 +140,7 @@ const struct unit_info *units_find_config(const struct units *units, const char 
         config_load(found.gl_pathv[i], NULL, &c, &errors);
         UNIT_SET_FOREACH (u, &units->set)
             WORDLIST_FOREACH (name, u->names)
-                if (unit_names_contain(c.controller_unit, name.word)) {
+                if (unit_name_is_listed(c.controller_unit, name.word)) {
                     snprintf(ret_path, CONFIG_PATH_MAX, "%s", found.gl_pathv[i]);
                     return u;
                 }

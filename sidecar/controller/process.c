@@ -1,7 +1,6 @@
 #include "controller/process.h"
 
 #include <limits.h>
-#include <string.h>
 #include <sys/wait.h>
 
 #include "controller/command.h"

@@ -12,7 +12,6 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "util/cleanup.h"
 #include "util/fsio.h"
 
 #define MARK          "watchdog"          /* in run_dir: the path of the device that was started */

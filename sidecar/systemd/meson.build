@@ -11,6 +11,7 @@ libunits = static_library('units',
   'start_watch.c',
   'startable.c',
   'unit_info.c',
+  'unit_name.c',
   'unit_set.c',
   'watch.c',
   include_directories: inc_sidecar, dependencies: dep_systemd)

@@ -104,7 +104,7 @@ static void add_undecided(const struct member *m, char missing[UNIT_SET_NAMES_SI
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
         WORDLIST_FOREACH (name, lists[i])
             if (unit_name_is(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
-                !unit_names_contain(m->shape->excluded, name.word))
+                !unit_name_is_listed(m->shape->excluded, name.word))
                 wordlist_add(missing, UNIT_SET_NAMES_SIZE, name.word);
 }
 
@@ -128,7 +128,8 @@ static void check_relatives(const struct member *m)
                        name.word, name.word, u->id);
             if (!other && (m->role == UNIT_GROUP || unit_name_is(u->id, "target")) &&
                 unit_name_is(name.word, "service socket timer path target") &&
-                !any_matches(SYSTEM_TARGETS, name.word) && !unit_names_contain(m->shape->excluded, name.word))
+                !any_matches(SYSTEM_TARGETS, name.word) &&
+                !unit_name_is_listed(m->shape->excluded, name.word))
                 wordlist_add(missing, sizeof missing, name.word);
         }
     if (missing[0])
@@ -158,7 +159,7 @@ static void check_job(const struct member *m)
                "looks like a daemon that a timer only delays, and its death would not be seen\n"
                "name the service, and leave out %s %s",
                timer->id, how_to_exclude(m));
-    else if (timer && named && unit_names_contain(named, u->id) && !unit_names_contain(named, timer->id))
+    else if (timer && named && unit_name_is_listed(named, u->id) && !unit_name_is_listed(named, timer->id))
         report(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
     else if (!started)
         report(m, REFUSED,

@@ -1,6 +1,5 @@
 #include "systemd/unit_info.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stddef.h>
 #include <string.h>
@@ -82,26 +81,6 @@ static const struct property numbers[] = {
     {"ConditionTimestamp", FIELD(condition_timestamp)},
     {"ActiveExitTimestamp", FIELD(active_exit_timestamp)},
 };
-
-bool unit_name_is(const char *name, const char *types)
-{
-    const char *dot = strrchr(name, '.');
-
-    return dot && wordlist_has(types, dot + 1);
-}
-
-bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE])
-{
-    bool typed =
-        unit_name_is(given, "service socket target device mount automount swap timer path slice scope");
-
-    if (snprintf(ret, UNIT_NAME_SIZE, "%s%s", given, typed ? "" : ".service") >= UNIT_NAME_SIZE)
-        return false;
-    for (const char *c = ret; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr(":-_.\\@", *c))
-            return false;
-    return strrchr(ret, '.') != ret && ret[0] != '@' && !strstr(ret, "@.");
-}
 
 static void set_text(struct unit_info *u, const struct property *p, const char *text)
 {

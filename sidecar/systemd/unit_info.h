@@ -5,8 +5,7 @@
 
 #include "proc/cgroup.h"
 #include "systemd/manager.h"
-
-#define UNIT_NAME_SIZE 256
+#include "systemd/unit_name.h"
 
 /*
  * The fields are named after systemd's properties. Texts are never NULL, and are empty if the unit's type has
@@ -30,12 +29,6 @@ struct unit_info {
 
     char *texts; /* the memory of the texts */
 };
-
-/* Completes a name as systemctl does: "php8.2-fpm" is php8.2-fpm.service. False: it is no unit's name. */
-bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE]);
-
-/* Is the unit's type one of the words in @types, like "timer socket"? */
-bool unit_name_is(const char *name, const char *types);
 
 /* A unit about which nothing is known. @id must outlive it. */
 void unit_info_init(struct unit_info *unit, const char *id);

@@ -75,16 +75,6 @@ const struct unit_info *unit_set_find(const struct unit_set *set, const char *na
     return NULL;
 }
 
-bool unit_names_contain(const char *names, const char *unit)
-{
-    char name[UNIT_NAME_SIZE];
-
-    WORDLIST_FOREACH (given, names)
-        if (unit_name_complete(given.word, name) && strcmp(name, unit) == 0)
-            return true;
-    return false;
-}
-
 void unit_set_missing(const struct unit_set *set, const struct unit_info *u, const char *excluded,
                       char ret[UNIT_SET_NAMES_SIZE])
 {
@@ -97,7 +87,7 @@ void unit_set_missing(const struct unit_set *set, const struct unit_info *u, con
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
     for (size_t i = 0; i < ARRAY_SIZE(relatives); i++)
         WORDLIST_FOREACH (name, relatives[i])
-            if (!unit_set_find(set, name.word) && !unit_names_contain(excluded, name.word))
+            if (!unit_set_find(set, name.word) && !unit_name_is_listed(excluded, name.word))
                 wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
 }
 

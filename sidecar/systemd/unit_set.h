@@ -48,9 +48,6 @@ const struct unit_info *unit_set_find(const struct unit_set *set, const char *na
 void unit_set_missing(const struct unit_set *set, const struct unit_info *member, const char *excluded,
                       char ret[UNIT_SET_NAMES_SIZE]);
 
-/* Does the list @names, which may lack suffixes, have @unit? */
-bool unit_names_contain(const char *names, const char *unit);
-
 /* Writes the list of the members. False: it does not fit. */
 bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
 

@@ -5,10 +5,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
-#include "util/cleanup.h"
 #include "util/wordlist.h"
 
 #define LINE_SIZE 8192 /* enough for all units of a set */
