@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "util/macro.h"
+#include "util/parse.h"
 #include "util/utf8.h"
 
 static bool host_ok(const char *host, size_t size, bool v6)
@@ -27,15 +28,9 @@ static bool host_ok(const char *host, size_t size, bool v6)
 
 static bool port_parse(const char *text, uint16_t *ret_port)
 {
-    unsigned value = 0;
-    if (!*text || strlen(text) > 5)
-        return false;
-    for (; *text; text++) {
-        if (*text < '0' || *text > '9')
-            return false;
-        value = value * 10 + (unsigned)(*text - '0');
-    }
-    if (value == 0 || value > UINT16_MAX)
+    uint64_t value;
+
+    if (strlen(text) > 5 || parse_u64(text, &value) < 0 || value == 0 || value > UINT16_MAX)
         return false;
     *ret_port = (uint16_t)value;
     return true;
@@ -114,8 +109,8 @@ bool access_endpoint_remote(const struct access_endpoint *endpoint)
     return inet_pton(AF_INET6, endpoint->host, &v6) != 1 || !IN6_IS_ADDR_LOOPBACK(&v6);
 }
 
-#define MARK       "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
-#define BUFFER_MAX (sizeof MARK - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
+#define BOM        "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
+#define BUFFER_MAX (sizeof BOM - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
 /* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
 static bool has_invisible(const char *text)
@@ -142,7 +137,7 @@ static bool in_quotes(const char *text, size_t length)
     return false;
 }
 
-/* Returns a warning if the password is accepted but probably has a mistake. */
+/* Returns a warning if the password is accepted but probably has a typo. */
 static const char *password_warning(const char *password, const char *rest)
 {
     size_t length = strlen(password);
@@ -174,7 +169,7 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     buffer[size] = '\0';
     if (memchr(buffer, '\0', (size_t)size))
         return ACCESS_NO_TEXT;
-    char *text = buffer + (starts_with(buffer, MARK) ? strlen(MARK) : 0);
+    char *text = buffer + (starts_with(buffer, BOM) ? strlen(BOM) : 0);
     size_t length = strcspn(text, "\n"), end = length;
     if (length > 0 && text[length - 1] == '\r')
         length--;
@@ -205,9 +200,9 @@ int access_password_check(const char *path, char *ret_password, const char **ret
 
 int access_password_read(const char *path, char *ret_password)
 {
-    const char *unsaid;
+    const char *ignored;
 
-    return access_password_check(path, ret_password, &unsaid);
+    return access_password_check(path, ret_password, &ignored);
 }
 
 const char *access_result_text(int result)

@@ -54,7 +54,7 @@ bool access_endpoint_remote(const struct access_endpoint *endpoint);
  */
 int access_password_read(const char *path, char *ret_password);
 
-/* The same, and sets @ret_warning to a warning about a likely mistake, or to NULL. */
+/* The same, and sets @ret_warning to a warning about a likely typo, or to NULL. */
 int access_password_check(const char *path, char *ret_password, const char **ret_warning);
 
 /* A sentence for an operator; never NULL. */

@@ -8,6 +8,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/hash.h"
+#include "util/macro.h"
 
 #define POLL_MIN_NS (2 * LEASE_NS_PER_MS) /* without a stall, the other statement ends this soon */
 #define POLL_MAX_NS (100 * LEASE_NS_PER_MS)
@@ -37,13 +38,13 @@ static struct lane find_lane(const struct table *threads, const struct worker_co
     struct lane lane = {0};
 
     for (size_t i = 0; i < threads->rows; i++) {
-        if (strcmp(table_text(threads, i, COLUMN_USER), config->user) != 0 ||
-            strcmp(table_text(threads, i, COLUMN_STATE), "Writing to net") == 0)
+        if (!table_equals(threads, i, COLUMN_USER, config->user) ||
+            table_equals(threads, i, COLUMN_STATE, "Writing to net"))
             continue;
         if (strstr(table_text(threads, i, COLUMN_INFO), config->tag)) {
             lane.occupied = true;
             table_u64(threads, i, COLUMN_TIME, &lane.age_s);
-        } else if (strcmp(table_text(threads, i, COLUMN_COMMAND), "Busy") == 0) {
+        } else if (table_equals(threads, i, COLUMN_COMMAND, "Busy")) {
             lane.occupied = true;
         }
     }
@@ -54,19 +55,14 @@ static struct lane find_lane(const struct table *threads, const struct worker_co
 static bool read_lane(struct link *link, struct worker_result *result, struct lane *ret)
 {
     _cleanup_(table_freep) struct table *threads = NULL;
-    struct worker_result query = {.id = result->id, .kind = result->kind};
 
-    if (link_run(link, ANSWER_STAGE_CONNECT, "SHOW PROCESSLIST", &query, &threads)) {
+    if (link_query(link, "SHOW PROCESSLIST", result, &threads)) {
         *ret = find_lane(threads, link->config);
         return true;
     }
-    if (answer_disconnected(query.error)) {
-        *result = query;
-        return false;
-    }
     /* A conflict can hit any statement: repeat the query. */
-    *ret = (struct lane){.occupied = query.error == ER_LOCK_DEADLOCK};
-    return true;
+    *ret = (struct lane){.occupied = result->error == ER_LOCK_DEADLOCK};
+    return !answer_disconnected(result->error) && link_ignore_error(result);
 }
 
 /* The first refusal comes at once if the node has been stalled for long: another node may work. */
@@ -92,12 +88,12 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
         }
         if (wait_expired(link, &lane, clocks_boot_ns() - begun_ns)) {
             link->stalled = true;
-            link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_STALLED,
-                      "writes are stalled on this node: an earlier statement still waits for the cluster");
-            break;
+            return link_refuse(
+                result, WORKER_ERROR_STALLED,
+                "writes are stalled on this node: an earlier statement still waits for the cluster");
         }
         clocks_sleep(pause_ns);
-        pause_ns = 2 * pause_ns < POLL_MAX_NS ? 2 * pause_ns : POLL_MAX_NS;
+        pause_ns = min_u64(2 * pause_ns, POLL_MAX_NS);
     }
     return false;
 }

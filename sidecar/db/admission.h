@@ -7,13 +7,13 @@
  * sent only when SHOW PROCESSLIST shows no statement with that tag. The server keeps that list, so the limit
  * also holds across restarts, commands, and endpoints that lead to one node.
  *
- * A write skips the question if the previous write of its connection has just succeeded. So the limit costs
+ * A write skips the query if the previous write of its connection has just succeeded. So the limit costs
  * no statement at rest, and a node has these waiting threads:
  *
  *   1  in the lease lane, which has one statement at a time;
- *   2  in the other lane: one that has asked, and one of the background queue that has not.
+ *   2  in the other lane: one that has run the query, and one of the background queue that has not.
  *
- * Question and statement are not atomic: commands that ask within the same round trip can all pass. If the
+ * Query and statement are not atomic: commands that query within the same round trip can all pass. If the
  * server refuses the list, the statement is sent. The lease never depends on this file for its safety.
  *
  * GET_LOCK() would be atomic. But any account could take that lock, and a dead connection could keep it.

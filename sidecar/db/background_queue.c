@@ -1,7 +1,6 @@
 #include "db/background_queue.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,42 +8,41 @@
 
 #define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
 #define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
-#define RESERVED       8                        /* slots that late entries may not use */
+#define RESERVED       8                        /* slots that low-priority entries may not use */
 
-void background_queue_init(struct background_queue *background, struct route *route, client_callback callback,
+void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
                            void *userdata)
 {
-    background->route = route;
-    background->config = route->config;
-    background->callback = callback;
-    background->userdata = userdata;
+    queue->route = route;
+    queue->config = route->config;
+    queue->callback = callback;
+    queue->userdata = userdata;
 }
 
 /* ------------------------------------------------------------------ the queue */
 
-static struct background_queue_entry take_first(struct background_queue *background)
+static struct background_queue_entry take_first(struct background_queue *queue)
 {
-    struct background_queue_entry first = background->queue[0];
+    struct background_queue_entry first = queue->entries[0];
 
-    memmove(background->queue, background->queue + 1, --background->count * sizeof(first));
-    background->queue[background->count] = (struct background_queue_entry){};
-    background->sent = false;
+    memmove(queue->entries, queue->entries + 1, --queue->count * sizeof(first));
+    queue->entries[queue->count] = (struct background_queue_entry){};
+    queue->sent = false;
     return first;
 }
 
 /*
- * Late entries go last; with @again, before the other late entries. A running entry stays first. The caller
- * ensures that there is room.
+ * Low-priority entries go last; with @again, before the other low-priority entries. A running entry stays
+ * first. The caller ensures that there is room.
  */
-static void insert(struct background_queue *background, const struct background_queue_entry *entry,
-                   bool again)
+static void insert(struct background_queue *queue, const struct background_queue_entry *entry, bool again)
 {
-    size_t at = background->sent ? 1 : 0;
+    size_t at = queue->sent ? 1 : 0;
 
-    while (at < background->count && (!background->queue[at].low_priority || (entry->low_priority && !again)))
+    while (at < queue->count && (!queue->entries[at].low_priority || (entry->low_priority && !again)))
         at++;
-    memmove(background->queue + at + 1, background->queue + at, (background->count++ - at) * sizeof(*entry));
-    background->queue[at] = *entry;
+    memmove(queue->entries + at + 1, queue->entries + at, (queue->count++ - at) * sizeof(*entry));
+    queue->entries[at] = *entry;
 }
 
 static bool kind_reads(enum client_kind kind)
@@ -61,16 +59,16 @@ static bool kind_single(enum client_kind kind)
 /* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
 static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
-    char *now = strdup(sql);
+    char *copy = strdup(sql);
 
-    if (!now)
+    if (!copy)
         return -ENOMEM;
     free(entry->sql);
-    entry->sql = now;
+    entry->sql = copy;
     return 0;
 }
 
-int background_queue_push(struct background_queue *background, enum client_kind kind, uint64_t request,
+int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
                           bool causal, const char *sql)
 {
     struct background_queue_entry entry = {.kind = kind,
@@ -80,51 +78,49 @@ int background_queue_push(struct background_queue *background, enum client_kind 
                                                            kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
                                                            kind == CLIENT_CRASH_LOOP};
 
-    for (size_t i = 0; kind_single(kind) && i < background->count; i++) {
-        if (background->queue[i].kind != kind)
+    for (size_t i = 0; kind_single(kind) && i < queue->count; i++) {
+        if (queue->entries[i].kind != kind)
             continue;
         if (kind != CLIENT_HEARTBEAT)
             return -EALREADY;
-        if (i > 0 || !background->sent)
-            return replace_sql(&background->queue[i], sql);
+        if (i > 0 || !queue->sent)
+            return replace_sql(&queue->entries[i], sql);
     }
-    if (background->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED : 0)) {
-        background->dropped++;
+    if (queue->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED : 0)) {
+        queue->dropped++;
         return -ENOBUFS;
     }
     entry.sql = strdup(sql);
     if (!entry.sql)
         return -ENOMEM;
-    insert(background, &entry, false);
+    insert(queue, &entry, false);
     return 0;
 }
 
-void background_queue_deinit(struct background_queue *background)
+void background_queue_deinit(struct background_queue *queue)
 {
-    while (background->count)
-        free(take_first(background).sql);
+    while (queue->count)
+        free(take_first(queue).sql);
 }
 
-void background_queue_send(struct background_queue *background)
+void background_queue_send(struct background_queue *queue)
 {
-    struct background_queue_entry *first = &background->queue[0];
+    struct background_queue_entry *first = &queue->entries[0];
 
-    if (background->count == 0 || background->sent || background->wait ||
-        (first->low_priority && background->low_priority_wait))
+    if (queue->count == 0 || queue->sent || queue->wait || (first->low_priority && queue->low_priority_wait))
         return;
-    int r = route_submit(background->route, CLIENT_BACKGROUND, 0,
+    int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
                          kind_reads(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
-    background->sent = r == 0;
+    queue->sent = r == 0;
     if (r < 0 && r != -EBUSY)
-        background->wait = true; /* no thread or descriptor left: retry later */
+        queue->wait = true; /* no thread or descriptor left: retry later */
 }
 
 /* ------------------------------------------------------------------ answers and time */
 
-static void store_member_info(struct background_queue *background, size_t index,
-                              const struct rows_member *member)
+static void store_member_info(struct background_queue *queue, size_t index, const struct rows_member *member)
 {
-    struct client_member_info *info = &background->infos[index];
+    struct client_member_info *info = &queue->infos[index];
 
     memcpy(info->address, member->address, sizeof(info->address));
     info->port = member->port;
@@ -133,40 +129,39 @@ static void store_member_info(struct background_queue *background, size_t index,
     memcpy(info->seen_at, member->seen_at, sizeof(info->seen_at));
 }
 
-/* The row with our name. We wrote it, or another sidecar with the same name did. */
-static void decode_own(struct background_queue *background, const struct rows_member *own)
-{
-    background->drift_known =
-        memcmp(&own->member.incarnation, &background->config->incarnation, LEASE_NONCE_SIZE) == 0;
-    background->foreign_incarnation = !background->drift_known;
-    if (background->drift_known)
-        memcpy(background->drift, own->drift, sizeof(background->drift));
-    else
-        memcpy(background->duplicate_address, own->address, sizeof(background->duplicate_address));
-}
-
-static size_t decode_members(struct background_queue *background, const struct table *table)
+/* @own receives the row with our name, which @answer then points into. */
+static void decode_members(struct background_queue *queue, const struct table *table, struct rows_member *own,
+                           struct client_answer *answer)
 {
     struct rows_member member;
     size_t count = 0;
 
-    for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++)
-        if (rows_member_decode(table, i, &member)) { /* one bad row must not hide the others */
-            if (strcmp(member.member.name, background->config->member) == 0)
-                decode_own(background, &member);
-            background->pulse_column = member.pulse_column;
-            store_member_info(background, count, &member);
-            background->members[count++] = member.member;
+    for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++) {
+        if (!rows_member_decode(table, i, &member))
+            continue; /* one bad row must not hide the others */
+        if (strcmp(member.member.name, queue->config->member) == 0) {
+            /* We wrote it, or another sidecar with the same name did. */
+            bool ours =
+                memcmp(&member.member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
+
+            *own = member;
+            answer->foreign_incarnation = !ours;
+            answer->duplicate_address = !ours && own->address[0] ? own->address : NULL;
+            answer->drift = ours ? own->drift : NULL;
         }
-    background->member_count = count;
-    return count;
+        queue->pulse_column = member.pulse_column;
+        store_member_info(queue, count, &member);
+        queue->members[count++] = member.member;
+    }
+    answer->members = queue->members;
+    answer->member_count = queue->member_count = count;
 }
 
-static size_t decode_requests(struct background_queue *background, const struct table *table)
+static size_t decode_requests(struct background_queue *queue, const struct table *table)
 {
     size_t count = 0;
     for (size_t i = 0; i < table->rows && count < CLIENT_REQUESTS_MAX; i++)
-        if (rows_request_decode(table, i, &background->requests[count]))
+        if (rows_request_decode(table, i, &queue->requests[count]))
             count++;
     return count;
 }
@@ -194,98 +189,76 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
     return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
 }
 
-static void answer_first(struct background_queue *background, size_t endpoint, struct worker_result *result)
+static void answer_first(struct background_queue *queue, size_t endpoint, struct worker_result *result)
 {
-    struct background_queue_entry entry = take_first(background);
+    struct background_queue_entry entry = take_first(queue);
     struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
+    struct rows_member own;
 
     if (should_retry(&entry, result)) {
         entry.low_priority = true;
-        background->low_priority_wait = true;
-        insert(background, &entry, true);
+        queue->low_priority_wait = true;
+        insert(queue, &entry, true);
         return;
     }
     free(entry.sql);
-    route_answer_fill(background->route, endpoint, result, &answer);
+    route_answer_fill(queue->route, endpoint, result, &answer);
     answer.table = &result->table;
     if (result->table && entry.kind == CLIENT_MEMBERS) {
-        answer.members = background->members;
-        background->duplicate_address[0] = '\0';
-        background->drift_known = background->foreign_incarnation = false;
-        answer.member_count = decode_members(background, result->table);
-        answer.foreign_incarnation = background->foreign_incarnation;
-        answer.duplicate_address = background->duplicate_address[0] ? background->duplicate_address : NULL;
-        answer.drift = background->drift_known ? background->drift : NULL;
+        decode_members(queue, result->table, &own, &answer);
     } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED)) {
-        answer.requests = background->requests;
-        answer.request_count = decode_requests(background, result->table);
+        answer.requests = queue->requests;
+        answer.request_count = decode_requests(queue, result->table);
     }
-    background->callback(&answer, background->userdata);
+    queue->callback(&answer, queue->userdata);
 }
 
-void background_queue_on_result(struct background_queue *background, struct worker_result *result)
+void background_queue_on_result(struct background_queue *queue, struct worker_result *result)
 {
-    size_t endpoint = background->route->connections[CLIENT_BACKGROUND].endpoint;
-
+    size_t endpoint = queue->route->connections[CLIENT_BACKGROUND].endpoint;
     bool moves = answer_closes(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
 
-    route_record_result(background->route, endpoint, result);
+    route_record_result(queue->route, endpoint, result);
     if (answer_no_column(result->error))
-        background->pulse_column = false;
+        queue->pulse_column = false;
     if (result->answer == LEASE_RESULT_UNKNOWN || moves) {
-        route_drop(background->route, CLIENT_BACKGROUND);
-        background->route->connections[CLIENT_BACKGROUND].endpoint = route_next(background->route, endpoint);
-        background->wait = true; /* all endpoints may be down: avoid a reconnect loop */
+        route_drop(queue->route, CLIENT_BACKGROUND);
+        queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next(queue->route, endpoint);
+        queue->wait = true; /* all endpoints may be down: avoid a reconnect loop */
     } else if (result->error == WORKER_ERROR_STALLED) {
-        route_stall_move(background->route, CLIENT_BACKGROUND);
-    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && background->sent &&
-               background->queue[0].kind == CLIENT_HEARTBEAT) {
+        route_stall_move(queue->route, CLIENT_BACKGROUND);
+    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->sent &&
+               queue->entries[0].kind == CLIENT_HEARTBEAT) {
         /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
-        route_stall_suspect(background->route, endpoint);
-        route_stall_move(background->route, CLIENT_BACKGROUND);
+        route_stall_suspect(queue->route, endpoint);
+        route_stall_move(queue->route, CLIENT_BACKGROUND);
     }
-    if (background->sent)
-        answer_first(background, endpoint, result);
+    if (queue->sent)
+        answer_first(queue, endpoint, result);
 }
 
-const struct client_member_info *background_queue_member_info(const struct background_queue *background,
-                                                              const char *member)
-{
-    for (size_t i = 0; i < background->member_count; i++)
-        if (strcmp(background->members[i].name, member) == 0)
-            return &background->infos[i];
-    return NULL;
-}
-
-void background_queue_flush(struct background_queue *background)
-{
-    background->wait = background->low_priority_wait = false;
-    background_queue_send(background);
-}
-
-size_t background_queue_pending_count(const struct background_queue *background)
+size_t background_queue_pending_count(const struct background_queue *queue)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < background->count; i++)
-        count += must_be_stored(background->queue[i].kind);
+    for (size_t i = 0; i < queue->count; i++)
+        count += must_be_stored(queue->entries[i].kind);
     return count;
 }
 
-void background_queue_tick(struct background_queue *background)
+void background_queue_tick(struct background_queue *queue)
 {
-    struct route_connection *own = &background->route->connections[CLIENT_BACKGROUND];
-    struct worker_result result = {.error = CR_SERVER_LOST};
-    uint64_t silent_ns = background->route->now_ns - own->since_ns;
+    struct route_connection *own = &queue->route->connections[CLIENT_BACKGROUND];
+    uint64_t silent_ns = queue->route->now_ns - own->since_ns;
 
-    background->wait = background->low_priority_wait = false;
-    if (background->sent && silent_ns > background->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
-        result.answer = kind_reads(background->queue[0].kind) ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
-        snprintf(result.text, sizeof(result.text), "no answer in time");
-        background->dropped++;
-        route_stall_suspect(background->route, own->endpoint);
-        background_queue_on_result(background, &result);
-        background->wait = false;
+    queue->wait = queue->low_priority_wait = false;
+    if (queue->sent && silent_ns > queue->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
+        struct worker_result result = worker_timeout(!kind_reads(queue->entries[0].kind));
+
+        queue->dropped++;
+        route_stall_suspect(queue->route, own->endpoint);
+        background_queue_on_result(queue, &result);
+        queue->wait = false;
     }
-    background_queue_send(background);
+    background_queue_send(queue);
 }

@@ -147,12 +147,8 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
         struct pause *p = &record.pauses[kind];
 
         if (pausing(p, kind, ret_attempt->files[kind], now_ns)) {
-            char text[sizeof p->text + sizeof REPEATED];
-
             store_and_unlock(fd, NULL);
-            snprintf(text, sizeof text, "%s%s", p->text, config->command ? REPEATED : "");
-            link_fail(result, ANSWER_STAGE_CONNECT, p->error, text);
-            return false;
+            return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED : "");
         }
         p->since_ns = now_ns; /* after a failure, one connection tries for all */
         p->trying = true;

@@ -1,14 +1,16 @@
 #include "db/blocking.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "db/admission.h"
 #include "db/statement.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
@@ -16,15 +18,8 @@
 
 struct blocking {
     struct worker *worker;
-    uint64_t end_ns; /* CLOCK_MONOTONIC */
+    uint64_t end_ns; /* clocks_boot_ns() */
 };
-
-static uint64_t monotonic_ns(void)
-{
-    struct timespec ts;
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * LEASE_NS_PER_S + (uint64_t)ts.tv_nsec;
-}
 
 static void error_fill(struct blocking_error *error, const struct worker *worker,
                        const struct worker_result *result)
@@ -41,10 +36,16 @@ bool blocking_conflict(const struct blocking_error *error)
            error->error == ER_CHECKREAD;
 }
 
+static uint64_t deadline(const struct blocking *db, uint64_t limit_ns)
+{
+    return min_u64(clocks_boot_ns() + limit_ns, db->end_ns);
+}
+
 /* Runs one operation until @end_ns. After BLOCKING_TIMEOUT the worker is abandoned: it may be stuck. */
 static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
                    struct worker_result *ret_result, struct blocking_error *ret_error)
 {
+    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     if (!db->worker)
         return BLOCKING_TIMEOUT;
     int r = worker_submit(db->worker, 0, kind, causal, sql);
@@ -52,13 +53,11 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
         return r;
     struct pollfd fd = {.fd = worker_fd(db->worker), .events = POLLIN};
     while (worker_take(db->worker, ret_result) == 0) {
-        uint64_t now_ns = monotonic_ns();
+        uint64_t now_ns = clocks_boot_ns();
         if (now_ns >= end_ns) {
-            struct worker_result late = {.error = CR_SERVER_LOST};
-            bool writes = kind == WORKER_WRITE || kind == WORKER_CALL;
-            late.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED;
-            utf8_copy(late.text, sizeof(late.text), "no answer in time");
-            error_fill(ret_error, db->worker, &late);
+            struct worker_result timeout = worker_timeout(kind == WORKER_WRITE || kind == WORKER_CALL);
+
+            error_fill(ret_error, db->worker, &timeout);
             db->worker = worker_abandon(db->worker);
             return BLOCKING_TIMEOUT;
         }
@@ -94,7 +93,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     snprintf(wc.backoff_dir, sizeof(wc.backoff_dir), "%s", config->run_dir ? config->run_dir : "");
     if (config->tls)
         wc.tls = *config->tls;
-    wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)(limit_s > 3600 ? 3600 : limit_s);
+    wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)min_u64(limit_s, 3600);
     int r = worker_new(&wc, &db->worker);
     explicit_bzero(wc.password, sizeof(wc.password));
     if (r < 0)
@@ -134,7 +133,7 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
     for (size_t i = 0; i < config->endpoint_count; i++) {
         /* Share the time, so that a silent endpoint leaves some for the others and the spare. */
         size_t shares = config->endpoint_count - i + (spare ? 1 : 0);
-        uint64_t now_ns = monotonic_ns();
+        uint64_t now_ns = clocks_boot_ns();
         uint64_t left_ns = sub_u64(db->end_ns, now_ns);
         r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
         if (r < 0 || (r == BLOCKING_OK && suitable(config, blocking_facts(db)))) {
@@ -157,7 +156,7 @@ int blocking_open(const struct blocking_config *config, struct blocking **ret_db
     struct blocking *db = calloc(1, sizeof(*db));
     if (!db)
         return -ENOMEM;
-    db->end_ns = monotonic_ns() + config->limit_ns;
+    db->end_ns = clocks_boot_ns() + config->limit_ns;
     int r = connect_first(db, config, ret_error);
     if (r == BLOCKING_OK)
         *ret_db = db;
@@ -190,9 +189,8 @@ static int query(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bo
                  struct table **ret_table, struct blocking_error *ret_error)
 {
     struct worker_result result = {};
-
-    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     int r = perform(db, end_ns, kind, causal, sql, &result, ret_error);
+
     if (r == BLOCKING_OK)
         *ret_table = result.table;
     return r;
@@ -227,9 +225,8 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error)
 {
     struct worker_result result = {};
-
-    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     int r = perform(db, db->end_ns, WORKER_WRITE, false, sql, &result, ret_error);
+
     if (r == BLOCKING_OK && ret_changed)
         *ret_changed = result.changed;
     return r;
@@ -237,18 +234,15 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
 
 int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error)
 {
-    uint64_t end_ns = monotonic_ns() + limit_ns;
     struct worker_result result = {};
 
-    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
-    return perform(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_LEASE, false, "DO 0", &result,
-                   ret_error);
+    return perform(db, deadline(db, limit_ns), WORKER_LEASE, false, "DO 0", &result, ret_error);
 }
 
 int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
                    bool *ret_found, struct blocking_error *ret_error)
 {
-    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     char sql[2048];
 
     int r = statement_read(sql, sizeof(sql), lease, false);
@@ -284,7 +278,7 @@ int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loo
 int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
                      size_t *ret_count, struct blocking_error *ret_error)
 {
-    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     struct rows_member *members;
     size_t count = 0;
     char sql[2048];
@@ -309,7 +303,7 @@ int blocking_members(struct blocking *db, bool causal, const char *lease, struct
 int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
                   struct blocking_error *ret_error)
 {
-    __attribute__((cleanup(table_freep))) struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     unsigned tries = CALL_TRIES;
     int r;
 
@@ -335,9 +329,9 @@ int blocking_request(struct blocking *db, const struct blocking_request_args *wa
     if (a->target)
         strbuf_add(&s, ", '%s'", wanted->target);
     if (a->duration)
-        strbuf_add(&s, ", %llu", (unsigned long long)wanted->hold_s);
+        strbuf_add(&s, ", %" PRIu64, wanted->hold_s);
     if (a->epoch)
-        strbuf_add(&s, ", %llu", (unsigned long long)wanted->epoch);
+        strbuf_add(&s, ", %" PRIu64, wanted->epoch);
     if (a->reason) {
         strbuf_add(&s, ", ");
         statement_quote(&s, wanted->reason, ROWS_TEXT_MAX);
@@ -364,21 +358,18 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
 
 void blocking_set_timeout(struct blocking *db, uint64_t limit_ns)
 {
-    db->end_ns = monotonic_ns() + limit_ns;
+    db->end_ns = clocks_boot_ns() + limit_ns;
 }
 
 int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
                              char *ret_outcome, struct blocking_error *ret_error)
 {
-    uint64_t end_ns = monotonic_ns() + limit_ns;
-    __attribute__((cleanup(table_freep))) struct table *table = NULL;
-    struct strbuf s;
+    _cleanup_(table_freep) struct table *table = NULL;
     char sql[256];
 
-    strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %llu",
-               (unsigned long long)request);
-    int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
+    snprintf(sql, sizeof sql, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64,
+             request);
+    int r = query(db, deadline(db, limit_ns), WORKER_READ, false, sql, &table, ret_error);
     if (r != BLOCKING_OK)
         return r;
     if (table->rows != 1)
@@ -398,24 +389,21 @@ int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t lim
     "MAX(IF(e.epoch = r.epoch AND e.what = 'stopped', e.at, NULL)), "                                        \
     "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
     "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
-    "(SELECT lease FROM galera_lease.request WHERE id = %llu) ORDER BY at DESC LIMIT 1000) e) "              \
+    "(SELECT lease FROM galera_lease.request WHERE id = %" PRIu64 ") ORDER BY at DESC LIMIT 1000) e) "       \
     "FROM galera_lease.request r "                                                                           \
     "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
     "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
-    "WHERE r.id = %llu"
+    "WHERE r.id = %" PRIu64
 
 int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                        struct blocking_successor *ret, struct blocking_error *ret_error)
 {
-    uint64_t end_ns = monotonic_ns() + limit_ns;
-    __attribute__((cleanup(table_freep))) struct table *table = NULL;
-    struct strbuf s;
+    _cleanup_(table_freep) struct table *table = NULL;
     char sql[sizeof SUCCESSOR_SQL + 64];
 
     *ret = (struct blocking_successor){0};
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, SUCCESSOR_SQL, (unsigned long long)request, (unsigned long long)request);
-    int r = query(db, end_ns < db->end_ns ? end_ns : db->end_ns, WORKER_READ, false, sql, &table, ret_error);
+    snprintf(sql, sizeof sql, SUCCESSOR_SQL, request, request);
+    int r = query(db, deadline(db, limit_ns), WORKER_READ, false, sql, &table, ret_error);
     if (r != BLOCKING_OK || table->rows == 0)
         return r;
     const char *member = table_text(table, 0, 0);

@@ -1,7 +1,6 @@
 #include "db/client.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -9,9 +8,11 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "db/advice.h"
 #include "db/client_internal.h"
 #include "db/route_stall.h"
 #include "db/statement.h"
+#include "util/cleanup.h"
 #include "util/clocks.h"
 
 /* ------------------------------------------------------------------ hedged reads */
@@ -120,7 +121,7 @@ static void lease_send(struct client *client)
         client_wake(client);
 }
 
-static bool moves(const struct client *client, const struct worker_result *result)
+static bool should_switch(const struct client *client, const struct worker_result *result)
 {
     if (result->answer == LEASE_RESULT_UNKNOWN)
         return true;
@@ -157,7 +158,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     if (result->error == WORKER_ERROR_STALLED) {
         if (role == CLIENT_LEASE)
             route_alternate(&client->route);
-    } else if (moves(client, result)) {
+    } else if (should_switch(client, result)) {
         if (role != CLIENT_LEASE)
             route_drop(&client->route, role);
         else if (ours || route_connected(&client->route, CLIENT_SPARE))
@@ -187,10 +188,11 @@ static bool quiet(const struct client *client)
 
 static void op_failed(struct client *client)
 {
-    struct worker_result result = {.answer = LEASE_RESULT_REFUSED, .error = CR_OUT_OF_MEMORY};
+    struct worker_result result = {.answer = LEASE_RESULT_REFUSED,
+                                   .error = CR_OUT_OF_MEMORY,
+                                   .text = "no database thread could be started"};
     size_t endpoint = client->route.connections[client->op.role].endpoint;
 
-    snprintf(result.text, sizeof(result.text), "no database thread could be started");
     op_answer(client, endpoint, &result, false);
 }
 
@@ -201,7 +203,7 @@ int client_dispatch(struct client *client)
     struct worker_result result;
     eventfd_t count;
 
-    eventfd_read(client->kick_fd, &count);
+    eventfd_read(client->wake_fd, &count);
     for (enum client_connection_role role = 0; role < CLIENT_CONNECTIONS; role++) {
         struct worker *worker = client->route.connections[role].worker;
         if (!worker || worker_take(worker, &result) == 0)
@@ -210,12 +212,13 @@ int client_dispatch(struct client *client)
         if (role == CLIENT_BACKGROUND) {
             reach_on_background_result(&client->reach, &client->route, &result);
             background_queue_on_result(&client->background, &result);
-        } else if (role == CLIENT_FAILBACK)
+        } else if (role == CLIENT_FAILBACK) {
             route_on_failback_result(&client->route, &result, quiet(client));
-        else if (role != CLIENT_SPARE)
-            on_lease_result(client, role, &result);
-        else
+        } else if (role == CLIENT_SPARE) {
             on_spare_result(client, &result);
+        } else {
+            on_lease_result(client, role, &result);
+        }
         worker_result_deinit(&result);
     }
     if (client->op.active && client->op.failed)
@@ -242,11 +245,12 @@ int client_new(const struct client_config *config, client_callback callback, voi
                struct client **ret_client)
 {
     struct epoll_event event = {.events = EPOLLIN};
-    char asked[WORKER_CONDITION_MAX];
+    char has_requests[WORKER_CONDITION_MAX];
 
     if (config->endpoint_count == 0 || config->endpoint_count > CLIENT_ENDPOINTS_MAX ||
         config->controller >= config->endpoint_count || !rows_name_ok(config->lease) ||
-        !rows_name_ok(config->member) || statement_has_requests(asked, sizeof(asked), config->lease) < 0)
+        !rows_name_ok(config->member) ||
+        statement_has_requests(has_requests, sizeof(has_requests), config->lease) < 0)
         return -EINVAL;
     struct client *client = calloc(1, sizeof(*client));
     if (!client)
@@ -255,16 +259,16 @@ int client_new(const struct client_config *config, client_callback callback, voi
     client->callback = callback;
     client->userdata = userdata;
     client->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    client->kick_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    client->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     client->hedge_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (client->epoll_fd < 0 || client->kick_fd < 0 || client->hedge_fd < 0 ||
+    if (client->epoll_fd < 0 || client->wake_fd < 0 || client->hedge_fd < 0 ||
         epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, client->hedge_fd, &event) < 0 ||
-        epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, client->kick_fd, &event) < 0) {
+        epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, client->wake_fd, &event) < 0) {
         int r = -errno;
         client_free(client);
         return r;
     }
-    route_init(&client->route, &client->config, client->epoll_fd, asked);
+    route_init(&client->route, &client->config, client->epoll_fd, has_requests);
     background_queue_init(&client->background, &client->route, callback, userdata);
     client->probe = (struct probe){.route = &client->route, .callback = callback, .userdata = userdata};
     *ret_client = client;
@@ -278,12 +282,9 @@ struct client *client_free(struct client *client)
     probe_deinit(&client->probe);
     route_deinit(&client->route);
     background_queue_deinit(&client->background);
-    if (client->epoll_fd >= 0)
-        close(client->epoll_fd);
-    if (client->kick_fd >= 0)
-        close(client->kick_fd);
-    if (client->hedge_fd >= 0)
-        close(client->hedge_fd);
+    closep(&client->epoll_fd);
+    closep(&client->wake_fd);
+    closep(&client->hedge_fd);
     free(client);
     return NULL;
 }
@@ -373,12 +374,16 @@ const char *client_unreachable_reason(const struct client *client)
 
 const char *client_unusable_reason(const struct client *client)
 {
-    return route_unusable(&client->route);
+    const struct route_unusable *unusable = route_unusable(&client->route);
+
+    return unusable ? unusable->text : NULL;
 }
 
 const char *client_advice(const struct client *client)
 {
-    return route_advice(&client->route);
+    const struct route_unusable *unusable = route_unusable(&client->route);
+
+    return unusable ? advice_for(unusable->error) : NULL;
 }
 
 size_t client_pending_count(const struct client *client)

@@ -153,10 +153,8 @@ struct client_status {
         bool connected;
         bool busy;
         size_t endpoint; /* index */
-        uint64_t instance;
         char version[64];
         uint32_t revision; /* of the schema */
-        char node_name[64];
     } connections[CLIENT_CONNECTIONS];
     size_t endpoint_count;
     struct {
@@ -180,10 +178,6 @@ int client_new(const struct client_config *config, client_callback callback, voi
 
 /* Never blocks: threads that are stuck are left to end by themselves. Returns NULL. */
 struct client *client_free(struct client *client);
-static inline void client_freep(struct client **client)
-{
-    *client = client_free(*client);
-}
 
 /* One descriptor for poll (readable); then call client_dispatch(). */
 int client_fd(const struct client *client);

@@ -1,19 +1,14 @@
 /* The calls of client.h that use the background queue. */
+#include <string.h>
+
 #include "db/client_internal.h"
 #include "db/statement.h"
 
 /* Sent by the next dispatch: a callback never comes from the call itself. */
-static int enqueue_read(struct client *client, enum client_kind kind, bool causal, const char *sql)
+static int enqueue(struct client *client, enum client_kind kind, uint64_t request, bool causal,
+                   const char *sql)
 {
-    int r = background_queue_push(&client->background, kind, 0, causal, sql);
-    if (r == 0)
-        client_wake(client);
-    return r;
-}
-
-static int enqueue(struct client *client, enum client_kind kind, uint64_t request, const char *sql)
-{
-    int r = background_queue_push(&client->background, kind, request, false, sql);
+    int r = background_queue_push(&client->background, kind, request, causal, sql);
     if (r == 0)
         client_wake(client);
     return r;
@@ -27,7 +22,7 @@ int client_heartbeat(struct client *client, const struct client_heartbeat *heart
     beat.reads_pulse = client->background.pulse_column;
     int r = statement_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
                                 &client->config.incarnation, &beat);
-    return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
 }
 
 int client_members(struct client *client, bool causal)
@@ -35,28 +30,28 @@ int client_members(struct client *client, bool causal)
     char sql[WORKER_SQL_MAX];
     int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
                               client->background.pulse_column);
-    return r < 0 ? r : enqueue_read(client, CLIENT_MEMBERS, causal, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
 int client_requests(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_REQUESTS, false, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_REQUESTS, 0, false, sql);
 }
 
 int client_claim(struct client *client, uint64_t request)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_claim(sql, sizeof(sql), client->config.lease, request, client->config.member);
-    return r < 0 ? r : enqueue(client, CLIENT_CLAIM, request, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_CLAIM, request, false, sql);
 }
 
 int client_finish(struct client *client, uint64_t request, const char *outcome)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_finish(sql, sizeof(sql), client->config.lease, request, client->config.member, outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, false, sql);
 }
 
 int client_unfinished(struct client *client)
@@ -64,7 +59,7 @@ int client_unfinished(struct client *client)
     char sql[WORKER_SQL_MAX];
     int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
                                CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue_read(client, CLIENT_UNFINISHED, true, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_UNFINISHED, 0, true, sql);
 }
 
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome)
@@ -72,7 +67,7 @@ int client_abandon(struct client *client, const uint64_t *requests, size_t count
     char sql[WORKER_SQL_MAX];
     int r = statement_abandon(sql, sizeof(sql), client->config.lease, requests, count, client->config.member,
                               outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, false, sql);
 }
 
 int client_event(struct client *client, const struct client_event *event)
@@ -80,33 +75,36 @@ int client_event(struct client *client, const struct client_event *event)
     char sql[WORKER_SQL_MAX];
     int r = statement_event(sql, sizeof(sql), client->config.lease, client->config.member,
                             &client->config.incarnation, event);
-    return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
 }
 
 int client_prune(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_prune(sql, sizeof(sql), client->config.lease, days);
-    return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
 }
 
 int client_history(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_history(sql, sizeof(sql), client->config.lease);
-    return r < 0 ? r : enqueue_read(client, CLIENT_HISTORY, false, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_HISTORY, 0, false, sql);
 }
 
 int client_crash_loop(struct client *client, struct crash_loop_window window)
 {
     char sql[WORKER_SQL_MAX];
     int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
-    return r < 0 ? r : enqueue_read(client, CLIENT_CRASH_LOOP, false, sql);
+    return r < 0 ? r : enqueue(client, CLIENT_CRASH_LOOP, 0, false, sql);
 }
 
 const struct client_member_info *client_member_info(const struct client *client, const char *member)
 {
-    return background_queue_member_info(&client->background, member);
+    for (size_t i = 0; i < client->background.member_count; i++)
+        if (strcmp(client->background.members[i].name, member) == 0)
+            return &client->background.infos[i];
+    return NULL;
 }
 
 bool client_idle(const struct client *client)
@@ -116,5 +114,6 @@ bool client_idle(const struct client *client)
 
 void client_flush(struct client *client)
 {
-    background_queue_flush(&client->background);
+    client->background.wait = client->background.low_priority_wait = false;
+    background_queue_send(&client->background);
 }

@@ -24,7 +24,7 @@ struct client {
     struct client_config config;
     client_callback callback;
     void *userdata;
-    int epoll_fd, kick_fd, hedge_fd;
+    int epoll_fd, wake_fd, hedge_fd;
     struct route route;
     struct reach reach;
     struct row_op op;
@@ -37,5 +37,5 @@ struct client {
 
 static inline void client_wake(struct client *client)
 {
-    eventfd_write(client->kick_fd, 1);
+    eventfd_write(client->wake_fd, 1);
 }

@@ -13,12 +13,9 @@ bool cluster_lacks_uuid(const struct worker_facts *facts)
 
 void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t = blocking_select(db, CLUSTER_ACCEPTED);
 
-    ret[0] = '\0';
-    if (blocking_query(db, false, CLUSTER_ACCEPTED, &t, &error) == BLOCKING_OK)
-        utf8_copy(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
+    utf8_copy(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
 }
 
 bool cluster_is_accepted(struct blocking *db)

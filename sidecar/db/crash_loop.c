@@ -27,26 +27,24 @@ struct crash_loop_window crash_loop_window(const struct lease_timing *timing, ui
 int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window)
 {
     uint64_t longest_s = window.failed_start_ms / 1000 + 1;
-    struct strbuf s;
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(&s,
-               "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
-               "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
-               "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
-               "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
-               "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 " SECOND ORDER BY at DESC LIMIT %d",
-               lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
-    return statement_end(&s);
+    return statement_format(buffer, size,
+                            "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
+                            "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
+                            "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
+                            "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
+                            "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64
+                            " SECOND ORDER BY at DESC LIMIT %d",
+                            lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
 }
 
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)
 {
     *ret = (struct crash_loop){};
     for (size_t i = 0; i < table->rows; i++) {
-        bool failed_start = strcmp(table_text(table, i, COLUMN_FAILED_START), "1") == 0;
+        bool failed_start = table_equals(table, i, COLUMN_FAILED_START, "1");
         uint64_t pause_max_ms = failed_start ? window.failed_start_ms : window.crash_ms;
         uint64_t age_ms;
 

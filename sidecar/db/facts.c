@@ -1,6 +1,5 @@
 #include "db/facts.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/random.h>
@@ -8,6 +7,7 @@
 #include "db/cluster.h"
 #include "db/replication.h"
 #include "db/version.h"
+#include "util/cleanup.h"
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/utf8.h"
@@ -28,14 +28,14 @@ static uint64_t age_ns(uint64_t uptime_s, uint64_t loops)
 static bool read_status(struct link *link, struct worker_result *result)
 {
     struct worker_facts *f = &link->facts;
-    struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     uint64_t uptime = 0, loops = 0, value;
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT,
-                  "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_gcomm_uuid', 'wsrep_cluster_status', "
-                  "'wsrep_cluster_state_uuid', 'wsrep_local_state_comment', 'Uptime', "
-                  "'Innodb_master_thread_active_loops', 'Innodb_master_thread_idle_loops')",
-                  result, &table))
+    if (!link_query(link,
+                    "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_gcomm_uuid', 'wsrep_cluster_status', "
+                    "'wsrep_cluster_state_uuid', 'wsrep_local_state_comment', 'Uptime', "
+                    "'Innodb_master_thread_active_loops', 'Innodb_master_thread_idle_loops')",
+                    result, &table))
         return false;
     for (size_t i = 0; i < table->rows; i++) {
         const char *name = table_text(table, i, 0), *text = table_text(table, i, 1);
@@ -52,7 +52,6 @@ static bool read_status(struct link *link, struct worker_result *result)
         else if (table_u64(table, i, 1, &value) && value < UINT32_MAX)
             loops += value;
     }
-    table_free(table);
     f->up_ns = age_ns(uptime, loops);
     f->primary = strcmp(f->status, "Primary") == 0;
     return true;
@@ -66,71 +65,55 @@ bool facts_writable(const char *read_only)
 static bool read_identity(struct link *link, struct worker_result *result)
 {
     struct worker_facts *f = &link->facts;
-    struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT,
-                  "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider", result,
-                  &table))
+    if (!link_query(link, "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider",
+                    result, &table))
         return false;
     utf8_copy(f->version, sizeof(f->version), table_text(table, 0, 0));
     utf8_copy(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
     f->writable = facts_writable(table_text(table, 0, 3));
-    bool on = strcmp(table_text(table, 0, 1), "1") == 0;
+    bool on = table_equals(table, 0, 1, "1");
     const char *provider = table_text(table, 0, 4);
 
     f->galera = on && f->instance != 0;
     f->wsrep_off = !on && provider[0] && strcmp(provider, "none") != 0;
-    table_free(table);
     return true;
 }
 
 /* Fails only if the connection is unusable under the lease rules. */
 static bool read_schema_version(struct link *link, struct worker_result *result)
 {
-    struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     uint64_t version = WORKER_SCHEMA_NONE;
-    char text[96];
 
-    if (link_run(link, ANSWER_STAGE_CONNECT, SCHEMA_VERSION_READ, result, &table))
+    if (link_query(link, SCHEMA_VERSION_READ, result, &table))
         table_u64(table, 0, 0, &version);
     else if (link->config->lease_rules || answer_closes(result->error))
         return false;
-    table_free(table);
-    link->facts.schema = version > UINT32_MAX ? UINT32_MAX : (uint32_t)version;
-    if (link->config->lease_rules && version == WORKER_SCHEMA_NONE) {
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_PARTIAL_SCHEMA,
-                  "the database's schema is incomplete: galera-lease init completes it");
-        return false;
-    }
-    if (link->config->lease_rules && link->facts.schema != SCHEMA_VERSION) {
-        snprintf(text, sizeof(text), "the database's schema has version %u, this program knows %u",
-                 link->facts.schema, (unsigned)SCHEMA_VERSION);
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_SCHEMA, text);
-        return false;
-    }
-    *result = (struct worker_result){.id = result->id, .kind = result->kind, .answer = LEASE_RESULT_OK};
-    return true;
+    link->facts.schema = (uint32_t)min_u64(version, UINT32_MAX);
+    if (link->config->lease_rules && version == WORKER_SCHEMA_NONE)
+        return link_refuse(result, WORKER_ERROR_PARTIAL_SCHEMA,
+                           "the database's schema is incomplete: galera-lease init completes it");
+    if (link->config->lease_rules && link->facts.schema != SCHEMA_VERSION)
+        return link_refuse(result, WORKER_ERROR_SCHEMA,
+                           "the database's schema has version %u, this program knows %u", link->facts.schema,
+                           (unsigned)SCHEMA_VERSION);
+    return link_ignore_error(result);
 }
 
 /* Only for reporting: a schema of an earlier revision still works. */
 static bool read_revision(struct link *link, struct worker_result *result)
 {
-    struct worker_result query = {.id = result->id, .kind = result->kind};
-    struct table *table = NULL;
+    _cleanup_(table_freep) struct table *table = NULL;
     uint64_t revision = 0;
 
-    link->facts.revision = 0;
-    if (link_run(link, ANSWER_STAGE_CONNECT,
-                 "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'", &query, &table)) {
-        table_u64(table, 0, 0, &revision);
-        link->facts.revision = revision > UINT32_MAX ? UINT32_MAX : (uint32_t)revision;
-        table_free(table);
-        return true;
-    }
-    if (!answer_disconnected(query.error))
-        return true;
-    *result = query;
-    return false;
+    if (!link_query(link, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'", result,
+                    &table))
+        return !answer_disconnected(result->error) && link_ignore_error(result);
+    table_u64(table, 0, 0, &revision);
+    link->facts.revision = (uint32_t)min_u64(revision, UINT32_MAX);
+    return true;
 }
 
 /*
@@ -139,29 +122,21 @@ static bool read_revision(struct link *link, struct worker_result *result)
  */
 static bool check_cluster(struct link *link, struct worker_result *result)
 {
-    struct worker_result query = {.id = result->id, .kind = result->kind};
-    struct table *table = NULL;
-    char accepted[WORKER_CLUSTER_SIZE], text[WORKER_TEXT_MAX + 1];
+    _cleanup_(table_freep) struct table *table = NULL;
+    char accepted[WORKER_CLUSTER_SIZE];
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT, CLUSTER_ACCEPTED, &query, &table)) {
-        if (answer_permanent(query.error))
-            return true;
-        *result = query;
-        return false;
-    }
+    if (!link_query(link, CLUSTER_ACCEPTED, result, &table))
+        return answer_permanent(result->error) && link_ignore_error(result);
     utf8_copy(accepted, sizeof(accepted), table_text(table, 0, 0));
-    table_free(table);
     if (!accepted[0] || strcmp(accepted, link->facts.cluster) == 0)
         return true;
     if (cluster_lacks_uuid(&link->facts))
-        snprintf(text, sizeof(text), CLUSTER_LACKS_UUID_TEXT ". galera-lease check has the remedy");
-    else
-        snprintf(text, sizeof(text),
-                 "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads "
-                 "through it. If this cluster replaces that one: galera-lease init --accept-cluster",
-                 link->facts.cluster, accepted);
-    link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_OTHER_CLUSTER, text);
-    return false;
+        return link_refuse(result, WORKER_ERROR_OTHER_CLUSTER,
+                           CLUSTER_LACKS_UUID_TEXT ". galera-lease check has the remedy");
+    return link_refuse(result, WORKER_ERROR_OTHER_CLUSTER,
+                       "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads "
+                       "through it. If this cluster replaces that one: galera-lease init --accept-cluster",
+                       link->facts.cluster, accepted);
 }
 
 /*
@@ -185,17 +160,11 @@ static bool accept_standalone(struct link *link)
  */
 static bool log_less(struct link *link, struct worker_result *result)
 {
-    struct worker_result query = {.id = result->id, .kind = result->kind};
+    const char *sql =
+        link->config->bookkeeping ? "CALL galera_lease.log_less(TRUE)" : "CALL galera_lease.log_less(FALSE)";
 
-    if (!link->config->lease_rules || link->config->standalone ||
-        link_run(link, ANSWER_STAGE_CONNECT,
-                 link->config->bookkeeping ? "CALL galera_lease.log_less(TRUE)"
-                                           : "CALL galera_lease.log_less(FALSE)",
-                 &query, NULL) ||
-        !answer_disconnected(query.error))
-        return true;
-    *result = query;
-    return false;
+    return link_query(link, sql, result, NULL) ||
+           (!answer_disconnected(result->error) && link_ignore_error(result));
 }
 
 /*
@@ -219,60 +188,53 @@ static const char *const settings[] = {
 /* MySQL and its derivatives reject the settings: all lack max_statement_time. Replaces that error. */
 static void explain_foreign_server(struct link *link, struct worker_result *result)
 {
-    struct worker_result query = {.id = result->id, .kind = result->kind};
-    struct table *table = NULL;
-    char text[WORKER_TEXT_MAX + 1];
+    _cleanup_(table_freep) struct table *table = NULL;
+    struct worker_result ignored = {0};
 
-    if (result->error != ER_UNKNOWN_SYSTEM_VARIABLE ||
-        !link_run(link, ANSWER_STAGE_CONNECT, "SELECT @@version, @@version_comment", &query, &table))
-        return;
-    if (version_check(table_text(table, 0, 0), NULL) == VERSION_FOREIGN) {
-        snprintf(text, sizeof text, "the server is %s %.40s, which is not supported",
-                 version_mysql_product(table_text(table, 0, 1)), table_text(table, 0, 0));
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_MYSQL, text);
-    }
-    table_free(table);
+    if (result->error == ER_UNKNOWN_SYSTEM_VARIABLE &&
+        link_query(link, "SELECT @@version, @@version_comment", &ignored, &table) &&
+        version_check(table_text(table, 0, 0), NULL) == VERSION_FOREIGN)
+        link_refuse(result, WORKER_ERROR_MYSQL, "the server is %s %.40s, which is not supported",
+                    version_mysql_product(table_text(table, 0, 1)), table_text(table, 0, 0));
 }
 
 /* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
 static bool stop_streaming(struct link *link, struct worker_result *result)
 {
-    struct worker_result query = {.id = result->id, .kind = result->kind};
-
-    if (link_run(link, ANSWER_STAGE_CONNECT, "SET SESSION wsrep_trx_fragment_size = 0", &query, NULL) ||
-        query.error == ER_WRONG_ARGUMENTS)
-        return true;
-    *result = query;
-    return false;
+    return link_query(link, "SET SESSION wsrep_trx_fragment_size = 0", result, NULL) ||
+           (result->error == ER_WRONG_ARGUMENTS && link_ignore_error(result));
 }
 
 static bool set_session(struct link *link, struct worker_result *result)
 {
     for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
-        if (!link_run(link, ANSWER_STAGE_CONNECT, settings[i], result, NULL)) {
+        if (!link_query(link, settings[i], result, NULL)) {
             explain_foreign_server(link, result);
             return false;
         }
     return stop_streaming(link, result);
 }
 
+static bool check_galera(struct link *link, struct worker_result *result)
+{
+    if (link->facts.galera || accept_standalone(link))
+        return true;
+    if (link->facts.wsrep_off)
+        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
+    return link_refuse(
+        result, WORKER_ERROR_NOT_GALERA,
+        "this server is not a member of a Galera cluster (or wsrep_on is off); a single server "
+        "needs standalone = true");
+}
+
 bool facts_read(struct link *link, struct worker_result *result)
 {
     if (!set_session(link, result) ||
-        (link->config->dirty_reads &&
-         !link_run(link, ANSWER_STAGE_CONNECT, "SET SESSION wsrep_dirty_reads = 1", result, NULL)) ||
+        (link->config->dirty_reads && !link_query(link, "SET SESSION wsrep_dirty_reads = 1", result, NULL)) ||
         !read_status(link, result) || !read_identity(link, result))
         return false;
-    if (link->config->lease_rules && !link->facts.galera && !accept_standalone(link)) {
-        if (link->facts.wsrep_off)
-            link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
-        else
-            link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_GALERA,
-                      "this server is not a member of a Galera cluster (or wsrep_on is off); a single server "
-                      "needs standalone = true");
-        return false;
-    }
-    return read_schema_version(link, result) && (!link->config->lease_rules || read_revision(link, result)) &&
-           (!link->config->lease_rules || link->config->standalone || check_cluster(link, result)) &&
-           log_less(link, result);
+    if (!link->config->lease_rules)
+        return read_schema_version(link, result);
+    return check_galera(link, result) && read_schema_version(link, result) && read_revision(link, result) &&
+           (link->config->standalone || (check_cluster(link, result) && log_less(link, result)));
 }

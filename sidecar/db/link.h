@@ -1,6 +1,6 @@
 #pragma once
 /*
- * One connection, with the connector's blocking calls: open, run a statement, close. Only this file sends
+ * One connection, with the connector's blocking calls: open, run a statement, close. Only link.c sends
  * statements through the connector. It knows nothing about leases and never retries. Only workers own
  * links.
  *
@@ -38,6 +38,8 @@ void link_close(struct link *link);
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
 bool link_run(struct link *link, enum answer_stage stage, const char *sql, struct worker_result *result,
               struct table **ret_table);
+/* The same for the worker's own statements around an operation. Their errors are REFUSED. */
+bool link_query(struct link *link, const char *sql, struct worker_result *result, struct table **ret_table);
 
 /* Exchanges two new connections to one server. A cancel of @link stays in effect. @other is private. */
 void link_exchange(struct link *link, struct link *other);
@@ -46,5 +48,11 @@ void link_exchange(struct link *link, struct link *other);
 void link_cancel(struct link *link);
 void link_clear_cancel(struct link *link);
 
-/* Writes an error into @result, classed for that stage. */
-void link_fail(struct worker_result *result, enum answer_stage stage, unsigned error, const char *text);
+/* These two write an error into @result, and return false. This one takes the connector's last error. */
+bool link_fail(struct link *link, enum answer_stage stage, struct worker_result *result);
+/* For an error that certainly changed nothing: the answer is REFUSED. */
+bool link_refuse(struct worker_result *result, unsigned error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Resets @result after an optional statement has failed. Returns true. */
+bool link_ignore_error(struct worker_result *result);

@@ -40,7 +40,7 @@ void local_account_prefer(struct link *link)
     struct worker_result ignored = {0}; /* the next statement reports a broken connection */
 
     if (!link->config->local.socket[0] || !peer_is_this_host(mysql_get_socket(link->mysql)) ||
-        !link_run(link, ANSWER_STAGE_CONNECT, IDENTITY, &ignored, &by_tcp) ||
+        !link_query(link, IDENTITY, &ignored, &by_tcp) ||
         !same_file(table_text(by_tcp, 0, 1), link->config->local.socket))
         return;
     struct worker_config config = *link->config;
@@ -49,7 +49,7 @@ void local_account_prefer(struct link *link)
     config.endpoint = config.local;
     link_init(&local, &config);
     if (link_open(&local, &ignored) && local.facts.instance == link->facts.instance &&
-        link_run(&local, ANSWER_STAGE_CONNECT, IDENTITY, &ignored, &by_socket) &&
+        link_query(&local, IDENTITY, &ignored, &by_socket) &&
         strcmp(table_text(by_tcp, 0, 0), table_text(by_socket, 0, 0)) != 0)
         link_exchange(link, &local);
     link_deinit(&local);

@@ -56,9 +56,9 @@ struct pulse_answer pulse_decode(const struct table *table)
 {
     uint64_t view, size;
 
-    if (!table || strcmp(table_text(table, 0, 0), "1") != 0 ||
-        strcmp(table_text(table, 0, 1), "Primary") != 0 || !table_text(table, 0, 2)[0] ||
-        !table_u64(table, 0, 3, &view) || !table_u64(table, 0, 4, &size) || size > UINT32_MAX)
+    if (!table || !table_equals(table, 0, 0, "1") || !table_equals(table, 0, 1, "Primary") ||
+        !table_text(table, 0, 2)[0] || !table_u64(table, 0, 3, &view) || !table_u64(table, 0, 4, &size) ||
+        size > UINT32_MAX)
         return (struct pulse_answer){0};
     return (struct pulse_answer){
         .ok = true, .instance = hash_text(table_text(table, 0, 2)), .view = view, .size = (uint32_t)size};

@@ -23,7 +23,7 @@ static void record_timeout(struct reach *reach)
 {
     reach->tested = true;
     reach->answers = false;
-    snprintf(reach->reason, sizeof(reach->reason), "no answer in time");
+    snprintf(reach->reason, sizeof(reach->reason), WORKER_TIMEOUT_TEXT);
 }
 
 void reach_tick(struct reach *reach, struct route *route, bool in_use)

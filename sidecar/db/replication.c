@@ -39,33 +39,27 @@ static bool read_options(struct link *link, struct worker_result *result, struct
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT, OPTIONS, result, &t))
+    if (!link_query(link, OPTIONS, result, &t))
         return false;
-    *ret = (struct options){.off = strcmp(table_text(t, 0, 0), "1") != 0,
+    *ret = (struct options){.off = !table_equals(t, 0, 0, "1"),
                             .event_not_innodb = strcasecmp(table_text(t, 0, 2), "InnoDB") != 0};
     if (table_text(t, 0, 1)[0] && strcasecmp(table_text(t, 0, 1), "InnoDB") != 0)
         utf8_copy(ret->engine, sizeof ret->engine, table_text(t, 0, 1));
     return true;
 }
 
-/* Returns false if no visible option explains the failure. */
-static bool explain_by_option(const struct options *o, struct worker_result *result)
+/* Returns false if an option prevents replication; @result names it. */
+static bool check_options(const struct options *o, struct worker_result *result)
 {
-    char text[WORKER_TEXT_MAX + 1];
-
-    if (o->off) {
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
-        return true;
-    }
-    if (o->engine[0]) {
-        snprintf(text, sizeof text,
-                 "the table galera_lease.lease has the engine %s, which Galera does not replicate: nobody "
-                 "can lead. ALTER TABLE galera_lease.lease ENGINE = InnoDB",
-                 o->engine);
-        link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_ENGINE, text);
-        return true;
-    }
-    return false;
+    if (o->off)
+        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
+    if (o->engine[0])
+        return link_refuse(
+            result, WORKER_ERROR_ENGINE,
+            "the table galera_lease.lease has the engine %s, which Galera does not replicate: nobody "
+            "can lead. ALTER TABLE galera_lease.lease ENGINE = InnoDB",
+            o->engine);
+    return true;
 }
 
 /* The event table is not writable for us, or not InnoDB. Skip the test write; lease writes are checked. */
@@ -73,7 +67,7 @@ static bool without_proof(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (!link_run(link, ANSWER_STAGE_CONNECT, LAST_WRITTEN, result, &t))
+    if (!link_query(link, LAST_WRITTEN, result, &t))
         return false;
     store_gtid(link, t, 0);
     link->proven = true;
@@ -88,25 +82,23 @@ static bool prove(struct link *link, struct worker_result *result)
     char sql[sizeof PROOF + 4 * sizeof link->config->tag];
 
     snprintf(sql, sizeof sql, "%s" PROOF, tag, tag, tag, tag);
-    if (!link_run(link, ANSWER_STAGE_CONNECT, sql, result, &t))
+    if (!link_query(link, sql, result, &t))
         return answer_permanent(result->error) && without_proof(link, result);
     if (strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0) {
         store_gtid(link, t, 1);
         link->proven = true;
         return true;
     }
-    if (!read_options(link, result, &options) || explain_by_option(&options, result))
+    if (!read_options(link, result, &options) || !check_options(&options, result))
         return false;
     if (options.event_not_innodb)
         return without_proof(link, result);
-    link_fail(result, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTERED);
-    return false;
+    return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTERED);
 }
 
 bool replication_prove(struct link *link, bool of_lease, struct worker_result *result)
 {
     struct worker_result query = {.id = result->id, .kind = result->kind};
-
     bool known = link->proven && (!of_lease || link->last_written[0]);
 
     if (proof_needed(link) && !known && !prove(link, &query)) {
@@ -118,7 +110,7 @@ bool replication_prove(struct link *link, bool of_lease, struct worker_result *r
     return true;
 }
 
-/* If the extra condition (aside) fails, asks again without it. The proof must not depend on it. */
+/* If the extra condition fails, repeats the query without it. The proof must not depend on it. */
 static bool read_last_written(struct link *link, struct worker_result *result, struct worker_result *query,
                               struct table **ret_table)
 {
@@ -126,14 +118,14 @@ static bool read_last_written(struct link *link, struct worker_result *result, s
 
     if (link->config->extra_condition[0]) {
         snprintf(sql, sizeof sql, LAST_WRITTEN ", %s", link->config->extra_condition);
-        result->extra_condition_known = link_run(link, ANSWER_STAGE_CONNECT, sql, query, ret_table);
+        result->extra_condition_known = link_query(link, sql, query, ret_table);
         if (result->extra_condition_known)
-            result->extra_condition = strcmp(table_text(*ret_table, 0, 1), "1") == 0;
+            result->extra_condition = table_equals(*ret_table, 0, 1, "1");
         if (result->extra_condition_known || answer_disconnected(query->error))
             return result->extra_condition_known;
         *query = (struct worker_result){.id = result->id, .kind = result->kind};
     }
-    return link_run(link, ANSWER_STAGE_CONNECT, LAST_WRITTEN, query, ret_table);
+    return link_query(link, LAST_WRITTEN, query, ret_table);
 }
 
 bool replication_confirm(struct link *link, struct worker_result *result)
@@ -145,8 +137,7 @@ bool replication_confirm(struct link *link, struct worker_result *result)
     if (!proof_needed(link))
         return true;
     bool answered = read_last_written(link, result, &query, &t);
-
-    bool left_node = answered && strcmp(table_text(t, 0, 0), link->last_written) != 0;
+    bool left_node = answered && !table_equals(t, 0, 0, link->last_written);
 
     if (answered && answer_written(result->changed > 0, left_node) == LEASE_RESULT_OK) {
         store_gtid(link, t, 0);
@@ -154,14 +145,14 @@ bool replication_confirm(struct link *link, struct worker_result *result)
     }
     if (answered)
         answered = read_options(link, &query, &options);
-    bool explained = answered && explain_by_option(&options, &query);
+    bool explained = answered && !check_options(&options, &query);
 
     if (answered && !explained && result->changed == 0)
         return true; /* the row has another version: an ordinary mismatch */
     /* The session's GTID also stays the same if Galera had to replay the write. */
     if (answered && !explained)
-        link_fail(&query, ANSWER_STAGE_CONNECT, WORKER_ERROR_NOT_REPLICATED,
-                  "this node does not confirm that the write reached the cluster: it does not count");
+        link_refuse(&query, WORKER_ERROR_NOT_REPLICATED,
+                    "this node does not confirm that the write reached the cluster: it does not count");
     query.changed = result->changed;
     query.answer = answered && result->changed == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
     *result = query;

@@ -6,9 +6,9 @@
 #include <sys/epoll.h>
 
 #include "db/admission.h"
-#include "db/advice.h"
 #include "db/route_stall.h"
 #include "db/version.h"
+#include "util/macro.h"
 
 #define PING_NS                (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
 #define LEASE_IO_TIMEOUT_S     86400 /* route_switch() may keep a connection through a whole stall */
@@ -64,7 +64,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     if (c == &route->connections[role]) /* not a probe */
         config.local = access_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
-    config.connect_timeout_s = (uint32_t)(limit_s < 1 ? 1 : limit_s);
+    config.connect_timeout_s = (uint32_t)max_u64(limit_s, 1);
     config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */
     if (for_lease)
         config.io_timeout_s = LEASE_IO_TIMEOUT_S;
@@ -348,109 +348,7 @@ void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool backgroun
     tick_background(route, background_queue_busy);
 }
 
-/* ------------------------------------------------------------------ answers */
-
-static bool is_replication_error(unsigned error)
-{
-    return error == WORKER_ERROR_NOT_REPLICATED || error == WORKER_ERROR_ENGINE ||
-           error == WORKER_ERROR_OTHER_CLUSTER;
-}
-
-/* Excludes lost connections and lost quorum. Those are temporary, and the core sees them. */
-static bool is_rejection(const struct worker_result *result)
-{
-    return !result->non_primary && !answer_disconnected(result->error) &&
-           result->error != WORKER_ERROR_STALLED && advice_for(result->error) != NULL;
-}
-
-/*
- * Sets or clears the reason why an endpoint is unusable. Members and history may replicate while the lease
- * table does not. Connecting to another cluster always fails, so any success clears that error.
- */
-static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
-{
-    struct route_unusable *unusable = &route->unusable[endpoint];
-    bool writes = result->kind == WORKER_LEASE || result->kind == WORKER_WRITE;
-    bool disproves = result->kind == WORKER_LEASE || !unusable->of_write ||
-                     (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
-
-    if (is_replication_error(result->error) || is_rejection(result)) {
-        *unusable = (struct route_unusable){.error = result->error,
-                                            .at_ns = route->now_ns,
-                                            .of_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
-                                                        (writes || is_replication_error(result->error))};
-        if (!is_replication_error(result->error))
-            unusable->prefix = (size_t)snprintf(unusable->text, sizeof(unusable->text),
-                                                "%s: ", route->config->endpoints[endpoint].text);
-        snprintf(unusable->text + unusable->prefix, sizeof(unusable->text) - unusable->prefix, "%s",
-                 result->text);
-    } else if (!result->error && disproves) {
-        unusable->error = 0;
-    }
-}
-
-/* The reason expires after two ttl, because a follower makes no lease write that could clear it. */
-static const char *recent_unusable(const struct route *route, size_t endpoint)
-{
-    const struct route_unusable *unusable = &route->unusable[endpoint];
-
-    return unusable->error && route->now_ns - unusable->at_ns < route->config->silence_ns * 5 ? unusable->text
-                                                                                              : NULL;
-}
-
-void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
-{
-    update_unusable(route, endpoint, result);
-    route_stall_record_result(route, endpoint, result);
-    route->status.endpoints[endpoint].error = result->error;
-    memcpy(route->status.endpoints[endpoint].error_text, result->text, sizeof(result->text));
-    route->status.endpoints[endpoint].failures += result->error != 0;
-}
-
-/* Why this member cannot lead; NULL: at least one endpoint may be usable. */
-static const struct route_unusable *first_unusable(const struct route *route)
-{
-    const struct route_unusable *first = NULL;
-
-    for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        bool unusable = recent_unusable(route, i) != NULL;
-
-        if (unusable && route->unusable[i].error == WORKER_ERROR_ENGINE)
-            return &route->unusable[i]; /* the same on every node */
-        if (!unusable && !route->status.endpoints[i].error)
-            return NULL;
-        first = first || !unusable ? first : &route->unusable[i];
-    }
-    return first;
-}
-
-const char *route_unusable(const struct route *route)
-{
-    const struct route_unusable *unusable = first_unusable(route);
-
-    return unusable ? unusable->text : NULL;
-}
-
-const char *route_advice(const struct route *route)
-{
-    const struct route_unusable *unusable = first_unusable(route);
-
-    return unusable ? advice_for(unusable->error) : NULL;
-}
-
-void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,
-                       struct client_answer *answer)
-{
-    answer->answer = result->answer;
-    answer->non_primary = result->non_primary;
-    answer->error = result->error;
-    answer->text = result->text;
-    answer->endpoint = route->config->endpoints[endpoint].text;
-    answer->instance = result->facts.instance;
-    answer->instance_up_ns = result->facts.up_ns;
-}
-
-/* ------------------------------------------------------------------ begin, end, status */
+/* ------------------------------------------------------------------ begin and end */
 
 void route_init(struct route *route, const struct client_config *config, int epoll_fd,
                 const char *extra_condition)
@@ -464,31 +362,4 @@ void route_deinit(struct route *route)
 {
     for (enum client_connection_role role = 0; role < CLIENT_CONNECTIONS; role++)
         route_drop(route, role);
-}
-
-void route_status(const struct route *route, struct client_status *ret_status)
-{
-    *ret_status = route->status;
-    ret_status->endpoint_count = route->config->endpoint_count;
-    for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        const char *unusable = recent_unusable(route, i);
-
-        memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ACCESS_ENDPOINT_MAX + 1);
-        snprintf(ret_status->endpoints[i].unusable, sizeof(ret_status->endpoints[i].unusable), "%s",
-                 unusable ? unusable + route->unusable[i].prefix : "");
-    }
-    for (size_t i = 0; i < CLIENT_CONNECTIONS; i++) {
-        const struct route_connection *c = &route->connections[i];
-        ret_status->connections[i].endpoint = c->endpoint;
-        ret_status->connections[i].open = c->worker != NULL;
-        if (!c->worker)
-            continue;
-        const struct worker_facts *facts = worker_facts(c->worker);
-        ret_status->connections[i].connected = worker_connected(c->worker);
-        ret_status->connections[i].busy = worker_busy(c->worker);
-        ret_status->connections[i].instance = facts->instance;
-        memcpy(ret_status->connections[i].version, facts->version, sizeof(facts->version));
-        ret_status->connections[i].revision = facts->revision;
-        memcpy(ret_status->connections[i].node_name, facts->node_name, sizeof(facts->node_name));
-    }
 }

@@ -98,9 +98,8 @@ void route_take_spare(struct route *route);
 /* Remembers what an endpoint answered. */
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
-/* As client_unusable_reason() and client_advice(). */
-const char *route_unusable(const struct route *route);
-const char *route_advice(const struct route *route);
+/* Why this member cannot lead; NULL: at least one endpoint may be usable. */
+const struct route_unusable *route_unusable(const struct route *route);
 
 /* Fills the fields that all answers share, for the callback. @answer points into @result. */
 void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,

@@ -3,7 +3,7 @@
  * The route's choices while writes are stalled. A member holds at most eight threads on a stalled server:
  *
  *   3  wait for the cluster, with or without a client (admission.h);
- *   2  connections of the route, in this order: lease, background, controller, spare, home;
+ *   2  connections of the route, in this order: lease, background, controller, spare, failback;
  *   1  probe connection;
  *   2  connections of a running command: check opens one for each endpoint, and a node may be listed twice.
  *

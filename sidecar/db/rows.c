@@ -1,23 +1,19 @@
 #include "db/rows.h"
 
-#include <stdio.h>
 #include <string.h>
 
+#include "util/macro.h"
+#include "util/parse.h"
 #include "util/utf8.h"
 
 bool rows_name_ok(const char *name)
 {
-    size_t size = name ? strlen(name) : 0;
+    return name && parse_name_valid(name);
+}
 
-    if (size == 0 || size > LEASE_NAME_MAX || name[0] == '-' || name[0] == '.')
-        return false;
-    for (size_t i = 0; i < size; i++) {
-        char c = name[i];
-        if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-              c == '_' || c == '-'))
-            return false;
-    }
-    return true;
+bool rows_nonce_is_zero(const struct lease_nonce *nonce)
+{
+    return memcmp(nonce, &(struct lease_nonce){0}, sizeof *nonce) == 0;
 }
 
 uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row)
@@ -32,40 +28,21 @@ bool rows_member_silent(const struct rows_member *m, uint64_t ttl_ms, const stru
     return strcmp(m->role, "ended") == 0 || m->seen_ms > rows_silence_ms(ttl_ms, row);
 }
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static bool decode_nonce(const struct table *table, size_t row, size_t column, struct lease_nonce *ret_nonce)
 {
-    const struct table_cell *cell = table_cell(table, row, column);
+    const char *text = table_string(table, row, column);
 
-    if (!cell || cell->size != (size_t)2 * LEASE_NONCE_SIZE)
-        return false;
-    for (size_t i = 0; i < LEASE_NONCE_SIZE; i++) {
-        int high = hex_value(cell->data[2 * i]), low = hex_value(cell->data[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        ret_nonce->bytes[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
+    return text && parse_hex(text, ret_nonce->bytes, LEASE_NONCE_SIZE) == 0;
 }
 
 /* A name, or empty where @empty_ok. */
 static bool decode_name(const struct table *table, size_t row, size_t column, bool empty_ok, char *ret_name)
 {
-    const struct table_cell *cell = table_cell(table, row, column);
+    const char *text = table_string(table, row, column);
 
-    if (!cell || cell->size != strlen(cell->data))
+    if (!text || !(text[0] ? rows_name_ok(text) : empty_ok))
         return false;
-    if (!(cell->size == 0 && empty_ok) && !rows_name_ok(cell->data))
-        return false;
-    strcpy(ret_name, cell->data);
+    strcpy(ret_name, text);
     return true;
 }
 
@@ -82,7 +59,7 @@ static bool decode_u32(const struct table *table, size_t row, size_t column, uin
 /* Rejects an epoch or counter that is too large: the lease could never get a higher value. */
 static bool version_ok(const struct lease_row *row)
 {
-    uint64_t epoch = row->version.epoch > row->epoch_table ? row->version.epoch : row->epoch_table;
+    uint64_t epoch = max_u64(row->version.epoch, row->epoch_table);
 
     return row->version.counter <= LEASE_COUNTER_MAX && epoch <= LEASE_EPOCH_MAX &&
            epoch <= LEASE_COUNTER_MAX + row->version.counter;
@@ -117,7 +94,6 @@ bool rows_lease_has_bar(const struct table *table)
 
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row)
 {
-    static const struct lease_nonce zero_nonce = {};
     struct lease_row out = {};
 
     if (!table || table->columns != 11 || !table_u64(table, row, 0, &out.version.epoch) ||
@@ -134,7 +110,7 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
         out.pulse = 0;
     decode_bar(table_text(table, row, 10), &out);
     /* The nonce identifies the holder. A row with a nonce is held, even if it was edited to "free". */
-    if (memcmp(&out.version.nonce, &zero_nonce, sizeof(zero_nonce)) != 0 && out.state == LEASE_ROW_FREE)
+    if (!rows_nonce_is_zero(&out.version.nonce) && out.state == LEASE_ROW_FREE)
         out.state = LEASE_ROW_HELD;
     *ret_row = out;
     return true;
@@ -156,7 +132,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     utf8_copy(out.drift, sizeof(out.drift), table_text(table, row, 5));
     out.member.drifted = out.drift[0] != '\0';
     out.pulse_column = table_cell(table, row, 15) != NULL;
-    out.member.reads_pulse = strcmp(table_text(table, row, 15), "1") == 0;
+    out.member.reads_pulse = table_equals(table, row, 15, "1");
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
     utf8_copy(out.address, sizeof(out.address), table_text(table, row, 9));
@@ -185,13 +161,11 @@ static bool decode_action(const char *text, struct rows_request *q)
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request)
 {
     struct rows_request out = {};
-    const char *action = table_text(table, row, 1);
 
     if (!table || table->columns != 8 || !table_u64(table, row, 0, &out.id) || out.id == 0 ||
         !decode_name(table, row, 2, true, out.target) || !table_u64(table, row, 3, &out.epoch) ||
-        !table_u64(table, row, 6, &out.age_ms) || !decode_u32(table, row, 7, UINT32_MAX, &out.hold_ms))
-        return false;
-    if (!decode_action(action, &out))
+        !table_u64(table, row, 6, &out.age_ms) || !decode_u32(table, row, 7, UINT32_MAX, &out.hold_ms) ||
+        !decode_action(table_text(table, row, 1), &out))
         return false;
     utf8_copy(out.who, sizeof(out.who), table_text(table, row, 4));
     utf8_copy(out.reason, sizeof(out.reason), table_text(table, row, 5));

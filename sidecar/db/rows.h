@@ -24,6 +24,9 @@
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
 
+/* A free row has this nonce, and so has a member that has ended. */
+bool rows_nonce_is_zero(const struct lease_nonce *nonce);
+
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
     struct lease_member member; /* drifted: drift is not empty */

@@ -61,6 +61,8 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
     return r;
 }
 
+#define READ_COLUMNS                                                                                         \
+    "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
 #define MARK          "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
 #define BAR           "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
@@ -71,54 +73,39 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
  */
 int statement_read(char *buffer, size_t size, const char *lease, bool current)
 {
-    struct strbuf s;
+    static const char current_sql[] =
+        READ_COLUMNS MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
+    static const char any_revision_sql[] = READ_COLUMNS
+        "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ ", (SELECT " BAR
+        " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
+        " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
+        "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
+        "NULL AS reviving, NULL AS retired_by) absent";
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(
-        &s,
-        "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, ");
-    if (current) {
-        strbuf_add(&s,
-                   MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'",
-                   lease, lease);
-        return statement_end(&s);
-    }
-    strbuf_add(&s, "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ, lease, lease);
-    strbuf_add(&s, ", (SELECT " BAR " FROM galera_lease.lease_and_epoch WHERE name = '%s')", lease);
-    strbuf_add(&s,
-               " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
-               "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
-               "NULL AS reviving, NULL AS retired_by) absent",
-               lease);
-    return statement_end(&s);
-}
-
-static bool nonce_is_zero(const struct lease_nonce *nonce)
-{
-    static const struct lease_nonce zero_nonce = {};
-    return memcmp(nonce, &zero_nonce, sizeof(zero_nonce)) == 0;
+    return current ? statement_format(buffer, size, current_sql, lease, lease)
+                   : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease);
 }
 
 /* The last safety check: a statement that breaks the protocol is never sent. */
 static bool successor_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
 {
     bool same = memcmp(&from->nonce, &to->version.nonce, LEASE_NONCE_SIZE) == 0;
-    bool zero_nonce = nonce_is_zero(&to->version.nonce);
+    bool frees = rows_nonce_is_zero(&to->version.nonce);
 
     if (to->version.counter != from->counter + 1 || to->version.epoch < from->epoch || to->ttl_ms == 0 ||
         !rows_name_ok(to->holder) || (to->target[0] && !rows_name_ok(to->target)))
         return false;
-    if (zero_nonce != (to->state == LEASE_ROW_FREE))
+    if (frees != (to->state == LEASE_ROW_FREE))
         return false;
     switch (kind) {
-    case LEASE_WRITE_ACQUIRE: return !zero_nonce && !same;
-    case LEASE_WRITE_RESUME: return !zero_nonce && !same && !nonce_is_zero(&from->nonce);
-    case LEASE_WRITE_RENEW: return !zero_nonce && same && to->version.epoch == from->epoch;
-    case LEASE_WRITE_BUMP: return !zero_nonce && same && to->version.epoch > from->epoch;
+    case LEASE_WRITE_ACQUIRE: return !frees && !same;
+    case LEASE_WRITE_RESUME: return !frees && !same && !rows_nonce_is_zero(&from->nonce);
+    case LEASE_WRITE_RENEW: return !frees && same && to->version.epoch == from->epoch;
+    case LEASE_WRITE_BUMP: return !frees && same && to->version.epoch > from->epoch;
     case LEASE_WRITE_RELEASE:
-        return zero_nonce && !nonce_is_zero(&from->nonce) && to->version.epoch == from->epoch;
+        return frees && !rows_nonce_is_zero(&from->nonce) && to->version.epoch == from->epoch;
     }
     return false;
 }
@@ -202,43 +189,32 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
 
 int statement_has_requests(char *buffer, size_t size, const char *lease)
 {
-    struct strbuf s;
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "EXISTS (SELECT 1 " OPEN_REQUESTS ")", lease, "");
-    return statement_end(&s);
+    return statement_format(buffer, size, "EXISTS (SELECT 1 " OPEN_REQUESTS ")", lease, "");
 }
 
 int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit)
 {
-    struct strbuf s;
-
     if (!rows_name_ok(lease) || (member[0] && !rows_name_ok(member)))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(
-        &s,
+    return statement_format(
+        buffer, size,
         "SELECT id, action, target, epoch, who, why, "
         "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, asked_at, UTC_TIMESTAMP(3)) DIV 1000), hold_ms " OPEN_REQUESTS
         " ORDER BY id LIMIT %u",
         lease, member, limit);
-    return statement_end(&s);
 }
 
 int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member)
 {
-    struct strbuf s;
-
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(&s,
-               "UPDATE galera_lease.request SET claimed_by = '%s', claimed_at = UTC_TIMESTAMP(3) "
-               "WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = ''",
-               member, request, lease);
-    return statement_end(&s);
+    return statement_format(
+        buffer, size,
+        "UPDATE galera_lease.request SET claimed_by = '%s', claimed_at = UTC_TIMESTAMP(3) "
+        "WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = ''",
+        member, request, lease);
 }
 
 int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
@@ -282,7 +258,6 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
     static const char *const columns[] = {"pulses_at", "heartbeat", "epoch_seen", "priority",   "port",
                                           "http_port", "role",      "why_not",    "address",    "version",
                                           "sidecar",   "digest",    "seen_at",    "incarnation"};
-    static const struct lease_nonce zero_nonce = {};
     struct strbuf s;
 
     if (!rows_name_ok(lease) || !rows_name_ok(member))
@@ -305,7 +280,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         strbuf_add(&s, ", ");
     }
     strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
-    statement_nonce(&s, h->ended ? &zero_nonce : incarnation);
+    statement_nonce(&s, h->ended ? &(struct lease_nonce){0} : incarnation);
     strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
     for (size_t first = !h->reads_pulse, i = first; i < ARRAY_SIZE(columns); i++) {
         const char *c = columns[i];
@@ -361,49 +336,38 @@ int statement_event(char *buffer, size_t size, const char *lease, const char *me
 
 int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
 {
-    struct strbuf s;
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
     /* An earlier schema lacks the procedures. The server adds up the rows of all parts. */
-    strbuf_add(&s, "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; ", ER_SP_DOES_NOT_EXIST,
-               ER_PROCACCESS_DENIED_ERROR);
-    strbuf_add(
-        &s,
+    return statement_format(
+        buffer, size,
+        "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; "
         "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); ",
-        lease, (unsigned)days);
-    strbuf_add(&s, "CALL galera_lease.prune_requests('%s', %u); END", lease, (unsigned)days);
-    return statement_end(&s);
+        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); "
+        "CALL galera_lease.prune_requests('%s', %u); END",
+        ER_SP_DOES_NOT_EXIST, ER_PROCACCESS_DENIED_ERROR, lease, (unsigned)days, lease, (unsigned)days);
 }
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */
 int statement_history(char *buffer, size_t size, const char *lease)
 {
-    struct strbuf s;
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(&s,
-               "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
-               "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
-               "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
-               "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
-               "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL ",
-               lease, lease, CLIENT_ALARMS_MAX);
-    strbuf_add(&s,
-               "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
-               "COALESCE(number, 0) FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
-               "UNION ALL (SELECT 'event', asked_at, target, epoch, CONCAT('asked: ', action, IF(hold_ms > "
-               "0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
-               "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) ",
-               lease, CLIENT_HISTORY_MAX, lease, CLIENT_HISTORY_MAX);
-    strbuf_add(&s,
-               "UNION ALL (SELECT 'event', finished_at, claimed_by, epoch, CONCAT('answered: ', action), "
-               "outcome, who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
-               "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
-               lease, CLIENT_HISTORY_MAX, CLIENT_HISTORY_MAX);
-    return statement_end(&s);
+    return statement_format(
+        buffer, size,
+        "SELECT 'lease' AS kind, acquired_at AS at, holder AS member, epoch, state AS what, "
+        "hold_reason AS reason, COALESCE(hold_until, '') AS who, 0 AS alarm, 0 AS number "
+        "FROM galera_lease.lease WHERE name = '%s' UNION ALL "
+        "(SELECT 'alarm', at, member, epoch, what, reason, '', 1, 0 FROM galera_lease.event "
+        "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL "
+        "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
+        "COALESCE(number, 0) FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
+        "UNION ALL (SELECT 'event', asked_at, target, epoch, CONCAT('asked: ', action, IF(hold_ms > "
+        "0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
+        "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) "
+        "UNION ALL (SELECT 'event', finished_at, claimed_by, epoch, CONCAT('answered: ', action), "
+        "outcome, who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
+        "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
+        lease, lease, CLIENT_ALARMS_MAX, lease, CLIENT_HISTORY_MAX, lease, CLIENT_HISTORY_MAX, lease,
+        CLIENT_HISTORY_MAX, CLIENT_HISTORY_MAX);
 }

@@ -3,6 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/parse.h"
+
+#define U64_DIGITS_MAX 20
+#define BYTES_MAX      (512 * 1024UL) /* of all cells */
+
 const struct table_cell *table_cell(const struct table *table, size_t row, size_t column)
 {
     if (!table || row >= table->rows || column >= table->columns)
@@ -22,30 +27,51 @@ bool table_equals(const struct table *table, size_t row, size_t column, const ch
     return strcmp(table_text(table, row, column), text) == 0;
 }
 
-bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
+const char *table_string(const struct table *table, size_t row, size_t column)
 {
     const struct table_cell *cell = table_cell(table, row, column);
-    uint64_t value = 0;
 
-    if (!cell || cell->size == 0 || cell->size > 20)
+    return cell && cell->size == strlen(cell->data) ? cell->data : NULL;
+}
+
+bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
+{
+    const char *text = table_string(table, row, column);
+
+    return text && strlen(text) <= U64_DIGITS_MAX && parse_u64(text, ret_value) == 0;
+}
+
+bool table_add_row(struct table *table, char *const *values, const unsigned long *sizes)
+{
+    if (table->rows >= TABLE_ROWS_MAX)
         return false;
-    for (size_t i = 0; i < cell->size; i++) {
-        if (cell->data[i] < '0' || cell->data[i] > '9')
+    struct table_cell *cells = reallocarray(table->cells, (table->rows + 1) * table->columns, sizeof *cells);
+
+    if (!cells)
+        return false;
+    table->cells = cells;
+    cells += table->rows++ * table->columns;
+    memset(cells, 0, table->columns * sizeof *cells);
+    for (size_t i = 0; i < table->columns; i++) {
+        if (!values[i])
+            continue;
+        table->bytes += sizes[i] + 1;
+        char *data = sizes[i] <= TABLE_CELL_MAX && table->bytes <= BYTES_MAX ? calloc(1, sizes[i] + 1) : NULL;
+
+        if (!data)
             return false;
-        if (__builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, (uint64_t)(cell->data[i] - '0'), &value))
-            return false;
+        cells[i] = (struct table_cell){.data = memcpy(data, values[i], sizes[i]), .size = sizes[i]};
     }
-    *ret_value = value;
     return true;
 }
 
 struct table *table_free(struct table *table)
 {
-    if (table) {
-        free(table->cells);
-        free(table->store);
-        free(table);
-    }
+    if (!table)
+        return NULL;
+    for (size_t i = 0; i < table->rows * table->columns; i++)
+        free((char *)table->cells[i].data);
+    free(table->cells);
+    free(table);
     return NULL;
 }

@@ -21,8 +21,7 @@ struct table_cell {
 struct table {
     size_t rows, columns;
     struct table_cell *cells; /* rows * columns */
-    char *store;
-    size_t store_size;
+    size_t bytes;             /* of all cells */
 };
 
 /* A NULL @table counts as empty. The cell, or NULL when out of range or SQL NULL. */
@@ -30,11 +29,16 @@ const struct table_cell *table_cell(const struct table *table, size_t row, size_
 
 /* Text of a cell; "" when there is none. Not sanitised. */
 const char *table_text(const struct table *table, size_t row, size_t column);
-
 bool table_equals(const struct table *table, size_t row, size_t column, const char *text);
+
+/* Text of a cell; NULL when there is none, or when it contains a NUL. */
+const char *table_string(const struct table *table, size_t row, size_t column);
 
 /* false: not there, or not a plain decimal number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);
+
+/* Copies a row. False: a limit is exceeded, or memory ran out. The table must then be freed. */
+bool table_add_row(struct table *table, char *const *values, const unsigned long *sizes);
 
 struct table *table_free(struct table *table);
 static inline void table_freep(struct table **table)

@@ -53,8 +53,8 @@ static void library_init(void)
 
     sigaction(SIGPIPE, NULL, &old);
     library_result = mysql_library_init(0, NULL, NULL);
-    sigaction(SIGPIPE, &old,
-              NULL); /* the connector ignores SIGPIPE process-wide; children would inherit that */
+    /* The connector ignores SIGPIPE process-wide. Children would inherit that. */
+    sigaction(SIGPIPE, &old, NULL);
 }
 
 static struct worker *destroy(struct worker *worker)

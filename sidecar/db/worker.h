@@ -34,6 +34,7 @@
 #define WORKER_CLUSTER_SIZE  37 /* a cluster's uuid, with the NUL */
 #define WORKER_CONDITION_MAX 256
 #define WORKER_TAG_SIZE      24
+#define WORKER_TIMEOUT_TEXT  "no answer in time"
 #define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no right to see it */
 
 struct worker_config {
@@ -137,10 +138,10 @@ int worker_take(struct worker *worker, struct worker_result *ret_result);
 /* Aborts the running call. The result follows soon: UNKNOWN (write) or REFUSED. */
 void worker_cancel(struct worker *worker);
 
-/* Is it the endpoint's fault, so that another one may do better? */
+/* What an error applies to. Another endpoint may work if it applies only to this one. */
 enum worker_scope {
     WORKER_SCOPE_NONE,     /* no error, or a lost conflict */
-    WORKER_SCOPE_DATABASE, /* schema, rights, or the statement: the same everywhere, unless this endpoint
+    WORKER_SCOPE_DATABASE, /* schema, privileges, or the statement: the same everywhere, unless this endpoint
                               belongs to another database than the others */
     WORKER_SCOPE_ENDPOINT,
 };
@@ -150,5 +151,13 @@ bool worker_busy(const struct worker *worker);
 bool worker_connected(const struct worker *worker); /* as of the last result taken */
 const struct worker_facts *worker_facts(const struct worker *worker);
 const struct worker_config *worker_config(const struct worker *worker);
+
+/* The result of an operation that the owner gave up on. */
+static inline struct worker_result worker_timeout(bool writes)
+{
+    return (struct worker_result){.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
+                                  .error = CR_SERVER_LOST,
+                                  .text = WORKER_TIMEOUT_TEXT};
+}
 
 void worker_result_deinit(struct worker_result *result);

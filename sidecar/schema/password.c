@@ -88,7 +88,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
 
     if (r != BLOCKING_OK)
         return sink_result(r);
-    if (strcmp(table_text(t, 0, 0), "0") == 0) {
+    if (table_equals(t, 0, 0, "0")) {
         if (!login_hash(password, hash))
             return -ENOSYS;
         strbuf_add(s, " IDENTIFIED BY PASSWORD '%s'" NO_EXPIRY, hash);

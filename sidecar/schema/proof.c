@@ -60,7 +60,7 @@ static int explain_not_replicated(struct sink *sink)
     const char *engine = table_text(t, 0, 1);
 
     snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", blocking_endpoint(sink->db));
-    if (strcmp(table_text(t, 0, 0), "1") != 0)
+    if (!table_equals(t, 0, 0, "1"))
         strcpy(sink->error->text, REPLICATION_OFF);
     else if (strcasecmp(engine, "InnoDB") != 0)
         snprintf(sink->error->text, sizeof sink->error->text,
@@ -108,7 +108,7 @@ int schema_proof_guard(struct sink *sink)
         return SCHEMA_GUARD;
     if (r != BLOCKING_OK)
         return sink_result(r);
-    if (strcmp(table_text(t, 0, 0), "1") == 0)
+    if (table_equals(t, 0, 0, "1"))
         return 0;
     strcpy(sink->error->text, "it accepts an epoch that no lease has, so a stale controller can commit");
     return SCHEMA_GUARD;

@@ -109,7 +109,7 @@ static size_t find(const struct table *t, const char *name)
 {
     size_t i = 0;
 
-    while (t && i < t->rows && strcmp(table_text(t, i, 0), name) != 0)
+    while (t && i < t->rows && !table_equals(t, i, 0, name))
         i++;
     return i;
 }
