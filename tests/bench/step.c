@@ -1,5 +1,5 @@
 /*
- * step: what a step of the core costs, and what it costs to keep it. Prints rows for the table, asserts
+ * step: what a step of the core costs, and what it costs to trace it. Prints rows for the table, asserts
  * nothing: WHAT | MIN | MEDIAN | MAX | UNIT | COUNT | REMARK, where the middle half of the batches lies
  * between min and max.
  */

@@ -1,4 +1,4 @@
-# Fuzzers. Built with libFuzzer where the compiler is told so (tests/run fuzz); else each plays its corpus, as a unit test.
+# Fuzzers. `tests/run fuzz` builds them with libFuzzer. Otherwise each runs its corpus, as a unit test.
 fuzzers = []
 fuzzing = '-fsanitize=fuzzer-no-link' in get_option('c_args')
 foreach name, deps : {

@@ -1,6 +1,6 @@
 /*
- * fuzz_NAME FOLDER…: runs every file in the folders, for builds without libFuzzer. A failing input ends the
- * program. Its name is the last one printed.
+ * fuzz_NAME DIRECTORY…: runs every file in the directories, for builds without libFuzzer. A failing input
+ * ends the program. Its name is the last one printed.
  */
 #include <dirent.h>
 #include <stdio.h>

@@ -122,7 +122,8 @@ static void check_hook(struct world *w, unsigned i, const struct lease_command *
 
     if (c->hook.hook == LEASE_HOOK_PROMOTE) {
         if (epoch <= w->highest_promoted && !epoch_was_lost(w, i, w->highest_promoted))
-            check_fail(RULE_S5, i, "%s runs the promote hook for epoch %" PRIu64 ", which had its turn",
+            check_fail(RULE_S5, i,
+                       "%s runs the promote hook for epoch %" PRIu64 ", which was promoted before",
                        host_name(i), epoch);
         if (h->shown_epoch != epoch)
             check_fail(RULE_R9, i,

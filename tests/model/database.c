@@ -11,7 +11,7 @@ static bool version_equal(const struct lease_version *a, const struct lease_vers
     return memcmp(a, b, sizeof *a) == 0;
 }
 
-/* The table's CHECK: a released sidecar leaves the mark as it is, so it cannot take a marked row (R15). */
+/* The table's CHECK: an old sidecar leaves the mark as it is, so it cannot take a marked row (R15). */
 static bool violates_check(const struct world *w, unsigned i)
 {
     return is_old_sidecar(i) && w->head.marked;

@@ -170,7 +170,7 @@ bool machine_has_watchdog(struct world *w, unsigned i)
     return read_page(&w->hosts[i]).left_ns > 0;
 }
 
-/* Would the guardian, or where it is gone for good the watchdog, still be in time after one more tick? */
+/* Would the guardian, or the watchdog if the guardian is gone, still be in time after one more tick? */
 static bool guardian_can_wait(const struct host *h, uint64_t next_fast_ns)
 {
     const struct guardian *g = &h->guardian;

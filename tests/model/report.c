@@ -10,13 +10,13 @@
 bool report_enabled;
 
 static const char *const moves[MOVE_FAULT] = {
-    [MOVE_GUARDIAN_EVENT] = "hears of its guardian",
-    [MOVE_GUARDIAN_POLL] = "the guardian looks",
+    [MOVE_GUARDIAN_EVENT] = "reads its guardian's page",
+    [MOVE_GUARDIAN_POLL] = "the guardian reads its page",
     [MOVE_GUARDIAN_KILL] = "the guardian has killed",
     [MOVE_GUARDIAN_RESTART] = "starts another guardian",
     [MOVE_SAVED] = "the state file is written",
     [MOVE_HOOK] = "the hook ends",
-    [MOVE_LAUNCH] = "a promote hook goes on without its sidecar",
+    [MOVE_LAUNCH] = "a promote hook continues without its sidecar",
     [MOVE_CONTROLLER_START] = "the controller acts, its promote hook still hangs",
     [MOVE_EXECUTE] = "the database executes its statement",
     [MOVE_DELIVER] = "the answer comes",
@@ -26,8 +26,8 @@ static const char *const moves[MOVE_FAULT] = {
     [MOVE_UNSTALL] = "the stall ends",
     [MOVE_UNBLOCK] = "the applier catches up",
     [MOVE_RECONNECT] = "its probes arrive again",
-    [MOVE_MEMBERS] = "sees the released sidecar in the member table",
-    [MOVE_UNPAUSE] = "the sidecar goes on",
+    [MOVE_MEMBERS] = "sees the old sidecar in the member table",
+    [MOVE_UNPAUSE] = "the sidecar continues",
     [MOVE_START] = "the sidecar starts",
     [MOVE_RESET] = "the watchdog resets the host",
     [MOVE_LATE_COMMIT] = "a write that was given up commits",
@@ -42,9 +42,9 @@ static const char *const faults[FAULTS] = {
     [FAULT_LOSS] = "FAULT: all servers restart, the last write is lost",
     [FAULT_KILL] = "FAULT: the sidecar is killed",
     [FAULT_BOTH] = "FAULT: sidecar and guardian are killed",
-    [FAULT_BOTH_PERMANENT] = "FAULT: sidecar and guardian are killed for good",
+    [FAULT_BOTH_PERMANENT] = "FAULT: sidecar and guardian are killed, and not restarted",
     [FAULT_GUARDIAN] = "FAULT: the guardian is killed",
-    [FAULT_PAUSE] = "FAULT: the sidecar stands still",
+    [FAULT_PAUSE] = "FAULT: the sidecar is paused",
     [FAULT_REBOOT] = "FAULT: the host loses its power",
     [FAULT_DISK_LOST] = "FAULT: the host loses its power and its disk",
     [FAULT_DISK] = "FAULT: the state file can't be written",
@@ -52,7 +52,7 @@ static const char *const faults[FAULTS] = {
     [FAULT_DEMOTE] = "FAULT: the demote hook",
     [FAULT_CHECK] = "FAULT: the check hook",
     [FAULT_DIES] = "FAULT: the controller dies",
-    [FAULT_ROGUE] = "FAULT: somebody else starts a controller",
+    [FAULT_ROGUE] = "FAULT: a rogue controller starts",
     [FAULT_STEP_DOWN] = "an operator asks for a step-down",
     [FAULT_SWITCHOVER] = "an operator asks for a switchover to the next",
     [FAULT_STOP] = "SIGTERM",
@@ -72,12 +72,13 @@ static const char *variant_name(struct action a)
     static const char *const of_unknown[] = {": it was applied", ": it was not applied",
                                              ": it may be applied later"};
     static const char *const of_silence[] = {" was applied", " was not applied", " may be applied later",
-                                             " was applied, and its answer takes its time"};
+                                             " was applied, and its answer is delayed"};
     static const char *const of_promote[] = {" is launched late", " hangs", " fails, its controller runs",
                                              " fails"};
     static const char *const of_demote[] = {" hangs", " fails", " claims to have stopped it"};
     static const char *const of_check[] = {" hangs", " fails"};
-    static const char *const of_death[] = {", and its sidecar hears of it", ", and nobody hears of it"};
+    static const char *const of_death[] = {", and its sidecar is notified",
+                                           ", and its sidecar is not notified"};
     static const char *const of_node[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)"};
 
     switch ((unsigned)a.move) {
@@ -146,7 +147,7 @@ void report_violation(const struct action *path, size_t count, const char *progr
     static struct world w;
     struct verdict found = verdict;
 
-    printf("FAIL %s, world %s: %s\n  the shortest way there, %zu steps; first the tick:\n",
+    printf("FAIL %s, world %s: %s\n  the shortest path has %zu steps; the first column is the tick:\n",
            check_rule_name(found.rule), spec->name, found.text, count);
     report_enabled = true;
     scenario_export_reset();

@@ -46,7 +46,7 @@ static void *grow(void *old, size_t before, size_t size)
     return p;
 }
 
-/* ------------------------------------------------------------------ what was seen */
+/* ------------------------------------------------------------------ the visited states */
 
 static uint32_t *slot_of(const struct fingerprint *f)
 {
@@ -273,7 +273,7 @@ void search_run(const struct world *first, uint64_t bytes_max, bool verbose, str
     if (bad == NO_STATE && !ret->out_of_memory) {
         bad = find_leaderless();
         if (bad != NO_STATE)
-            check_fail(RULE_L1, 0, "no fault comes any more, and nobody ever leads");
+            check_fail(RULE_L1, 0, "without further faults, no member ever leads");
         else if (spec->nodes != 0 && ret->led_by_pulses == 0)
             check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }

@@ -172,7 +172,7 @@ unsigned selftest_run(void)
         {RULE_S5, "demote twice", s5_demote, &both},
         {RULE_R3, "a second nonce", r3, &both},
         {RULE_R9, "an epoch that was not shown", r9, &both},
-        {RULE_L1, "nobody ever leads", l1, &alone},
+        {RULE_L1, "no member ever leads", l1, &alone},
         {RULE_L2, "a leader stops", l2, &both},
         {RULE_REACH, "no pulse extends a lease", reach, &led},
         {RULE_STUCK, "nothing can happen", stuck, &alone},

@@ -3,32 +3,33 @@
  * A small world; the model explores all its interleavings. It has two or three members, one database, and a
  * budget of faults. The members use the daemon's real core and guardian page.
  *
- * Time is counted in ticks of one second, and a ttl is five of them: R, D, K, M, poll and check budget are
- * one tick each, for the validator nearly the least. What happens within a tick happens in every order.
- * Nothing is late unless a fault makes it so: a tick comes only when every statement, hook, save and wake-up
- * that is due has been served. So lateness costs budget, and the world stays finite.
+ * Time is counted in ticks of one second, and a ttl is five ticks. R, D, K, M, poll and check budget are one
+ * tick each, which is close to the minimum that the validator accepts. Within a tick, events happen in every
+ * order. A tick comes only when every due statement, hook, save and wake-up has been served. So only a fault
+ * can delay something, and the world stays finite.
  *
- * There is no slack. A tick of true time is 0.991 s on the clock of a member that counts on its lease for as
- * long as it may, and 1.010 s for one that waits as short as it may; the guardian may begin a fence M late,
- * and kill K later: the controller may act until the last tick before the deadline. An error of a hundredth
- * of the ttl in a holder's deadline, or of a fifth in a challenger's watch, is two controllers at once.
+ * There is no slack. A tick lasts 0.991 s on the slowest holder's clock, and 1.010 s on the fastest
+ * challenger's. The guardian may begin a fence M late, and kill K later. So the controller may act until the
+ * last tick before the deadline. An error of ttl/100 in a holder's deadline, or of ttl/5 in a challenger's
+ * watch, gives two controllers at once.
  *
- * The bounds, and so what "exhausted" does not say:
- * - a database that is silent for long is in the worlds silence*: it falls silent with one write, and is
- *   silent until that member has given up its hold or its claim. Of the writes that it gives up on at most
- *   one is still under way (LATE_MAX). In all other worlds a lost answer is followed by one that comes;
- * - three members meet no fault (calm3): with faults, the search ends only for two members;
- * - S3 is not checked: the world has no controller transactions;
+ * The limits of an exhaustive search:
+ * - Only the worlds silence* have a long database silence. It begins with one write, and lasts until that
+ *   member has given up its lease or its claim. At most one abandoned write is still under way (LATE_MAX).
+ *   In all other worlds, the answer after a lost one arrives.
+ * - Three members meet no fault (calm3). With faults, the search ends only for two members.
+ * - S3 is not checked: the world has no controller transactions.
  * - R15 is on only in the worlds stall*, and some of them have a longer ttl. They have no stall_timeout, no
- *   restart of a server, no proxy and no arbitrator;
- * - a loss takes back one write;
- * - no ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not here.
+ *   restart of a server, no proxy and no arbitrator.
+ * - A loss takes back one write.
+ * - No ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not covered.
  *
- * Left out, and looked at elsewhere: parts of a tick; quorum, certification beyond
- * "the first one wins" (sim, system); the member table, and so ranks, names and what others remember (sim,
- * scenario); holds; rows edited by hand; the guard of a controller's own writes (system); a guardian that
- * dies while it fences; when the watchdog is fed (unit, sim): here it resets the host at any tick before the
- * deadline.
+ * Other tests cover:
+ * - parts of a tick; quorum; certification beyond "the first one wins" (sim, system)
+ * - the member table, and so ranks, names and the epochs of other members (sim, scenario)
+ * - holds; rows edited by hand; the guard of a controller's own writes (system)
+ * - a guardian that dies while it fences; when the watchdog is fed (unit, sim). Here the watchdog resets the
+ *   host at any tick before the deadline.
  */
 #include <inttypes.h>
 #include <stdbool.h>
@@ -48,8 +49,11 @@
 
 /* What the world's budget is spent on; in brackets the variants. */
 enum fault {
-    FAULT_SILENCE,        /* after this write of a host nothing is answered until its turn is over:
-                             [UNKNOWN and applied, not applied, perhaps later; applied, the answer takes any time] */
+    /*
+     * After this write, a host gets no answers until it gives up:
+     * [UNKNOWN and applied, not applied, perhaps later; applied, and the answer takes any time]
+     */
+    FAULT_SILENCE,
     FAULT_UNKNOWN,        /* a write's answer is UNKNOWN: [applied, not applied, perhaps later] */
     FAULT_REFUSED,        /* a statement is refused */
     FAULT_LAG,            /* a node is one write behind: an old row is read, a good write meets MISMATCH */
@@ -58,40 +62,40 @@ enum fault {
     FAULT_BOTH,           /* sidecar and guardian are killed, and started again at once */
     FAULT_BOTH_PERMANENT, /* ... and not started again: only the watchdog is left */
     FAULT_GUARDIAN,       /* the guardian is killed */
-    FAULT_PAUSE,          /* the sidecar stands still until it thaws */
+    FAULT_PAUSE,          /* the sidecar is paused for any time */
     FAULT_REBOOT,         /* the host loses its power */
     FAULT_DISK_LOST,      /* ... and the state file too */
     FAULT_DISK,           /* a save fails */
     FAULT_PROMOTE,        /* [launched late, hangs, fails with a controller left, fails] */
     FAULT_DEMOTE,         /* [hangs, fails, claims to have stopped it] */
     FAULT_CHECK,          /* [hangs, fails] */
-    FAULT_DIES,           /* the controller dies: [its sidecar hears of it at once, only by its checks] */
-    FAULT_ROGUE,          /* a rogue controller starts on a follower */
-    FAULT_STEP_DOWN,      /* an operator asks */
-    FAULT_SWITCHOVER,     /* ... and names the next host */
-    FAULT_STOP,           /* SIGTERM */
-    FAULT_STALL,          /* no write commits and no causal read returns, for any time */
-    FAULT_MIGRATION,      /* ... because of a starting controller, whose promote hook waits as long */
-    FAULT_BLOCK,          /* the applier of a node is blocked for any time: [node] */
-    FAULT_LEAVE,          /* a node leaves the cluster, and does not notice: [node] */
-    FAULT_JOIN,           /* a node joins, and a follower moves to it; at most once */
-    FAULT_CUT,            /* a host's probes to a node are held up for any time: [node] */
-    FAULT_SLOW_PULSE,     /* a node pulses, and its answer takes any time: [node] */
-    FAULT_SLOW_READ,      /* the answer to a follower's read takes any time */
+    FAULT_DIES,       /* the controller dies: [its sidecar is notified at once, sees it only by a check] */
+    FAULT_ROGUE,      /* a rogue controller starts on a follower */
+    FAULT_STEP_DOWN,  /* an operator asks */
+    FAULT_SWITCHOVER, /* ... and names the next host */
+    FAULT_STOP,       /* SIGTERM */
+    FAULT_STALL,      /* no write commits and no causal read returns, for any time */
+    FAULT_MIGRATION,  /* ... because of a starting controller, whose promote hook waits as long */
+    FAULT_BLOCK,      /* the applier of a node is blocked for any time: [node] */
+    FAULT_LEAVE,      /* a node leaves the cluster, and does not notice: [node] */
+    FAULT_JOIN,       /* a node joins, and a follower moves to it; at most once */
+    FAULT_CUT,        /* a host's probes to a node are held up for any time: [node] */
+    FAULT_SLOW_PULSE, /* a node pulses, and its answer takes any time: [node] */
+    FAULT_SLOW_READ,  /* the answer to a follower's read takes any time */
     FAULTS
 };
 
 /* Moves that cost no fault budget. The fault-free run for L1 tries them in this order, the tick last. */
 enum move {
-    MOVE_GUARDIAN_EVENT,   /* the sidecar hears of its guardian's page */
-    MOVE_GUARDIAN_POLL,    /* the guardian looks: fences, or leaves */
+    MOVE_GUARDIAN_EVENT,   /* the sidecar reads its guardian's page */
+    MOVE_GUARDIAN_POLL,    /* the guardian reads its page, and fences or exits */
     MOVE_GUARDIAN_KILL,    /* its fence has killed, and its check has confirmed it */
-    MOVE_GUARDIAN_RESTART, /* the sidecar hears that its guardian died, and starts another */
+    MOVE_GUARDIAN_RESTART, /* the sidecar notices that its guardian died, and starts another */
     MOVE_SAVED,
-    MOVE_HOOK,             /* a hook ends well */
+    MOVE_HOOK,             /* a hook succeeds */
     MOVE_LAUNCH,           /* a promote hook that outlived its sidecar comes to its last step */
-    MOVE_CONTROLLER_START, /* what a hanging promote hook began is running */
-    MOVE_EXECUTE, /* the database executes a statement; its answer comes at once, unless that is hindered */
+    MOVE_CONTROLLER_START, /* a hanging promote hook starts the controller */
+    MOVE_EXECUTE, /* the database executes a statement; its answer comes at once, unless a fault delays it */
     MOVE_DELIVER,
     MOVE_PROBE, /* a node answers a probe: [node] */
     MOVE_WAKE,
@@ -99,7 +103,7 @@ enum move {
     MOVE_UNSTALL,
     MOVE_UNBLOCK, /* [node] */
     MOVE_RECONNECT,
-    MOVE_MEMBERS, /* a sidecar sees the released one in the member table */
+    MOVE_MEMBERS, /* a sidecar sees the old one in the member table */
     MOVE_UNPAUSE,
     MOVE_START,       /* of a sidecar */
     MOVE_RESET,       /* the watchdog resets the host */
@@ -211,7 +215,7 @@ struct state_file {
 struct host {
     uint64_t fast_ns, slow_ns;                    /* at this tick */
     uint64_t instant_ns;                          /* ... and this much into it */
-    bool alive, paused, silent, restarts_at_once; /* hurry: starts again before time goes on */
+    bool alive, paused, silent, restarts_at_once; /* restarts_at_once: before the next tick */
     bool unattended;                              /* only its watchdog is left */
     uint8_t node;                                 /* that its statements use */
     uint8_t cut;                                  /* one bit for each node */
@@ -229,7 +233,7 @@ struct host {
     struct controller controller;
     struct guardian guardian;
     struct page_words page;
-    /* what the checkers remember of it */
+    /* the checkers' state */
     bool demoted, demoted_slowly;
     uint64_t shown_epoch, epoch_seen, epoch_seen_at_claim;
 };
@@ -248,7 +252,7 @@ struct world {
     struct lease leases[HOSTS_MAX]; /* last: see world_copy() */
 };
 
-/* The design of a world: which faults may happen, and how often. */
+/* The specification of a world: which faults may happen, and how often. */
 struct spec {
     const char *name, *description;
     bool deep; /* not part of the short run */

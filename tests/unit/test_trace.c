@@ -1,5 +1,5 @@
 /*
- * Every event, command and state survives the way into text and back. Random ones: the seed is printed and
+ * Every event, command and state survives printing and parsing. They are random: the seed is printed and
  * may be given as the first argument.
  */
 #include <errno.h>

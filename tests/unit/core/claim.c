@@ -1,11 +1,5 @@
 /* Tests claims and resumes with an unknown outcome, and how epochs rise. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "world.h"
 

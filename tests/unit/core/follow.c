@@ -1,11 +1,5 @@
-/* How long a follower waits before it claims, what it believes of the row, and whose turn it is. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+/* How long a follower waits before it claims, when it trusts the row, and how it ranks. */
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "world.h"
 
@@ -20,10 +14,7 @@ static void test_held_row_is_watched_for_a_whole_ttl(void **state)
 
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
-        if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook.id != 0)
-            hook_ends(&w, LEASE_HOOK_STOPPED);
+        answer_follower(&w);
     }
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
     assert_true(w.now.slow_ns - since >= 20 * S + S / 5); /* R4 */
@@ -65,10 +56,7 @@ static void test_free_row_below_remembered_epoch_is_watched(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* not at once */
     for (unsigned i = 0; i < 60 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, 500 * MS);
-        if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook.id != 0)
-            hook_ends(&w, LEASE_HOOK_STOPPED);
+        answer_follower(&w);
     }
     assert_int_equal(w.write.write.wanted.version.epoch, 10); /* R8: above every memory */
 }
@@ -141,7 +129,7 @@ static void test_rank_follows_priority_then_name(void **state)
     w.now.slow_ns += 60 * S;
     w.now.fast_ns += 60 * S;
     tick(&w, 0);
-    assert_int_equal(lease_rank(&w.lease), 0); /* they went quiet */
+    assert_int_equal(lease_rank(&w.lease), 0); /* their heartbeats have stopped */
 }
 
 /* The names of departed hosts must not take the slots of live hosts. */

@@ -1,11 +1,4 @@
 /* A hold extends the deadline only after confirmation, shortens it before the write, and ends by itself. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "world.h"
 
 static void send_request(struct world *w, enum lease_request kind, uint64_t hold_ns)
@@ -103,10 +96,7 @@ static void test_lost_hold_is_watched_in_full(void **state)
     w.row = stale;
     for (unsigned i = 0; i < 600 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, S);
-        if (w.lease.op.id != 0 && !w.lease.op.is_write)
-            answer_read(&w, LEASE_RESULT_OK);
-        if (w.lease.hook.id != 0)
-            hook_ends(&w, LEASE_HOOK_STOPPED);
+        answer_follower(&w);
     }
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }

@@ -1,11 +1,4 @@
 /* From the first promote to the last release: what a leader may do, until when, and when it has lost. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "world.h"
 
 static void test_start_needs_epoch_saved_and_seen(void **state)

@@ -1,11 +1,4 @@
 /* Two sidecars with one name: the newer one exits, a dead one is replaced, and a leader keeps its name. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "world.h"
 
 static void members(struct world *w, uint8_t incarnation, uint64_t heartbeat)

@@ -1,11 +1,5 @@
-/* The tables: which edges between roles are legal, and which times go together. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+/* The tables: which edges between roles are legal, and which times are valid together. */
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "world.h"
 
@@ -100,7 +94,7 @@ static void test_old_single_overrides_stay_valid(void **state)
     assert_true(valid > 1000);
 }
 
-/* With whatever budgets that are allowed, one silent endpoint leaves time for a write on the next one. */
+/* With any valid budgets, one silent endpoint leaves time for a write on the next one. */
 static void test_silent_endpoint_leaves_time_for_next(void **state)
 {
     struct lease_timing t;

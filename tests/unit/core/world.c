@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "world.h"
 
@@ -174,16 +168,21 @@ void lead(struct world *w)
     assert_int_equal(w->lease.role, LEASE_LEADER);
 }
 
+void answer_follower(struct world *w)
+{
+    if (w->lease.op.id != 0 && !w->lease.op.is_write)
+        answer_read(w, LEASE_RESULT_OK);
+    if (w->lease.hook.id != 0)
+        hook_ends(w, LEASE_HOOK_STOPPED);
+}
+
 void watch(struct world *w, uint64_t ns)
 {
     uint64_t until = w->now.fast_ns + ns;
 
     while (w->lease.role == LEASE_FOLLOWER && w->now.fast_ns < until) {
         tick(w, 100 * MS);
-        if (w->lease.op.id != 0 && !w->lease.op.is_write)
-            answer_read(w, LEASE_RESULT_OK);
-        if (w->lease.hook.id != 0)
-            hook_ends(w, LEASE_HOOK_STOPPED);
+        answer_follower(w);
     }
 }
 

@@ -1,10 +1,15 @@
 /*
  * A world with one member. The test drives the core, supplies the database's answers, and moves the clocks.
- * Every step runs twice and must give the same result. Each test in this folder names the rule that it
+ * Every step runs twice and must give the same result. Each test in this directory names the rule that it
  * protects.
  */
-#ifndef TEST_CORE_WORLD_H
-#define TEST_CORE_WORLD_H
+#pragma once
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
 
 #include "core/lease.h"
 
@@ -23,23 +28,25 @@ struct world {
 
 /* Gives the core one event at the world's time, and stores the resulting commands in @w. */
 void feed(struct world *w, struct lease_event *e);
-/* Both clocks go on by @ns, and the core is told. */
+/* Advances both clocks by @ns, and sends a tick. */
 void tick(struct world *w, uint64_t ns);
-/* The read, or the write, that is under way is answered; the row is the world's, or what was written. */
+/* Answers the pending read with the world's row, or the pending write. */
 void answer_read(struct world *w, enum lease_result answer);
 void answer_write(struct world *w, enum lease_result answer);
 /* The same read, answered by a server that has just been started. */
 void answer_read_of_new_server(struct world *w);
 void hook_ends(struct world *w, enum lease_hook_result result);
 void guardian(struct world *w, enum lease_guardian_event kind);
-/* The state file that is being written is on disk. */
+/* Confirms the pending save of the state file. */
 void saved(struct world *w);
 
-/* A sidecar called m1 with a ttl of 20 s; @memory is what its state file says, or NULL. */
+/* A sidecar called m1 with a ttl of 20 s; @saved_state is what its state file says, or NULL. */
 void start(struct world *w, const struct lease_saved_state *saved_state);
 /* Up to FOLLOWER, with the row read once. */
 void follow(struct world *w, const struct lease_row *row);
 void lead(struct world *w);
+/* Answers a follower's pending read and check, if any. */
+void answer_follower(struct world *w);
 /* Answers the follower's reads until @ns have passed or it claims the lease. */
 void watch(struct world *w, uint64_t ns);
 /* A row that m2 holds. */
@@ -52,5 +59,3 @@ int core_claim(void);
 int core_hold(void);
 int core_name(void);
 int core_rules(void);
-
-#endif

@@ -1,10 +1,8 @@
 /*
  * A member that takes steps, a trace writer, and a replay of the trace. Tests control the disk: every write()
- * of this program goes through the kit (the linker's --wrap).
+ * of this program goes through the fixture (the linker's --wrap).
  */
-#ifndef TEST_TRACE_FILE_FIXTURE_H
-#define TEST_TRACE_FILE_FIXTURE_H
-
+#pragma once
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +18,7 @@
 #define END_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define LARGE_SIZE     (64u << 20) /* a bound that is not reached */
 
-extern char path[96], old_path[100]; /* the trace, and what came before it; each test has its own */
+extern char path[96], old_path[100]; /* the trace, and its rotated predecessor; each test has its own */
 
 /* Around each test. */
 int setup(void **state);
@@ -28,7 +26,7 @@ int teardown(void **state);
 
 /* The disk. */
 extern pthread_mutex_t disk_lock; /* held: writing hangs */
-void set_disk_room(int room);     /* bytes until it is full; -1: no end */
+void set_disk_room(int room);     /* bytes until it is full; -1: unlimited */
 
 /* The steps. */
 extern struct member member;
@@ -48,5 +46,3 @@ void assert_as_recorded(void);              /* both files, from beginning to end
 int trace_file_ring(void);
 int trace_file_writer(void);
 int trace_file_replay(void);
-
-#endif

@@ -1,11 +1,11 @@
-/* What replay says of a trace that was changed or cut, or that another core made. */
+/* What replay reports for a trace that was changed or cut, or that another core made. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "fixture.h"
 
-/* One change to a trace of 200 steps, and what replay says. */
+/* One change to a trace of 200 steps, and the expected result. */
 static void test_edited_trace_is_reported(void **state)
 {
     static const struct {

@@ -15,7 +15,7 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     struct lease_event e;
 
     replay_assertion(expression, file, line);
-    /* the child of test_failed_assertion_replays(): the event is the one that it was told */
+    /* in the child of test_failed_assertion_replays(): repeat the last event */
     member.steps--;
     member_event(&member, &e);
     a.event = &e;
@@ -61,7 +61,7 @@ static void test_short_ring_with_gap_replays(void **state)
 
     (void)state;
     ring_init(&ring, "cmon", &member.lease);
-    assert_int_equal(ring_last(&ring, 12, lines), 2); /* its opening */
+    assert_int_equal(ring_last(&ring, 12, lines), 2); /* header and state */
     ring_put(&ring, text, step(&member), &member.lease);
     ring_gap(&ring, &member.lease); /* as if it had been too long */
     ring_put(&ring, text, step(&member), &member.lease);

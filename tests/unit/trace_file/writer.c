@@ -103,7 +103,7 @@ static void test_full_disk_leaves_counted_gap(void **state)
         trace_writer_counts(r, &counts);
     }
     assert_int_equal(counts.error, -ENOSPC);
-    for (unsigned i = 0; i < 10; i++) { /* openings that say what is missing are lost as well */
+    for (unsigned i = 0; i < 10; i++) { /* segment headers that report the gap are lost as well */
         put_steps(r, 10);
         usleep(2000);
     }
@@ -170,7 +170,7 @@ static void test_unusable_path_is_refused(void **state)
     trace_writer_end(first, END_TIMEOUT_NS);
 }
 
-/* A disk that hangs for good does not keep the sidecar from ending. */
+/* A disk that hangs for ever does not keep the sidecar from ending. */
 static void test_end_does_not_wait_for_hanging_disk(void **state)
 {
     struct trace_writer *r = open_writer(LARGE_SIZE);
@@ -195,5 +195,5 @@ int trace_file_writer(void)
         cmocka_unit_test_setup_teardown(test_end_does_not_wait_for_hanging_disk, setup, teardown),
     };
 
-    return cmocka_run_group_tests_name("recorder", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("writer", tests, NULL, NULL);
 }
