@@ -212,7 +212,9 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	Ends a hold early. This needs a live leader. If the leader has died, use *release*.
 
 *history* [*--timeout* _10s_] [*--json*] [*--since* _TIME_]
-	Shows events and requests. For each request it shows who sent it, the reason and the outcome.
+	Shows events and requests. For each request it shows who sent it, the reason and the outcome. An
+	event's reason is followed by an explanation in parentheses. JSON has that in _explanation_, which is
+	empty if there is none.
 
 *alarm ack* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
 	Acknowledges the open alarms.

@@ -165,7 +165,10 @@ UTC. The sidecar reads the history from the database only after a request for th
 |  *alarms*
 :  alarms that are open, at most 20
 |  *events*
-:  the newest, at most 40, and those of this member that the database does not have yet (*stored* is false)
+:  the newest, at most 40, and those of this member that the database does not have yet (*stored* is false).
+   In events and alarms, *explanation* describes the reason in words
+|  *role_explanation*
+:  why this member has its role, in words
 |  *status*
 :  as _/status_
 
