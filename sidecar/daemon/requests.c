@@ -180,7 +180,7 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
 static bool refuse_silent(struct node *n, const char *target)
 {
     const struct lease_peer *p = find_peer(&n->lease, target);
-    const struct client_member_info *place = client_member_info(n->client, target);
+    const struct rows_member *place = client_member_info(n->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
     if (!p || !is_surely_silent(&n->lease, p))
@@ -204,7 +204,7 @@ static bool has_successor(const struct node *n)
     const struct lease *l = &n->lease;
 
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct client_member_info *place = client_member_info(n->client, p->member.name);
+        const struct rows_member *place = client_member_info(n->client, p->member.name);
         bool recent =
             place && place->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
         bool ended = memcmp(&p->member.incarnation, &no_nonce, sizeof no_nonce) == 0;

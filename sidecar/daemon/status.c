@@ -58,14 +58,15 @@ static void collect_stall(const struct node *n, struct view *v)
 static void collect_holder(const struct node *n, struct view *v)
 {
     const struct lease *l = &n->lease;
-    const struct client_member_info *holder = client_member_info(n->client, l->row.holder);
+    const struct rows_member *holder = client_member_info(n->client, l->row.holder);
     bool pulsing = v->write_stall.evidence == EVIDENCE_PULSE;
 
     v->row = l->row;
     v->row_known = l->watch.row_known;
     v->row_since_slow_ns = stall_status_holder_seen_ns(n);
     v->row_ttl_ns = l->watch.ttl_ns;
-    v->holder_leads = holder && (holder->leads || pulsing) && strcmp(l->row.holder, n->config->member) != 0;
+    v->holder_leads = holder && (rows_member_has_role(holder, "leader") || pulsing) &&
+                      strcmp(l->row.holder, n->config->member) != 0;
     snprintf(v->leader_address, sizeof v->leader_address, "%s",
              v->leads ? n->config->address
              : holder ? holder->address

@@ -21,7 +21,7 @@ struct access_endpoint {
     uint16_t port;
 };
 
-/* TLS for connections to other hosts. Loopback uses it only with an old connector (link.c). */
+/* TLS for connections to other hosts. Loopback uses it only with an old connector (link_open.c). */
 #define ACCESS_PATH_MAX 256
 struct access_tls {
     char ca[ACCESS_PATH_MAX];                         /* the trusted CA; empty: no TLS */

@@ -48,7 +48,7 @@ static inline enum lease_result answer_written(bool changed, bool left_node)
     return left_node ? LEASE_RESULT_OK : LEASE_RESULT_UNKNOWN;
 }
 
-/* Never ROW or MISMATCH: there was an error. @error is the server's or the connector's number. */
+/* Never OK or MISMATCH: there was an error. @error is the server's or the connector's number. */
 enum lease_result answer_class(enum answer_stage stage, unsigned error);
 
 /* The node says that it has no quorum. */

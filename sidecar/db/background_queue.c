@@ -118,40 +118,26 @@ void background_queue_send(struct background_queue *queue)
 
 /* ------------------------------------------------------------------ answers and time */
 
-static void store_member_info(struct background_queue *queue, size_t index, const struct rows_member *member)
-{
-    struct client_member_info *info = &queue->infos[index];
-
-    memcpy(info->address, member->address, sizeof(info->address));
-    info->port = member->port;
-    info->seen_ms = member->seen_ms;
-    info->leads = strcmp(member->role, "leader") == 0;
-    memcpy(info->seen_at, member->seen_at, sizeof(info->seen_at));
-}
-
-/* @own receives the row with our name, which @answer then points into. */
-static void decode_members(struct background_queue *queue, const struct table *table, struct rows_member *own,
+static void decode_members(struct background_queue *queue, const struct table *table,
                            struct client_answer *answer)
 {
-    struct rows_member member;
     size_t count = 0;
 
     for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++) {
-        if (!rows_member_decode(table, i, &member))
-            continue; /* one bad row must not hide the others */
-        if (strcmp(member.member.name, queue->config->member) == 0) {
-            /* We wrote it, or another sidecar with the same name did. */
-            bool ours =
-                memcmp(&member.member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
+        struct rows_member *row = &queue->member_rows[count];
 
-            *own = member;
+        if (!rows_member_decode(table, i, row))
+            continue; /* one bad row must not hide the others */
+        if (strcmp(row->member.name, queue->config->member) == 0) {
+            /* We wrote it, or another sidecar with the same name did. */
+            bool ours = memcmp(&row->member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
+
             answer->foreign_incarnation = !ours;
-            answer->duplicate_address = !ours && own->address[0] ? own->address : NULL;
-            answer->drift = ours ? own->drift : NULL;
+            answer->duplicate_address = !ours && row->address[0] ? row->address : NULL;
+            answer->drift = ours ? row->drift : NULL;
         }
-        queue->pulse_column = member.pulse_column;
-        store_member_info(queue, count, &member);
-        queue->members[count++] = member.member;
+        queue->pulse_column = row->pulse_column;
+        queue->members[count++] = row->member;
     }
     answer->members = queue->members;
     answer->member_count = queue->member_count = count;
@@ -193,7 +179,6 @@ static void answer_first(struct background_queue *queue, size_t endpoint, struct
 {
     struct background_queue_entry entry = take_first(queue);
     struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
-    struct rows_member own;
 
     if (should_retry(&entry, result)) {
         entry.low_priority = true;
@@ -205,7 +190,7 @@ static void answer_first(struct background_queue *queue, size_t endpoint, struct
     route_answer_fill(queue->route, endpoint, result, &answer);
     answer.table = &result->table;
     if (result->table && entry.kind == CLIENT_MEMBERS) {
-        decode_members(queue, result->table, &own, &answer);
+        decode_members(queue, result->table, &answer);
     } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED)) {
         answer.requests = queue->requests;
         answer.request_count = decode_requests(queue, result->table);

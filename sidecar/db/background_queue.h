@@ -33,7 +33,7 @@ struct background_queue {
     bool low_priority_wait;                         /* the same, for low-priority entries only */
     uint64_t dropped;                               /* queue full, or timed out */
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
-    struct client_member_info infos[LEASE_MEMBERS_MAX];
+    struct rows_member member_rows[LEASE_MEMBERS_MAX];
     size_t member_count;
     bool pulse_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];

@@ -1,5 +1,5 @@
 #pragma once
-/* What to tell operators about a stopped or retired lease (R16). Pure. Thread: any. */
+/* Messages about a stopped or retired lease (R16). Pure. Thread: any. */
 #include "core/lease.h"
 
 #define BAR_TEXT_SIZE 256

@@ -1,7 +1,6 @@
 #include "db/blocking.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +11,6 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
-#include "util/utf8.h"
 
 #define CALL_TRIES 5
 
@@ -111,42 +109,42 @@ static bool suitable(const struct blocking_config *config, const struct worker_f
 }
 
 /* Keeps one unsuitable endpoint as a fallback: the first that is writable, or else the first. */
-static void keep_fallback(struct blocking *db, struct worker **spare)
+static void keep_fallback(struct blocking *db, struct worker **fallback)
 {
-    bool better = *spare && worker_facts(db->worker)->writable && !worker_facts(*spare)->writable;
+    bool better = *fallback && worker_facts(db->worker)->writable && !worker_facts(*fallback)->writable;
 
-    if (*spare && !better) {
+    if (*fallback && !better) {
         db->worker = worker_abandon(db->worker);
         return;
     }
-    worker_abandon(*spare);
-    *spare = db->worker;
+    worker_abandon(*fallback);
+    *fallback = db->worker;
     db->worker = NULL;
 }
 
 static int connect_first(struct blocking *db, const struct blocking_config *config,
                          struct blocking_error *ret_error)
 {
-    struct worker *spare = NULL;
+    struct worker *fallback = NULL;
     int r = BLOCKING_UNREACHABLE;
 
     for (size_t i = 0; i < config->endpoint_count; i++) {
-        /* Share the time, so that a silent endpoint leaves some for the others and the spare. */
-        size_t shares = config->endpoint_count - i + (spare ? 1 : 0);
+        /* Share the time, so that a silent endpoint leaves some for the others and the fallback. */
+        size_t shares = config->endpoint_count - i + (fallback ? 1 : 0);
         uint64_t now_ns = clocks_boot_ns();
         uint64_t left_ns = sub_u64(db->end_ns, now_ns);
         r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
         if (r < 0 || (r == BLOCKING_OK && suitable(config, blocking_facts(db)))) {
-            worker_abandon(spare);
+            worker_abandon(fallback);
             return r;
         }
         if (r == BLOCKING_OK)
-            keep_fallback(db, &spare);
+            keep_fallback(db, &fallback);
         else if (config->errors)
             config->errors[i] = *ret_error;
     }
-    db->worker = spare;
-    return spare ? BLOCKING_OK : BLOCKING_UNREACHABLE;
+    db->worker = fallback;
+    return fallback ? BLOCKING_OK : BLOCKING_UNREACHABLE;
 }
 
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
@@ -172,6 +170,11 @@ struct blocking *blocking_close(struct blocking *db)
         free(db);
     }
     return NULL;
+}
+
+void blocking_set_timeout(struct blocking *db, uint64_t limit_ns)
+{
+    db->end_ns = clocks_boot_ns() + limit_ns;
 }
 
 const struct worker_facts *blocking_facts(const struct blocking *db)
@@ -205,6 +208,12 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
         r = query(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
     while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK);
     return r;
+}
+
+int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
+                        struct blocking_error *ret_error)
+{
+    return query(db, deadline(db, limit_ns), WORKER_READ, false, sql, ret_table, ret_error);
 }
 
 struct table *blocking_select(struct blocking *db, const char *format, ...)
@@ -313,105 +322,4 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
     if (r != BLOCKING_OK)
         return r;
     return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;
-}
-
-int blocking_request(struct blocking *db, const struct blocking_request_args *wanted, uint64_t *ret_request,
-                     struct blocking_error *ret_error)
-{
-    const struct action_spec *a = &action_specs[wanted->action];
-    struct strbuf s;
-    char sql[1024];
-
-    if (!rows_name_ok(wanted->lease) || (a->target && !rows_name_ok(wanted->target)))
-        return -EINVAL;
-    strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
-    if (a->target)
-        strbuf_add(&s, ", '%s'", wanted->target);
-    if (a->duration)
-        strbuf_add(&s, ", %" PRIu64, wanted->hold_s);
-    if (a->epoch)
-        strbuf_add(&s, ", %" PRIu64, wanted->epoch);
-    if (a->reason) {
-        strbuf_add(&s, ", ");
-        statement_quote(&s, wanted->reason, ROWS_TEXT_MAX);
-    }
-    strbuf_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
-}
-
-int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
-                           struct blocking_error *ret_error)
-{
-    struct strbuf s;
-    char sql[1024];
-    uint64_t forgotten;
-
-    if (!rows_name_ok(lease) || !rows_name_ok(member))
-        return -EINVAL;
-    strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
-    statement_quote(&s, reason, ROWS_TEXT_MAX);
-    strbuf_add(&s, ")");
-    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
-}
-
-void blocking_set_timeout(struct blocking *db, uint64_t limit_ns)
-{
-    db->end_ns = clocks_boot_ns() + limit_ns;
-}
-
-int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                             char *ret_outcome, struct blocking_error *ret_error)
-{
-    _cleanup_(table_freep) struct table *table = NULL;
-    char sql[256];
-
-    snprintf(sql, sizeof sql, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64,
-             request);
-    int r = query(db, deadline(db, limit_ns), WORKER_READ, false, sql, &table, ret_error);
-    if (r != BLOCKING_OK)
-        return r;
-    if (table->rows != 1)
-        return BLOCKING_MALFORMED;
-    utf8_copy(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
-    utf8_copy(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
-    return BLOCKING_OK;
-}
-
-/*
- * The gap is -1 if the old epoch never led because its start was aborted. Earlier leaders are not searched.
- * The history is read only once a member leads, and only its newest events, because epoch has no index.
- */
-#define SUCCESSOR_SQL                                                                                        \
-    "SELECT l.holder, l.epoch, (SELECT IF(SUM(e.epoch = r.epoch AND e.what = 'promoting') > "                \
-    "SUM(e.epoch = r.epoch AND e.what = 'leading'), -1, TIMESTAMPDIFF(MICROSECOND, "                         \
-    "MAX(IF(e.epoch = r.epoch AND e.what = 'stopped', e.at, NULL)), "                                        \
-    "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
-    "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
-    "(SELECT lease FROM galera_lease.request WHERE id = %" PRIu64 ") ORDER BY at DESC LIMIT 1000) e) "       \
-    "FROM galera_lease.request r "                                                                           \
-    "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
-    "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
-    "WHERE r.id = %" PRIu64
-
-int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
-                       struct blocking_successor *ret, struct blocking_error *ret_error)
-{
-    _cleanup_(table_freep) struct table *table = NULL;
-    char sql[sizeof SUCCESSOR_SQL + 64];
-
-    *ret = (struct blocking_successor){0};
-    snprintf(sql, sizeof sql, SUCCESSOR_SQL, request, request);
-    int r = query(db, deadline(db, limit_ns), WORKER_READ, false, sql, &table, ret_error);
-    if (r != BLOCKING_OK || table->rows == 0)
-        return r;
-    const char *member = table_text(table, 0, 0);
-
-    if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch))
-        return BLOCKING_MALFORMED;
-    snprintf(ret->member, sizeof ret->member, "%s", member);
-    ret->in_history = table_cell(table, 0, 2) != NULL;
-    ret->gap_known = table_u64(table, 0, 2, &ret->gap_ms);
-    return BLOCKING_OK;
 }

@@ -70,6 +70,10 @@ const char *blocking_endpoint(const struct blocking *db);
 int blocking_query(struct blocking *db, bool causal, const char *sql, struct table **ret_table,
                    struct blocking_error *ret_error);
 
+/* A plain read that is not repeated after a conflict, and waits at most @limit_ns. */
+int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
+                        struct blocking_error *ret_error);
+
 /* A plain read whose error is of no interest. NULL: it failed. The caller frees the table. */
 struct table *blocking_select(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -122,7 +126,7 @@ int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t lim
 
 /* Who leads after a step-down or switchover. */
 struct blocking_successor {
-    char member[LEASE_NAME_MAX + 1]; /* "": nobody leads yet */
+    char member[LEASE_NAME_MAX + 1]; /* "": there is no leader yet */
     uint64_t epoch;
     bool in_history; /* the history has the old controller's stop and the new one's start */
     bool gap_known;  /* ... and they give a valid gap */

@@ -140,7 +140,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     bool ours = client->op.active && client->op.role == role;
     bool barred = answer_barred(result->error, result->text);
 
-    if (barred) { /* R16: the write is refused, and nothing is at fault */
+    if (barred) { /* R16: the write is refused, but this is no error */
         result->error = 0;
         result->text[0] = '\0';
     }
@@ -180,7 +180,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     }
 }
 
-/* No lease statement is running or in doubt, and another server would restart no watch (R15). */
+/* No lease statement is running or of unknown outcome, and another server would restart no watch (R15). */
 static bool quiet(const struct client *client)
 {
     return !client->op.active && !client->outcome_unknown && !watching(client);

@@ -79,9 +79,9 @@ struct client_answer {
     enum client_kind kind;
     uint32_t id; /* of a read, write or probe: the caller's; else 0 */
     /*
-     * read: ROW, NO_ROW, REFUSED. write: ROW, MISMATCH, REFUSED, UNKNOWN.
-     * heartbeat: ROW, or MISMATCH if another incarnation has our name.
-     * claim: ROW if we got the request, or MISMATCH if it was already claimed.
+     * read: OK, NO_ROW, REFUSED. write: OK, MISMATCH, REFUSED, UNKNOWN.
+     * heartbeat: OK, or MISMATCH if another incarnation has our name.
+     * claim: OK if we got the request, or MISMATCH if it was already claimed.
      */
     enum lease_result answer;
     bool non_primary;
@@ -90,7 +90,7 @@ struct client_answer {
     const char *endpoint;
     uint64_t instance; /* 0: none answered */
     uint64_t instance_up_ns;
-    struct lease_row row; /* of a read that answered ROW */
+    struct lease_row row; /* of a read that answered OK */
     struct pulse_answer probe;
     uint32_t probe_endpoint;            /* index */
     bool denied;                        /* of a write: refused for a reason that all nodes share */
@@ -251,14 +251,5 @@ size_t client_pending_count(const struct client *client);
 
 void client_status(const struct client *client, struct client_status *ret_status);
 
-/* One member, as last read from the member table. */
-struct client_member_info {
-    uint64_t seen_ms; /* the age of its heartbeat when it was read */
-    char address[ROWS_ADDRESS_MAX + 1];
-    uint16_t port;
-    bool leads;                      /* it reports the role leader */
-    char seen_at[ROWS_WORD_MAX + 1]; /* its last heartbeat, in UTC; for display */
-};
-
-/* NULL: no such member. Valid until the next answer to client_members(). */
-const struct client_member_info *client_member_info(const struct client *client, const char *member);
+/* A member's row as last read; NULL: there is none. Valid until the next answer to client_members(). */
+const struct rows_member *client_member_info(const struct client *client, const char *member);

@@ -99,11 +99,11 @@ int client_crash_loop(struct client *client, struct crash_loop_window window)
     return r < 0 ? r : enqueue(client, CLIENT_CRASH_LOOP, 0, false, sql);
 }
 
-const struct client_member_info *client_member_info(const struct client *client, const char *member)
+const struct rows_member *client_member_info(const struct client *client, const char *member)
 {
     for (size_t i = 0; i < client->background.member_count; i++)
         if (strcmp(client->background.members[i].name, member) == 0)
-            return &client->background.infos[i];
+            return &client->background.member_rows[i];
     return NULL;
 }
 

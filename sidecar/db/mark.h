@@ -1,5 +1,5 @@
 #pragma once
-/* What the answers on the lease connection tell the client about mark and stall (R15). Pure. */
+/* Tracks mark and stall from the answers on the lease connection (R15). Pure. */
 #include "db/client.h"
 
 struct mark_state {
@@ -12,11 +12,11 @@ struct mark_state {
 
 void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
 
-/* A marked row stands still. A change of server would start its watch again. */
+/* A marked row is unchanged. A change of server would start its watch again. */
 bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
 
 /*
- * All nodes turn our writes away, as after a change of the password. That is no stall, and a leader must not
+ * All nodes reject our writes, as after a change of the password. That is no stall, and a leader must not
  * hide it by pulses on connections that are still logged in.
  */
 bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);

@@ -8,25 +8,21 @@ bool member_status_holds(const struct member_context *s, const struct rows_membe
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
 }
 
-static bool has_role(const struct rows_member *m, const char *role)
-{
-    return strcmp(m->role, role) == 0;
-}
-
 /* A stall can begin before the holder's first heartbeat as leader. */
 static bool leads_by_evidence(const struct member_context *s, const struct rows_member *m)
 {
     if (!member_status_holds(s, m) || s->freshness.evidence == EVIDENCE_NONE)
         return false;
     if (s->freshness.evidence == EVIDENCE_RENEWAL)
-        return has_role(m, "leader");
-    return !has_role(m, "demoting") && !has_role(m, "fenced") && !has_role(m, "ended");
+        return rows_member_has_role(m, "leader");
+    return !rows_member_has_role(m, "demoting") && !rows_member_has_role(m, "fenced") &&
+           !rows_member_has_role(m, "ended");
 }
 
 /* The member seems silent, but it was not when writes stopped arriving. */
 static bool heartbeat_stalled(const struct member_context *s, const struct rows_member *m)
 {
-    return !has_role(m, "ended") && rows_member_silent(m, s->ttl_ms, s->row) &&
+    return !rows_member_has_role(m, "ended") && rows_member_silent(m, s->ttl_ms, s->row) &&
            m->seen_ms <= s->freshness.stale_ms + rows_silence_ms(s->ttl_ms, s->row);
 }
 
@@ -38,9 +34,9 @@ char member_status_sign(const struct member_context *s, const struct rows_member
         return '?';
     if (rows_member_silent(m, s->ttl_ms, s->row))
         return '-';
-    if (strcmp(m->role, "leader") == 0 && member_status_holds(s, m))
+    if (rows_member_has_role(m, "leader") && member_status_holds(s, m))
         return 'l';
-    return strcmp(m->role, "follower") == 0 ? 'f' : '?';
+    return rows_member_has_role(m, "follower") ? 'f' : '?';
 }
 
 bool member_status_starting(const struct member_context *s, const struct rows_member *m)
@@ -54,7 +50,7 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     switch (member_status_sign(s, m)) {
     case 'l': snprintf(buf, size, "Acting as leader."); break;
     case '-':
-        if (strcmp(m->role, "ended") == 0)
+        if (rows_member_has_role(m, "ended"))
             snprintf(buf, size, "Ended at %s.", m->seen_at);
         else
             snprintf(buf, size, "Not seen since %s%s.", m->seen_at,

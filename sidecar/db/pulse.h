@@ -21,7 +21,7 @@
 /* The table's name, in SQL, for the lease %s. A lease's name may be too long, or differ only in case. */
 #define PULSE_TABLE "CONCAT('pulse_', MD5('%s'))"
 
-/* The pulse of the lease %s; NULL without the table, or the right to see it. */
+/* The pulse of the lease %s; NULL without the table, or the privilege to see it. */
 #define PULSE_READ                                                                                           \
     "(SELECT auto_increment FROM information_schema.tables WHERE table_schema = 'galera_lease' AND "         \
     "table_name = " PULSE_TABLE ")"

@@ -51,7 +51,7 @@ struct route {
     uint64_t full_ns; /* when a server last had no free connection */
 };
 
-/* Starts to connect the spare. @aside: see struct worker_config. */
+/* Starts to connect the spare. @extra_condition: see struct worker_config. */
 void route_init(struct route *route, const struct client_config *config, int epoll_fd,
                 const char *extra_condition);
 void route_deinit(struct route *route);
@@ -108,7 +108,8 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
 bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
-/* Handles the test result of the first endpoint. @quiet: no lease statement is running or in doubt. */
+/* Handles the test result of the first endpoint. @quiet: no lease statement is running or of unknown outcome.
+ */
 void route_on_failback_result(struct route *route, const struct worker_result *result, bool quiet);
 
 /*

@@ -5,6 +5,7 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "core/lease.h"
 #include "db/action.h"
@@ -42,6 +43,11 @@ struct rows_member {
     uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
     bool pulse_column;               /* member.pulses_at exists, and we can read the pulse */
 };
+
+static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
+{
+    return strcmp(member->role, role) == 0;
+}
 
 struct rows_request {
     uint64_t id;

@@ -19,8 +19,8 @@ enum version_result {
 };
 
 /*
- * Judges what `SELECT VERSION()` says, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_OLD, @ret_wanted
- * is the next version that has no known bug. It may be NULL.
+ * Checks the result of `SELECT VERSION()`, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_OLD,
+ * @ret_wanted is the next version that has no known bug. It may be NULL.
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
 

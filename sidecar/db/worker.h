@@ -11,7 +11,7 @@
  * The connector's timeouts are only a fallback. Name resolution cannot be cancelled, so use
  * worker_abandon(): the thread then frees everything when the call returns.
  *
- * Cancelling: link.c calls shutdown() on a close-on-exec duplicate of the socket. It makes the duplicate
+ * Cancelling: the link calls shutdown() on a close-on-exec duplicate of the socket. It makes the duplicate
  * after connecting, and a lock protects it against close(). mariadb_cancel() is unsafe, even with a lock
  * around mysql_close(). A failing call frees the connector's socket object (end_server, connector 3.3)
  * outside our locks, and mariadb_cancel() would use the freed object.
@@ -35,7 +35,7 @@
 #define WORKER_CONDITION_MAX 256
 #define WORKER_TAG_SIZE      24
 #define WORKER_TIMEOUT_TEXT  "no answer in time"
-#define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no right to see it */
+#define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no privilege */
 
 struct worker_config {
     struct access_endpoint endpoint;
@@ -78,7 +78,7 @@ struct worker_facts {
     bool synced;                       /* it has caught up with the cluster */
     uint32_t schema;                   /* WORKER_SCHEMA_NONE: none */
     uint32_t revision;                 /* of the schema; 0: none is recorded */
-    bool plain_tcp;                    /* our connector may use TCP without TLS (link.c) */
+    bool plain_tcp;                    /* our connector may use TCP without TLS (link_open.c) */
     char version[64];                  /* sanitised */
     char status[32];                   /* wsrep_cluster_status, sanitised */
     char node_name[64];                /* wsrep_node_name, sanitised */
@@ -97,14 +97,14 @@ enum worker_kind {
 struct worker_result {
     uint32_t id;
     enum worker_kind kind;
-    enum lease_result answer; /* ROW: done (a read: see @table; a write: changed rows > 0) */
+    enum lease_result answer; /* OK: done (a read: see @table; a write: changed rows > 0) */
     bool non_primary;
     bool connected;                 /* afterwards */
     unsigned error;                 /* 0: none */
     char text[WORKER_TEXT_MAX + 1]; /* of the error, sanitised */
     uint64_t changed;
-    bool extra_condition_known,
-        extra_condition; /* for a lease write: the value of the condition config.aside */
+    bool extra_condition_known;
+    bool extra_condition; /* for a lease write: the value of config.extra_condition */
     struct worker_facts facts;
     struct table *table; /* of a read; the caller of worker_take() owns it */
 };

@@ -1,8 +1,8 @@
 /* Checks and creates the accounts of a schema_plan. */
 #include <string.h>
 
-#include "schema/login.h"
 #include "schema/internal.h"
+#include "schema/login.h"
 #include "util/cleanup.h"
 
 #define PLAN_ACCOUNTS 4

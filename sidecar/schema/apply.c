@@ -184,7 +184,7 @@ static int check_cluster(struct schema_work *w)
     return SCHEMA_CLUSTER;
 }
 
-/* The nodes of a cluster without a uuid may have different data, and no option can vouch for that. */
+/* The nodes of a cluster without a uuid may have different data, and no option overrides this. */
 static int check_uuid(const struct schema_work *w)
 {
     struct blocking *db = w->sink->db;

@@ -56,9 +56,9 @@ int schema_proof_guard(struct sink *sink);
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
-/* password.c. @verb is CREATE USER or ALTER USER. Printed SQL needs schema_password_print_begin() first.
- */
+/* password.c. Printed SQL needs this before schema_password_set(). */
 int schema_password_print_begin(struct sink *sink, const struct schema_account *account);
+/* @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
 /* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan);

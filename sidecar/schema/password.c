@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "schema/login.h"
-#include "schema/internal.h"
 #include "db/statement.h"
+#include "schema/internal.h"
+#include "schema/login.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 

@@ -16,7 +16,7 @@
 #define SCHEMA_STEP_SIZE 128
 
 struct schema_account {
-    const char *user;     /* NULL: do not make one */
+    const char *user;     /* NULL: none is created */
     const char *host;     /* as in MariaDB accounts, e.g. "localhost", "10.0.0.%" */
     const char *password; /* NULL: unix_socket authentication for the OS user of that name */
 };

@@ -155,11 +155,9 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
         return r;
     if (part->kind == SCHEMA_PART_CODE)
         schema_set_add(&w->replaced, part);
-    report_change(w,
-                  part->kind == SCHEMA_PART_GRANT ? "granted "
-                  : exists                        ? "replaced "
-                                                  : "added ",
-                  part->name);
+    const char *verb = exists ? "replaced " : "added ";
+
+    report_change(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
     return 0;
 }
 

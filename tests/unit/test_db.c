@@ -226,7 +226,7 @@ static void test_malformed_lease_row_is_rejected(void **state)
     assert_true(decode_lease(good, 10, "011node2", &row) && !row.stopped && row.retired && row.reviving);
     assert_string_equal(row.retired_by, "node2");
     assert_true(decode_lease(good, 10, "010a b", &row) && row.retired && !row.reviving && !row.retired_by[0]);
-    /* "free" under a living nonce is an edit by hand: still held */
+    /* "free" with a nonce is a manual edit: still held */
     assert_true(decode_lease(good, 4, "free", &row));
     assert_int_equal(row.state, LEASE_ROW_HELD);
     static const char *const freed[11] = {"1", "7", ZERO, "20000", "free", "", "", "1"};
@@ -276,7 +276,7 @@ static void test_members_and_requests_are_checked_and_sanitised(void **state)
     assert_false(rows_request_decode(&table, 0, &r));
 }
 
-/* Named one by one, and only those that have no outcome yet: a statement may be applied late. */
+/* A statement may be applied late, so it names each request and skips those with an outcome. */
 static void test_abandon_names_each_unfinished_request(void **state)
 {
     static const uint64_t ids[] = {3, 18446744073709551615u};
@@ -412,7 +412,7 @@ static void test_password_needs_a_private_text_file(void **state)
                  {"s3cret\r\n", "s3cret"},
                  {"s3cret\r", "s3cret"},
                  {"\xef\xbb\xbfs3cret\r\n", "s3cret"},
-                 {"s3cret \r\n", "s3cret "}, /* as it was before anybody looked */
+                 {"s3cret \r\n", "s3cret "}, /* spaces are part of the password */
                  {" s3cret\n", " s3cret"},
                  {"one\ntwo\n", "one"},
                  {"p\xc3\xa4ss\n", "p\xc3\xa4ss"}};
@@ -466,7 +466,7 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
     for (size_t i = 0; i < 3; i++)
         failures += (unsigned)status->endpoints[i].failures;
     assert_int_equal(answers, 1);
-    assert_in_range(failures, 2, 5); /* the statement's own, the two tried in its wake, a spare */
+    assert_in_range(failures, 2, 5); /* the statement's own, the two tried after it, a spare */
     client_free(client);
     free(status);
 }

@@ -76,7 +76,7 @@ static void test_grant_is_found_in_show_grants(void **state)
     assert_false(schema_grants_include(cases[0].sql, NULL));
 }
 
-/* An administrator's rights, also through a role: on all schemas, on ours, or by a pattern. */
+/* An administrator's privileges, also through a role: on all schemas, on ours, or by a pattern. */
 static void test_privilege_is_found_through_roles_and_patterns(void **state)
 {
     const struct table *one = TABLE(1, CELL("GRANT `dba` TO `alice`@`%`"),
@@ -155,7 +155,7 @@ static void test_printed_sql_hides_the_password(void **state)
     assert_non_null(strstr(text, "\n-- <password>: replace it with the password from password_file, in "
                                  "quotes\nSET @galera_lease_password = <password>;"));
     assert_non_null(strstr(text, "CREATE USER IF NOT EXISTS ''gl''@''10.0.0.%''', @galera_lease_login"));
-    assert_null(strstr(text, "ALTER USER")); /* run again it changes nobody's password */
+    assert_null(strstr(text, "ALTER USER")); /* a second run changes no password */
     assert_null(strstr(text, "it\\'s"));
     free(text);
     plan.sidecar.host = "x' OR '";

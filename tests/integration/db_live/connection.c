@@ -59,7 +59,7 @@ static void test_uptime_grows_only_while_connected(void **state)
     wait_worker(worker, &result);
     assert_int_equal(result.answer, LEASE_RESULT_OK);
     worker_result_deinit(&result);
-    /* Two clocks of one machine: a little room. */
+    /* These are two clocks, so allow 10 %. */
     assert_true(result.facts.up_ns - up_ns >= (sent_ns - after_ns) / 10 * 9);
     assert_true(result.facts.up_ns - up_ns <= (now_ns() - before_ns) / 10 * 11);
     /* A closed connection proves nothing. */

@@ -120,7 +120,7 @@ int fixture_setup(void **state)
              "--auth-root-authentication-method=normal --skip-test-db > %s/install.log 2>&1",
              server_user, directory, directory, server_user, directory, directory);
     if (waitpid(spawn(command), &status, 0) < 0 || status != 0) {
-        print_error("mariadb-install-db failed: is mariadb-server installed? It said:\n");
+        print_error("mariadb-install-db failed: is mariadb-server installed? Its output:\n");
         snprintf(command, sizeof command, "cat %s/install.log >&2", directory);
         waitpid(spawn(command), &status, 0);
         return -1;

@@ -1,7 +1,7 @@
 /*
- * The database layer on a real single-node Galera that this test starts, on its own socket, ports and folder.
- * A missing mariadbd or galera library is a failure, not a skip. Needs to be root (the server runs as mysql)
- * or to be a normal user (the server runs as that user).
+ * The database layer on a real single-node Galera that this test starts, on its own socket, ports and
+ * directory. A missing mariadbd or galera library is a failure, not a skip. Needs to be root (the server runs
+ * as mysql) or to be a normal user (the server runs as that user).
  */
 #ifndef TEST_DB_LIVE_FIXTURE_H
 #define TEST_DB_LIVE_FIXTURE_H

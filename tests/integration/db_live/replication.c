@@ -1,4 +1,4 @@
-/* Writes that Galera keeps on their node: none of them counts, and the answer names the option at fault. */
+/* Writes that Galera does not replicate: none of them counts, and the answer names the option at fault. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +6,7 @@
 #include "schema/schema.h"
 #include "fixture.h"
 
-/* A claim must change nothing; says why. */
+/* A claim must be refused with @reason, and change nothing. */
 static void refuse_claim(struct client *client, struct answers *answers, const char *reason)
 {
     struct lease_row was = read_row(client, answers),
@@ -84,7 +84,7 @@ static void test_write_with_wsrep_off_does_not_count(void **state)
         {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
         {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
-        {WORKER_WRITE, ADD_ONE, LEASE_RESULT_OK, ""}, /* vouches for no other */
+        {WORKER_WRITE, ADD_ONE, LEASE_RESULT_OK, ""}, /* proves nothing for the next write */
         {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
         {WORKER_WRITE, "SET SESSION wsrep_on = OFF", LEASE_RESULT_MISMATCH, ""},
@@ -183,7 +183,7 @@ static void refuse_init(void)
     assert_non_null(strstr(error.text, "binlog_ignore_db or binlog_do_db"));
     exec_expect(root, "SELECT 1 FROM galera_lease.alarms", ER_NO_SUCH_TABLE);
     assert_true(count("lease") == leases && count("schema_lock") == locks);
-    plan.standalone = true; /* nobody else is there */
+    plan.standalone = true; /* a single server needs no replication */
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
     exec_expect(root, "DELETE FROM galera_lease.lease WHERE name = 'another'", 0);
     blocking_close(root);
@@ -299,7 +299,7 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     wait_answer(client, &answers);
     assert_true(answers.last.answer == LEASE_RESULT_REFUSED &&
                 answers.last.error == WORKER_ERROR_OTHER_CLUSTER);
-    assert_non_null(client_unusable_reason(client)); /* what status says */
+    assert_non_null(client_unusable_reason(client)); /* shown by status */
     run_init(root);
     for (uint32_t id = 2; id < 6 && answers.last.answer != LEASE_RESULT_OK; id++) {
         assert_int_equal(client_read(client, id, false, false),
@@ -313,7 +313,7 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     blocking_close(root);
 }
 
-/* Stands in for a schema of the version before the table: no table, and no right to it. */
+/* Stands in for a schema of the version before the table: no table, and no privilege on it. */
 static void test_any_cluster_works_without_a_record(void **state)
 {
     struct blocking_error error;
@@ -322,13 +322,13 @@ static void test_any_cluster_works_without_a_record(void **state)
 
     exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" OTHER_CLUSTER "'", 0);
     exec_expect(root, "REVOKE SELECT ON galera_lease.cluster FROM galera_lease_reader", 0);
-    lead_again(); /* an account that may not look */
+    lead_again(); /* an account that may not read it */
     exec_expect(root, "DROP TABLE galera_lease.cluster", 0);
     lead_again();
     run_init(root);
     exec_expect(root, "DELETE FROM galera_lease.cluster", 0);
     lead_again();
-    /* Now the account may look. */
+    /* Now the account may read it. */
     exec_expect(root, "INSERT INTO galera_lease.cluster VALUES (1, '" OTHER_CLUSTER "', NOW())", 0);
     assert_null(open_as("sc", "it's\\secret", true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);

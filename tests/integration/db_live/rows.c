@@ -63,7 +63,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     struct client_heartbeat beat = {.heartbeat = 1, .epoch_seen = 43, .priority = 100, .role = "leader"};
     assert_int_equal(client_heartbeat(client, &beat), 0);
     beat.role = "follower";
-    assert_int_equal(client_heartbeat(client, &beat), 0); /* in its place */
+    assert_int_equal(client_heartbeat(client, &beat), 0); /* replaces the first */
     client_dispatch(client);                              /* it is under way ... */
     beat.role = "ended";
     assert_int_equal(client_heartbeat(client, &beat), 0); /* ... and this comes after it */
@@ -96,7 +96,8 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_true(answers.last.request_count == 1 && answers.request.id == request);
     assert_int_equal(client_finish(client, request, "done"), 0);
     wait_answer(client, &answers);
-    assert_int_equal(client_abandon(client, &request, 1, "unknown"), 0); /* it came after all */
+    assert_int_equal(client_abandon(client, &request, 1, "unknown"),
+                     0); /* the outcome has arrived after all */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_unfinished(client), 0);
@@ -111,7 +112,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_event(client, &acquired), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
-    assert_int_equal(client_event(client, &acquired), 0); /* as after a lost answer: it stands there once */
+    assert_int_equal(client_event(client, &acquired), 0); /* as after a lost answer: it is stored once */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_members(client, false), 0);

@@ -1,5 +1,6 @@
 /*
- * Tests `init`: it creates a schema that it recognizes later, and users with only the rights that they need.
+ * Tests `init`: it creates a schema that it recognizes later, and users with only the privileges that they
+ * need.
  */
 #include "schema/schema.h"
 #include "fixture.h"
@@ -81,7 +82,7 @@ static void test_roles_have_no_extra_privileges(void **state)
     blocking_close(db);
 }
 
-/* How many bytes go out for a heartbeat. */
+/* The bytes that one heartbeat replicates. */
 static uint64_t heartbeat_bytes(struct blocking *root)
 {
     struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
@@ -106,7 +107,7 @@ static uint64_t heartbeat_bytes(struct blocking *root)
     return sent[1] - sent[0];
 }
 
-/* A schema of an earlier version is without the procedure, until init runs again. */
+/* A schema of an earlier version lacks the procedure, until init runs again. */
 static void test_log_less_shrinks_write_sets(void **state)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};

@@ -59,7 +59,7 @@ static void test_server_defaults_do_not_affect_the_session(void **state)
     for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
         struct answers answers = {}, other = {};
 
-        print_message("%s\n", defaults[i]); /* which one it was, should it fail */
+        print_message("%s\n", defaults[i]); /* names the case if it fails */
         snprintf(sql, sizeof sql, "SET GLOBAL %s", defaults[i]);
         exec_expect(root, sql, 0);
         struct client *client = client_open(&answers, 1), *second = client_open(&other, 1);
