@@ -19,13 +19,13 @@ add_project_arguments(
   '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', # some distributions define it, too
   '-fstack-protector-strong',
   '-fno-strict-aliasing',
-  '-ffunction-sections', '-fdata-sections', # tests/lint/check-loop-calls follows calls from section to section
+  '-ffunction-sections', '-fdata-sections', # tests/lint/check-loop-calls follows calls between sections
   '-Wno-pedantic', # GNU C on purpose: cleanup attributes, statement expressions
   '-Wno-missing-field-initializers', # {} and partial designated initialisers are the house style
   cc.get_supported_arguments(
     '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wundef', '-Wvla',
     '-Wwrite-strings', '-Wpointer-arith', '-Wimplicit-fallthrough', '-Wformat=2',
-    '-Wno-format-truncation', # snprintf into a bounded buffer is how texts are bounded here
+    '-Wno-format-truncation', # we use snprintf to truncate strings
     '-Wswitch-enum', '-Wno-format-nonliteral'),
   language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
@@ -57,7 +57,7 @@ unitdir = get_option('prefix') / 'lib/systemd/system'
 pkglibexecdir = get_option('prefix') / get_option('libexecdir') / 'galera-lease'
 pkgdatadir = get_option('prefix') / get_option('datadir') / 'galera-lease'
 
-# Each folder is one static library; a folder may use only those above it.
+# Each directory is one static library, and may use only those above it.
 subdir('sidecar/core')
 subdir('sidecar/util')
 subdir('sidecar/trace')

@@ -1,4 +1,4 @@
-# The pages, where scdoc is there to make them.
+# The manual pages, if scdoc is installed.
 if find_program('scdoc', required: false, native: true).found()
   foreach page, section : {'galera-lease': '1', 'galera-lease.conf': '5', 'galera-lease-sql': '7'}
     name = page + '.' + section

@@ -1,4 +1,4 @@
-# What only systemd knows of the controller's units, for galera-lease-unit, the daemon, the doctor and the verbs.
+# Queries systemd about the controller's units, for galera-lease-unit, the daemon, the doctor and the verbs.
 libunits = static_library('units',
   'command_line.c',
   'dependencies.c',

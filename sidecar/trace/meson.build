@@ -9,7 +9,7 @@ core_digest_h = custom_target('core_digest.h',
   input: core_sources + core_headers,
   output: 'core_digest.h',
   command: [find_program('python3'), files('digest.py'), '@OUTPUT@', host_machine.cpu_family(), '@INPUT@'])
-libtrace_file = static_library('trace_file', 'format.c', 'ring.c', 'writer.c', 'file.c', 'replay.c', core_digest_h,
-  include_directories: inc_sidecar, dependencies: [trace_dep, dep_threads])
+libtrace_file = static_library('trace_file', 'format.c', 'ring.c', 'writer.c', 'file.c', 'replay.c',
+  core_digest_h, include_directories: inc_sidecar, dependencies: [trace_dep, dep_threads])
 trace_file_dep = declare_dependency(link_with: libtrace_file, include_directories: inc_sidecar,
   dependencies: [trace_dep, util_dep, dep_threads])

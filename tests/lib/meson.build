@@ -4,9 +4,11 @@ executable('jobber', 'jobber.c', dependencies: [dep_mariadb, dep_threads])
 shared_library('wallclock', 'wallclock.c')
 shared_library('noentropy', 'noentropy.c')
 lib_exit_probe = shared_library('exit_probe', 'exit_probe.c')
-# What the drivers of the core share.
-libdriver = static_library('driver', 'assert_trap.c', 'scenario_export.c', 'role_coverage.c', 'member.c', dependencies: [core_dep, trace_dep])
-driver_dep = declare_dependency(link_with: libdriver, include_directories: include_directories('.'), dependencies: [core_dep, trace_dep])
+# Shared by the test drivers of the core.
+libdriver = static_library('driver', 'assert_trap.c', 'scenario_export.c', 'role_coverage.c', 'member.c',
+  dependencies: [core_dep, trace_dep])
+driver_dep = declare_dependency(link_with: libdriver, include_directories: include_directories('.'),
+  dependencies: [core_dep, trace_dep])
 shared_library('leader_probe', 'leader_probe.c', dependencies: dep_dl)
 dep_mariadb_headers = dep_mariadb.partial_dependency(includes: true, compile_args: true)
 shared_library('tls_fallback', 'tls_fallback.c', dependencies: [dep_dl, dep_mariadb_headers])

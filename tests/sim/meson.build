@@ -1,4 +1,4 @@
-# The simulator: the core and the guardian's page as the daemon has them, everything else simulated.
+# The simulator: the core and the guardian's page are real, and everything else is simulated.
 exe_sim = executable('sim',
   'aim.c', 'bar.c', 'check.c', 'clock.c', 'clone.c', 'controller.c', 'database.c', 'enable.c', 'fault.c',
   'fault_database.c', 'fault_stall.c', 'guardian.c', 'heal.c', 'heartbeat.c', 'hook.c', 'host.c', 'main.c',
