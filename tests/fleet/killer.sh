@@ -1,6 +1,6 @@
 #!/bin/sh
-# Stands before systemctl while a test kills "galera-lease enable" and "disable" between their steps. /run/killer has two words: at which of their
-# calls from now on, and whether "before" or "after" it.
+# Wraps systemctl, to kill "galera-lease enable" and "disable" between their steps. /run/killer has two words:
+# the number of the call, counted from now, and "before" or "after".
 case $(tr '\0' ' ' <"/proc/$PPID/cmdline") in
 "galera-lease enable "* | "galera-lease disable "*) ;;
 *) exec /usr/bin/systemctl "$@" ;;
