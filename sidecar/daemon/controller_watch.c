@@ -18,10 +18,9 @@
 static void on_line(void *userdata, const char *line)
 {
     const struct watched_tree *t = userdata;
-    char quoted[HOOK_LINE_MAX * 2];
 
     log_info("controller-output", "The controller printed a line", NULL, "lease=%s line=%s",
-             t->node->config->name, log_quote(line, quoted, sizeof quoted));
+             t->node->config->name, LOG_QUOTE(line));
 }
 
 static void on_output(void *userdata)

@@ -20,18 +20,14 @@
 #define END_NS LEASE_NS_PER_S /* far longer than the kill needs */
 
 #define FENCE_REASON_MAX 31
-
-static void marker_path(const struct node *n, char ret_path[CONFIG_PATH_MAX + 16])
-{
-    snprintf(ret_path, CONFIG_PATH_MAX + 16, "%s/promoting", n->config->run_dir);
-}
+#define PROMOTE_MARKER   "promoting"
 
 void crash_cleanup_mark_promote(const struct node *n)
 {
-    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
+    const char *path = FSIO_PATH(n->config->run_dir, PROMOTE_MARKER);
+    char boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
 
-    marker_path(n, path);
     if (r == 0)
         r = fsio_replace(path, boot, strlen(boot), 0600, false);
     if (r < 0)
@@ -43,18 +39,13 @@ void crash_cleanup_mark_promote(const struct node *n)
 
 void crash_cleanup_unmark_promote(const struct node *n)
 {
-    char path[CONFIG_PATH_MAX + 16];
-
-    marker_path(n, path);
-    unlink(path);
+    unlink(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER));
 }
 
 bool crash_cleanup_kill(const struct node *n)
 {
-    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
-
-    marker_path(n, path);
-    int r = fsio_read(path, boot, sizeof boot, NULL);
+    char boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
+    int r = fsio_read(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
@@ -78,11 +69,11 @@ bool crash_cleanup_kill(const struct node *n)
 /* The event gets the time of the fence, because the history is sorted by time. */
 void crash_cleanup_report_fence(struct node *n)
 {
-    char path[CONFIG_PATH_MAX + 16], text[128], reason[FENCE_REASON_MAX + 1];
+    const char *path = FSIO_PATH(n->config->run_dir, PAGE_FENCE_FILE);
+    char text[128], reason[FENCE_REASON_MAX + 1];
     struct client_event event = {.what = "fenced", .reason = reason};
     uint64_t at_s;
 
-    snprintf(path, sizeof path, "%s/" PAGE_FENCE_FILE, n->config->run_dir);
     if (fsio_read(path, text, sizeof text, NULL) < 0)
         return;
     unlink(path);

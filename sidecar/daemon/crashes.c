@@ -15,11 +15,11 @@
 /* The drivers write "EPOCH TEXT". With custom hooks the file is missing or older, and @ret is empty. */
 static void read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
 {
-    char path[CONFIG_PATH_MAX + 32], line[1024], prefix[32];
+    const char *path = FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE);
+    char line[1024], prefix[32];
     size_t length, prefix_length = (size_t)snprintf(prefix, sizeof prefix, "%" PRIu64 " ", epoch);
 
     ret[0] = '\0';
-    snprintf(path, sizeof path, "%s/" CONTROLLER_EXIT_FILE, run_dir);
     if (fsio_read(path, line, sizeof line, &length) < 0 || strncmp(line, prefix, prefix_length) != 0)
         return;
     line[strcspn(line, "\n")] = '\0';
@@ -29,7 +29,7 @@ static void read_exit_status(const char *run_dir, uint64_t epoch, char *ret, siz
 static void report_crash(struct node *n, uint64_t at_ms)
 {
     const char *cause = lease_reason_name(n->crashes.failed_reason);
-    char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1], quoted[2 * sizeof status + 3];
+    char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
     struct client_event event = {
         .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
 
@@ -39,7 +39,7 @@ static void report_crash(struct node *n, uint64_t at_ms)
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
                 "Read the controller's log", "lease=%s member=%s reason=%s epoch=%" PRIu64 " exit=%s",
                 n->config->name, n->config->member, cause, event.epoch,
-                log_quote(status[0] ? status : "unknown", quoted, sizeof quoted));
+                LOG_QUOTE(status[0] ? status : "unknown"));
     history_add(n, &event);
 }
 

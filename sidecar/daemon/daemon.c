@@ -132,16 +132,16 @@ static int write_incarnation(const struct node *n, const char *path)
  * at once (R10). This is true only within one boot: a disk image may include run_dir, and the writer may then
  * be the live original of this cloned host.
  */
-static void hand_over_incarnation(const struct node *n, struct lease_saved_state *memory)
+static void hand_over_incarnation(const struct node *n, struct lease_saved_state *saved)
 {
-    char path[CONFIG_PATH_MAX + 16], boot[CLOCKS_BOOT_ID_SIZE];
+    const char *path = FSIO_PATH(n->config->run_dir, "incarnation");
+    char boot[CLOCKS_BOOT_ID_SIZE];
     char old[INCARNATION_SIZE + 1];
     size_t length = 0;
 
-    snprintf(path, sizeof path, "%s/incarnation", n->config->run_dir);
     if (fsio_read(path, old, sizeof old, &length) == 0 && length == INCARNATION_SIZE &&
         clocks_boot_id(boot) == 0 && memcmp(old, boot, BOOT_ID_LENGTH) == 0)
-        memcpy(memory->incarnation.bytes, old + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
+        memcpy(saved->incarnation.bytes, old + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
     int r = write_incarnation(n, path);
 
     if (r < 0)
@@ -152,7 +152,7 @@ static void hand_over_incarnation(const struct node *n, struct lease_saved_state
 }
 
 /* 0 or an exit code. */
-static int prepare(struct node *n, struct lease_saved_state *memory)
+static int prepare(struct node *n, struct lease_saved_state *saved)
 {
     const struct config *c = n->config;
 
@@ -164,11 +164,11 @@ static int prepare(struct node *n, struct lease_saved_state *memory)
     if (r != 0)
         return r;
     n->machine = machine_mark(MACHINE_SYS, c->state_dir);
-    load_state(c, memory, &n->loaded);
-    hand_over_incarnation(n, memory);
-    memory->adopt = adoption_take(c->run_dir);
+    load_state(c, saved, &n->loaded);
+    hand_over_incarnation(n, saved);
+    saved->adopt = adoption_take(c->run_dir);
     cgroups_init(&n->cgroups, c);
-    memory->unfinished = crash_cleanup_kill(n);
+    saved->unfinished = crash_cleanup_kill(n);
     r = guardian_init(n);
     if (r != 0)
         return r;
@@ -238,7 +238,7 @@ int daemon_run(struct config *c, const char *trace)
     static struct node node; /* static: its trace alone is 128 KiB */
     struct node *n = &node;
     struct lease_config lease_config;
-    struct lease_saved_state memory = {0};
+    struct lease_saved_state saved = {0};
 
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit status of hooks is lost */
     init_log(c);
@@ -259,15 +259,15 @@ int daemon_run(struct config *c, const char *trace)
     lease_config.incarnation = n->incarnation;
     lease_init(&n->lease, &lease_config);
     clocks_init(&n->clocks);
-    int r = prepare(n, &memory);
+    int r = prepare(n, &saved);
 
     if (r != 0)
         return r;
     if (tracing_start(n, trace) < 0)
         return EXIT_RUN_CONFIG;
     r = reload_start(n, c);
-    if (r == 0)
-        r = node_start(n, &memory);
+    if (r >= 0)
+        r = node_start(n, &saved);
     if (r < 0) {
         log_error("start", "The sidecar cannot start its threads or connections",
                   "Check the limits on processes and open files", "lease=%s error=\"%s\"", c->name,

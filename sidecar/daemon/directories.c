@@ -99,9 +99,9 @@ static int open_owner(const char *path)
  */
 static int claim_run_dir(const struct config *c)
 {
-    char path[PATH_MAX], own[PATH_MAX], other[PATH_MAX] = "";
+    const char *path = FSIO_PATH(c->run_dir, "owner");
+    char own[PATH_MAX], other[PATH_MAX] = "";
 
-    snprintf(path, sizeof path, "%s/owner", c->run_dir);
     if (!realpath(c->state_dir, own))
         return directories_log_start_error(c, c->state_dir, "state_dir cannot be found", -errno);
     int fd = open_owner(path), r = fd < 0 ? fd : 0; /* open until this process ends */

@@ -60,8 +60,6 @@ static bool should_log(struct node *n)
 
 void errors_on_answer(struct node *n, const struct client_answer *a)
 {
-    char quoted[2 * CLIENT_TEXT_MAX + 3];
-
     if (a->error == 0)
         return;
     n->errors.database_code = a->error;
@@ -69,8 +67,8 @@ void errors_on_answer(struct node *n, const struct client_answer *a)
     if (should_log(n))
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
-                    a->endpoint ? a->endpoint : "-", a->error,
-                    log_quote(a->text ? a->text : "", quoted, sizeof quoted), lease_result_name(a->answer));
+                    a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""),
+                    lease_result_name(a->answer));
 }
 
 void errors_on_timeout(struct node *n, const char *endpoint)

@@ -4,8 +4,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "config/watchdog.h"
 #include "daemon/directories.h"
@@ -130,9 +130,9 @@ static void log_watchdog_state(struct node *n)
 
 bool guardian_read_report(struct node *n)
 {
-    uint64_t count;
+    eventfd_t count;
 
-    if (read(n->guardian.process.notify_fd, &count, sizeof count) < 0)
+    if (eventfd_read(n->guardian.process.notify_fd, &count) < 0)
         return false;
     log_watchdog_state(n);
     return true;

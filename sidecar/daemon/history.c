@@ -20,13 +20,11 @@ void history_add(struct node *n, struct client_event *event)
 
 void history_on_answer(struct node *n, const struct client_answer *a)
 {
-    char quoted[2 * CLIENT_TEXT_MAX + 3];
-
     if (a->answer == LEASE_RESULT_REFUSED)
-        log_warning(
-            "history", "The database refused a history entry or the outcome of a request. It is not stored",
-            NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name, a->endpoint ? a->endpoint : "-",
-            a->error, log_quote(a->text ? a->text : "", quoted, sizeof quoted));
+        log_warning("history",
+                    "The database refused a history entry or the outcome of a request. It is not stored",
+                    NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name,
+                    a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
 }
 
 void history_tick(struct node *n)

@@ -26,41 +26,24 @@ static bool repeats_in_stall(const struct node *n)
 static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
-    char quoted[HOOK_LINE_MAX * 2];
 
     log_emit(repeats_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line",
              NULL, "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hooks.run.kind),
-             hook_step(&n->hooks.run), log_quote(line, quoted, sizeof quoted));
+             hook_step(&n->hooks.run), LOG_QUOTE(line));
 }
 
-static enum counters_hook counted_as(enum lease_hook hook)
-{
-    switch (hook) {
-    case LEASE_HOOK_PROMOTE: return COUNTERS_PROMOTE;
-    case LEASE_HOOK_DEMOTE: return COUNTERS_DEMOTE;
-    case LEASE_HOOK_CHECK: return COUNTERS_CHECK;
-    }
-    return COUNTERS_CHECK;
-}
+static const struct {
+    enum hook_kind kind;
+    enum counters_hook counter;
+} hook_kinds[] = {
+    [LEASE_HOOK_PROMOTE] = {HOOK_PROMOTE, COUNTERS_PROMOTE},
+    [LEASE_HOOK_DEMOTE] = {HOOK_DEMOTE, COUNTERS_DEMOTE},
+    [LEASE_HOOK_CHECK] = {HOOK_CHECK, COUNTERS_CHECK},
+};
 
-static enum hook_kind kind_of(enum lease_hook hook)
+static void count_end(struct node *n, bool failed)
 {
-    switch (hook) {
-    case LEASE_HOOK_PROMOTE: return HOOK_PROMOTE;
-    case LEASE_HOOK_DEMOTE: return HOOK_DEMOTE;
-    case LEASE_HOOK_CHECK: return HOOK_CHECK;
-    }
-    return HOOK_CHECK;
-}
-
-static const char *path_of(const struct node *n, enum lease_hook hook)
-{
-    switch (hook) {
-    case LEASE_HOOK_PROMOTE: return n->config->promote;
-    case LEASE_HOOK_DEMOTE: return n->config->demote;
-    case LEASE_HOOK_CHECK: return n->config->check;
-    }
-    return n->config->check;
+    counters_hook_ended(&n->counters, hook_kinds[n->hooks.kind].counter, failed, clocks_boot_ns());
 }
 
 /* From now on a fence finds the processes of this promote, and no older processes. */
@@ -110,30 +93,28 @@ static void log_outcome(struct node *n, enum hook_outcome outcome)
         n->hooks.check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
 }
 
-static enum lease_hook_result result_of(enum hook_outcome outcome)
+static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 {
-    return outcome == HOOK_OK        ? LEASE_HOOK_DONE
-           : outcome == HOOK_STOPPED ? LEASE_HOOK_STOPPED
-                                     : LEASE_HOOK_FAILED;
+    struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = LEASE_HOOK_FAILED}};
+
+    if (outcome == HOOK_OK || outcome == HOOK_STOPPED)
+        e.hook.result = outcome == HOOK_OK ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
+    count_end(n, e.hook.result == LEASE_HOOK_FAILED);
+    event_queue_push(&n->events, &e);
 }
 
 static void hook_ended(struct node *n, enum hook_outcome outcome)
 {
-    struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = n->hooks.id}};
-
     log_outcome(n, outcome);
-    counters_hook_ended(&n->counters, counted_as(n->hooks.kind),
-                        outcome != HOOK_OK && outcome != HOOK_STOPPED, clocks_boot_ns());
+    queue_result(n, n->hooks.id, outcome);
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_watch_take(n, &n->hooks.run);
         crash_cleanup_unmark_promote(n);
     }
     if (n->hooks.kind == LEASE_HOOK_CHECK)
         n->hooks.check_works = outcome == HOOK_OK || outcome == HOOK_STOPPED;
-    e.hook.result = result_of(outcome);
     hook_deinit(&n->hooks.run);
     n->hooks.id = 0;
-    event_queue_push(&n->events, &e);
 }
 
 /*
@@ -190,37 +171,52 @@ static const char *start_error_text(const struct hook_run *run, int r, char buf[
     return buf;
 }
 
-static struct hook_facts facts_for(const struct node *n, const struct lease_command *c)
+struct hook_facts hooks_facts(const struct node *n)
 {
-    return (struct hook_facts){.lease = n->config->name,
-                               .member = n->config->member,
-                               .role = lease_role_name(n->lease.role),
-                               .reason = lease_reason_name(c->hook.reason),
-                               .previous = c->hook.previous,
-                               .run_dir = n->config->run_dir,
-                               .state_dir = n->config->state_dir,
-                               .libexec_dir = config_libexec_dir(n->config),
+    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
+    const struct config *c = n->config;
+
+    return (struct hook_facts){.lease = c->name,
+                               .member = c->member,
+                               .role = "",
+                               .reason = "",
+                               .previous = "",
+                               .run_dir = c->run_dir,
+                               .state_dir = c->state_dir,
+                               .libexec_dir = config_libexec_dir(c),
                                .promote_cgroup = n->cgroups.controller,
-                               .unit = n->config->controller_unit,
-                               .command =
-                                   c->hook.hook == LEASE_HOOK_PROMOTE ? n->config->controller_command : NULL,
-                               .epoch = c->hook.epoch,
-                               .nonce = c->hook.nonce.bytes};
+                               .unit = c->controller_unit,
+                               .nonce = no_nonce};
+}
+
+struct hook_spec hooks_spec(const struct node *n, enum hook_kind kind, const char *path, const char *cgroup,
+                            uint64_t budget_ns)
+{
+    return (struct hook_spec){.kind = kind,
+                              .path = path,
+                              .launcher = n->launcher_path,
+                              .cgroup = cgroup[0] ? cgroup : NULL,
+                              .page_fd = kind == HOOK_PROMOTE ? n->guardian.page_fd : -1,
+                              .budget_ns = budget_ns};
 }
 
 static void run_hook_command(struct node *n, const struct lease_command *c)
 {
     bool promote = c->hook.hook == LEASE_HOOK_PROMOTE;
-    struct hook_facts facts = facts_for(n, c);
-    const char *cgroup = promote ? n->cgroups.controller : n->cgroups.hook;
-    struct hook_spec spec = {.kind = kind_of(c->hook.hook),
-                             .path = path_of(n, c->hook.hook),
-                             .launcher = n->launcher_path,
-                             .cgroup = cgroup[0] ? cgroup : NULL,
-                             .page_fd = promote ? n->guardian.page_fd : -1,
-                             .budget_ns = c->hook.budget_ns};
+    bool check = c->hook.hook == LEASE_HOOK_CHECK;
+    const char *path = promote ? n->config->promote : check ? n->config->check : n->config->demote;
+    struct hook_spec spec = hooks_spec(n, hook_kinds[c->hook.hook].kind, path,
+                                       promote ? n->cgroups.controller : n->cgroups.hook, c->hook.budget_ns);
+    struct hook_facts facts = hooks_facts(n);
+    char error[HOOK_LINE_MAX];
 
-    if (c->hook.hook != LEASE_HOOK_CHECK)
+    facts.role = lease_role_name(n->lease.role);
+    facts.reason = lease_reason_name(c->hook.reason);
+    facts.previous = c->hook.previous;
+    facts.command = promote ? n->config->controller_command : NULL;
+    facts.epoch = c->hook.epoch;
+    facts.nonce = c->hook.nonce.bytes;
+    if (!check)
         log_info("hook-start", "The hook starts", NULL,
                  "lease=%s hook=%s path=%s epoch=%llu reason=%s budget_ms=%llu", n->config->name,
                  hook_kind_name(spec.kind), spec.path, (unsigned long long)c->hook.epoch, facts.reason,
@@ -230,20 +226,13 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
     int r = hook_start(&n->hooks.run, &spec, &facts, on_hook_line, n);
 
     if (r < 0) {
-        struct lease_event e = {.type = LEASE_EVENT_HOOK,
-                                .hook = {.id = c->hook.id, .result = LEASE_HOOK_FAILED}};
-
-        char why[HOOK_LINE_MAX], quoted[HOOK_LINE_MAX * 2];
-
-        counters_hook_ended(&n->counters, counted_as(c->hook.hook), true, clocks_boot_ns());
         log_error("hook-start",
                   "Cannot start the hook, so it has failed. After promote the lease is released. After "
                   "demote or check the guardian may fence the controller",
                   "Check the path, libexec_dir and the limit on processes",
                   "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
-                  spec.path, spec.launcher,
-                  log_quote(start_error_text(&n->hooks.run, r, why), quoted, sizeof quoted));
-        event_queue_push(&n->events, &e);
+                  spec.path, spec.launcher, LOG_QUOTE(start_error_text(&n->hooks.run, r, error)));
+        queue_result(n, c->hook.id, HOOK_NOT_RUN);
         return;
     }
     n->hooks.id = c->hook.id;
@@ -267,7 +256,7 @@ void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
-    counters_hook_started(&n->counters, counted_as(c->hook.hook), clocks_boot_ns());
+    counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
     if (is_routine(n, c)) {
         bool scan_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
@@ -297,11 +286,8 @@ static void on_quick_check(void *userdata)
     n->hooks.quick_check_running = false;
     n->hooks.id = 0;
     if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_may_run(n))) {
-        struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = result_of(outcome)}};
-
-        counters_hook_ended(&n->counters, COUNTERS_CHECK, false, clocks_boot_ns());
         n->hooks.check_code = 0;
-        event_queue_push(&n->events, &e);
+        queue_result(n, id, outcome);
         return;
     }
     clocks_sample(&n->clocks);
@@ -331,7 +317,7 @@ void hooks_kill(struct node *n, uint32_t id)
                     (unsigned long long)n->hooks.run.epoch,
                     late ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */
-    counters_hook_ended(&n->counters, counted_as(n->hooks.kind), late, clocks_boot_ns());
+    count_end(n, late);
     if (!n->hooks.quick_check_running) {
         unwatch_hook(n);
         hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */

@@ -32,5 +32,10 @@ int hooks_init(struct node *node); /* 0 or -errno */
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
 
+/* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
+struct hook_facts hooks_facts(const struct node *node);
+struct hook_spec hooks_spec(const struct node *node, enum hook_kind kind, const char *path,
+                            const char *cgroup, uint64_t budget_ns);
+
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
 void hooks_after_step(struct node *n);

@@ -30,7 +30,7 @@ struct http_child {
 };
 
 /* Without http_listen all of these do nothing. */
-void http_child_init(struct node *node); /* makes the board */
+void http_child_init(struct node *node); /* creates the double buffer */
 void http_child_tick(struct node *node); /* once a second, after a view is posted */
 void http_child_end(struct node *node);
 

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * What the sidecar (http_child.c) and its HTTP process (http_main.c) tell each other. The HTTP process is the
+ * The protocol between the sidecar (http_child.c) and its HTTP process (http_main.c). The HTTP process is the
  * sidecar's own program under another name, so both are always of the same build.
  */
 #include <stdint.h>

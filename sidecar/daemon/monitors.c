@@ -14,10 +14,10 @@
 #define END_TIMEOUT_NS      (100 * LEASE_NS_PER_MS)
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
-static void start(struct node *n, const char *what, poller_check_fn check, uint64_t interval_ns,
-                  loop_fn on_result, struct poller **ret)
+static void start(struct node *n, const char *what, poller_check_fn check, loop_fn on_result,
+                  struct poller **ret)
 {
-    int r = poller_new(check, n, interval_ns, ret);
+    int r = poller_new(check, n, n->config->timing.check_interval_ns, ret);
 
     if (r == 0)
         r = loop_watch(n->loop, poller_fd(*ret), on_result, n);
@@ -42,24 +42,9 @@ static void run_precheck(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
     const struct config *c = n->config;
-    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
-    struct hook_facts facts = {.lease = c->name,
-                               .member = c->member,
-                               .role = "",
-                               .reason = "",
-                               .previous = "",
-                               .run_dir = c->run_dir,
-                               .state_dir = c->state_dir,
-                               .libexec_dir = config_libexec_dir(c),
-                               .promote_cgroup = n->cgroups.controller,
-                               .unit = c->controller_unit,
-                               .nonce = no_nonce};
-    struct hook_spec spec = {.kind = HOOK_PRECHECK,
-                             .path = c->precheck,
-                             .launcher = n->launcher_path,
-                             .cgroup = n->cgroups.precheck[0] ? n->cgroups.precheck : NULL,
-                             .page_fd = -1,
-                             .budget_ns = c->timing.check_budget_ns};
+    struct hook_facts facts = hooks_facts(n);
+    struct hook_spec spec =
+        hooks_spec(n, HOOK_PRECHECK, c->precheck, n->cgroups.precheck, c->timing.check_budget_ns);
     enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
 
     ret->good = outcome == HOOK_OK;
@@ -103,10 +88,9 @@ void monitors_check_endpoint(struct node *n)
     struct monitors *m = &n->monitors;
     const char *reason = client_unreachable_reason(n->client),
                *endpoint = config_controller_endpoint(n->config);
-    char quoted[2 * CLIENT_TEXT_MAX + 3];
 
     if (reason && !reason[0])
-        return; /* not asked yet */
+        return; /* not tested yet */
     if (m->endpoint_checked && m->endpoint_reachable == !reason)
         return;
     if (reason)
@@ -117,7 +101,7 @@ void monitors_check_endpoint(struct node *n)
                         : "The controller's database node does not answer. This member does not compete for "
                           "the lease",
                     "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
-                    n->config->name, n->config->member, endpoint, log_quote(reason, quoted, sizeof quoted));
+                    n->config->name, n->config->member, endpoint, LOG_QUOTE(reason));
     else if (m->endpoint_checked) /* do not log a good first answer */
         log_info("reach", "The controller's database node answers", NULL,
                  "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name, n->config->member,
@@ -142,7 +126,6 @@ static void on_precheck(void *userdata)
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
     struct poller_result result;
-    char quoted[2 * POLLER_TEXT_MAX];
 
     if (!poller_take(m->precheck, &result))
         return;
@@ -160,7 +143,7 @@ static void on_precheck(void *userdata)
     else
         log_warning("precheck", "The precheck hook failed. This member cannot be elected", NULL,
                     "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
-                    log_quote(result.text, quoted, sizeof quoted));
+                    LOG_QUOTE(result.text));
     report_fitness(n);
 }
 
@@ -192,19 +175,18 @@ void monitors_unfit_reason(const struct node *n, char *buf, size_t size)
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
-    struct start_problem o = {0};
+    struct start_problem problem = {0};
 
-    ret->good = !start_check_run(&n->monitors.start_check, n->config, &o);
+    ret->good = !start_check_run(&n->monitors.start_check, n->config, &problem);
     if (!ret->good)
-        snprintf(ret->text, sizeof ret->text, "%s\n%s", o.reason, o.remedy);
+        snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
 }
 
-static void log_obstacle(const struct node *n)
+static void log_start_problem(const struct node *n)
 {
-    const struct start_problem *o = &n->monitors.start_problem;
-    char quoted[2 * sizeof o->reason + 3];
+    const struct start_problem *problem = &n->monitors.start_problem;
 
-    if (!o->reason[0])
+    if (!problem->reason[0])
         log_info("startable", "The controller can start on this host again", NULL,
                  "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
     else
@@ -213,8 +195,8 @@ static void log_obstacle(const struct node *n)
                         ? "The controller could not start on this host again. This member keeps leading, but "
                           "cannot be elected again"
                         : "The controller cannot start on this host. This member cannot be elected",
-                    o->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
-                    log_quote(o->reason, quoted, sizeof quoted));
+                    problem->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name,
+                    n->config->member, LOG_QUOTE(problem->reason));
 }
 
 static void on_start_check(void *userdata)
@@ -222,19 +204,19 @@ static void on_start_check(void *userdata)
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
     struct poller_result result;
-    struct start_problem o = {0};
+    struct start_problem problem = {0};
 
     if (!poller_take(m->start, &result))
         return;
-    start_problem_set(&o, "%s", result.text);
-    utf8_sanitise(o.reason);
-    utf8_sanitise(o.remedy);
+    start_problem_set(&problem, "%s", result.text);
+    utf8_sanitise(problem.reason);
+    utf8_sanitise(problem.remedy);
     m->start_awaited_ns = 0;
-    bool changed = strcmp(o.reason, m->start_problem.reason) != 0;
+    bool changed = strcmp(problem.reason, m->start_problem.reason) != 0;
 
-    m->start_problem = o;
+    m->start_problem = problem;
     if (changed)
-        log_obstacle(n);
+        log_start_problem(n);
     if (changed || is_fit(n) != m->reported_fit)
         report_fitness(n);
 }
@@ -274,20 +256,19 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
     const struct config *c = n->config;
-    struct probe_context probe_context = {.node = n, .epoch = atomic_load(&n->monitors.leading_epoch)};
-    const struct health_probe health_probe = {.url = c->health_url,
-                                              .ca_file = c->health_ca,
-                                              .text = c->health_text,
-                                              .timeout_ns = c->health_timeout_ns,
-                                              .is_cancelled = is_probe_cancelled,
-                                              .userdata = &probe_context};
+    struct probe_context context = {.node = n, .epoch = atomic_load(&n->monitors.leading_epoch)};
+    const struct http_client_request request = {.url = c->health_url,
+                                                .ca_file = c->health_ca,
+                                                .timeout_ns = c->health_timeout_ns,
+                                                .is_cancelled = is_probe_cancelled,
+                                                .userdata = &context};
 
-    if (probe_context.epoch == 0)
+    if (context.epoch == 0)
         return;
-    enum health_probe_result result = health_probe_run(&health_probe, ret->text, sizeof ret->text);
+    enum health_probe_result result = health_probe_run(&request, c->health_text, ret->text, sizeof ret->text);
 
     ret->good = result == HEALTH_PROBE_PASSED;
-    ret->tag = result == HEALTH_PROBE_CANCELLED ? 0 : probe_context.epoch;
+    ret->tag = result == HEALTH_PROBE_CANCELLED ? 0 : context.epoch;
 }
 
 static void on_health(void *userdata)
@@ -295,7 +276,6 @@ static void on_health(void *userdata)
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
     struct poller_result result;
-    char quoted[2 * POLLER_TEXT_MAX];
 
     if (!poller_take(m->health, &result) || result.tag == 0)
         return;
@@ -316,7 +296,7 @@ static void on_health(void *userdata)
     else if (changed)
         log_warning("health", "The check of health_url failed", NULL,
                     "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
-                    n->config->member, result.tag, log_quote(result.text, quoted, sizeof quoted));
+                    n->config->member, result.tag, LOG_QUOTE(result.text));
     event_queue_push(&n->events, &e);
     if (changed)
         n->status_due = true;
@@ -371,7 +351,6 @@ static void on_files(void *userdata)
 void monitors_set_drift(struct node *n, const char *drift)
 {
     struct monitors *m = &n->monitors;
-    char quoted[2 * sizeof m->drifted];
 
     if (!drift || strcmp(drift, m->drifted) == 0)
         return;
@@ -382,7 +361,7 @@ void monitors_set_drift(struct node *n, const char *drift)
                         ? "This member's files differ from the leader's. It does not lead until they match"
                         : "This member's files differ from the leader's. It is elected last",
                     "Copy the files from the leader", "lease=%s member=%s what=%s", n->config->name,
-                    n->config->member, log_quote(drift, quoted, sizeof quoted));
+                    n->config->member, LOG_QUOTE(drift));
     else
         log_info("drift", "This member's files match the leader's", NULL, "lease=%s member=%s",
                  n->config->name, n->config->member);
@@ -404,22 +383,19 @@ static void start_files(struct node *n)
         log_error("watch", "The controller's files are not compared", NULL,
                   "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
     else
-        start(n, "files", hash_files, c->timing.check_interval_ns, on_files, &n->monitors.files);
+        start(n, "files", hash_files, on_files, &n->monitors.files);
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- start and end */
 
 void monitors_start(struct node *n)
 {
     n->monitors.start_awaited_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
-    start(n, "start", run_start_check, n->config->timing.check_interval_ns, on_start_check,
-          &n->monitors.start);
+    start(n, "start", run_start_check, on_start_check, &n->monitors.start);
     if (n->config->precheck[0])
-        start(n, "precheck", run_precheck, n->config->timing.check_interval_ns, on_precheck,
-              &n->monitors.precheck);
+        start(n, "precheck", run_precheck, on_precheck, &n->monitors.precheck);
     if (n->config->health_url[0])
-        start(n, "health", run_health_probe, n->config->timing.check_interval_ns, on_health,
-              &n->monitors.health);
+        start(n, "health", run_health_probe, on_health, &n->monitors.health);
     if (n->config->files.count > 0)
         start_files(n);
 }
@@ -429,14 +405,10 @@ void monitors_end(struct monitors *m)
     atomic_store(&m->ending, true);
     if (m->start && poller_end(m->start, END_TIMEOUT_NS))
         start_check_free(&m->start_check);
-    m->start = NULL;
     if (m->precheck)
         poller_end(m->precheck, END_TIMEOUT_NS);
-    m->precheck = NULL;
     if (m->health)
         poller_end(m->health, END_TIMEOUT_NS);
-    m->health = NULL;
     if (!m->files || poller_end(m->files, END_TIMEOUT_NS))
         m->drift = drift_free(m->drift); /* else its thread still uses it */
-    m->files = NULL;
 }

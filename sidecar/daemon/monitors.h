@@ -17,7 +17,7 @@ struct monitors {
     struct poller *precheck;                   /* NULL: none is configured */
     struct poller_result prechecked;           /* the last answer */
     bool has_precheck_result;
-    bool reported_fit; /* what the core was told last */
+    bool reported_fit; /* as last reported to the core */
 
     struct poller *start;
     struct start_check start_check;     /* belongs to that poller */
@@ -45,7 +45,7 @@ void monitors_after_step(struct node *node);
 /* @drift: the differing files, from our member row; NULL: the row is missing. */
 void monitors_set_drift(struct node *node, const char *drift);
 
-/* What the health URL said last. */
+/* The last result of the health URL. */
 enum view_health monitors_health(const struct node *node);
 
 /* After a database answer or a tick: checks whether a controller can be started here (R9). */

@@ -19,12 +19,12 @@
 static void on_wake(void *userdata);
 
 /* R1, R7: subtracts the time since the state file was read. The process may have stalled for any time. */
-static void subtract_elapsed(const struct node *n, struct lease_saved_state *memory)
+static void subtract_elapsed(const struct node *n, struct lease_saved_state *saved)
 {
     struct clocks_instant now;
 
     clocks_instant_now(&now);
-    memory->remaining_ns = clocks_left_ns(memory->remaining_ns, &n->loaded, &now);
+    saved->remaining_ns = clocks_left_ns(saved->remaining_ns, &n->loaded, &now);
 }
 
 static void step(struct node *n, struct lease_event *event)
@@ -47,9 +47,7 @@ static void step(struct node *n, struct lease_event *event)
     execute_commands(n, &commands);
 }
 
-/*
- * Uses the earlier wake time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed.
- */
+/* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */
 static void set_wake(struct node *n)
 {
     struct lease_now wake = lease_next_wakeup(&n->lease);
@@ -209,10 +207,38 @@ static void on_members(struct node *n, const struct client_answer *a)
     status_post(n);
 }
 
+static void on_read(struct node *n, const struct client_answer *a)
+{
+    struct lease_event e = {.type = LEASE_EVENT_READ,
+                            .read = {.op = a->id,
+                                     .result = a->answer,
+                                     .non_primary = a->non_primary,
+                                     .instance = a->instance,
+                                     .instance_up_ns = a->instance_up_ns,
+                                     .row = a->row}};
+
+    feed(n, &e);
+}
+
+static void on_write(struct node *n, const struct client_answer *a)
+{
+    struct lease_event e = {.type = LEASE_EVENT_WRITE,
+                            .write = {.op = a->id, .result = a->answer, .denied = a->denied}};
+
+    counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
+    feed(n, &e);
+    requests_on_renewal(n, a);
+}
+
+static void post_table(struct node *n, enum double_buffer_part part, const struct client_answer *a)
+{
+    dashboard_post_table(n->http_child.double_buffer, part, a->table ? *a->table : NULL, n->clocks.fast_ns);
+}
+
 static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct node *n = userdata;
-    struct lease_event e = {0};
+    bool ok = a->answer == LEASE_RESULT_OK;
 
     if (a->kind != CLIENT_PROBE) {
         errors_on_answer(n, a);
@@ -221,38 +247,22 @@ static void on_answer(const struct client_answer *a, void *userdata)
     if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_on_answer(n, a))
         members_read(n);
     switch (a->kind) {
-    case CLIENT_READ:
-        e.type = LEASE_EVENT_READ;
-        e.read.op = a->id;
-        e.read.result = a->answer;
-        e.read.non_primary = a->non_primary;
-        e.read.instance = a->instance;
-        e.read.instance_up_ns = a->instance_up_ns;
-        e.read.row = a->row;
-        feed(n, &e);
-        break;
-    case CLIENT_WRITE:
-        e.type = LEASE_EVENT_WRITE;
-        e.write.op = a->id;
-        e.write.result = a->answer;
-        e.write.denied = a->denied;
-        counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
-        feed(n, &e);
-        requests_on_renewal(n, a);
-        break;
+    case CLIENT_READ: on_read(n, a); break;
+    case CLIENT_WRITE: on_write(n, a); break;
     case CLIENT_PROBE: on_probe(n, a); break;
     case CLIENT_MEMBERS:
-        if (a->answer == LEASE_RESULT_OK)
+        if (ok)
             on_members(n, a);
+        post_table(n, BUFFER_MEMBERS, a);
         break;
-    case CLIENT_HISTORY: break;
+    case CLIENT_HISTORY: post_table(n, BUFFER_HISTORY, a); break;
     case CLIENT_CRASH_LOOP: crashes_on_answer(n, a); break;
     case CLIENT_REQUESTS:
-        if (a->answer == LEASE_RESULT_OK)
+        if (ok)
             requests_on_read(n, a);
         break;
     case CLIENT_UNFINISHED:
-        if (a->answer == LEASE_RESULT_OK)
+        if (ok)
             requests_on_unfinished(n, a);
         break;
     case CLIENT_CLAIM: requests_on_claim(n, a); break;
@@ -263,10 +273,6 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_ABANDON: break;
     }
     run_steps(n); /* one dispatch may bring several answers */
-    if ((a->kind == CLIENT_MEMBERS || a->kind == CLIENT_HISTORY) && a->table)
-        dashboard_post_table(n->http_child.double_buffer,
-                             a->kind == CLIENT_MEMBERS ? BUFFER_MEMBERS : BUFFER_HISTORY, *a->table,
-                             n->clocks.fast_ns);
     stall_status_on_answer(n, a);
 }
 
@@ -348,9 +354,9 @@ static void on_guardian_report(void *userdata)
     guardian_queue_stopped(n);
 }
 
-int node_start(struct node *n, const struct lease_saved_state *memory)
+int node_start(struct node *n, const struct lease_saved_state *saved)
 {
-    struct lease_event e = {.type = LEASE_EVENT_START, .start = *memory};
+    struct lease_event e = {.type = LEASE_EVENT_START, .start = *saved};
     int r = loop_signal(n->loop, SIGTERM, on_signal, n);
 
     if (r >= 0)

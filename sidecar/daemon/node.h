@@ -51,8 +51,7 @@ struct node {
     struct loop *loop;
     struct lease lease;
     struct clocks clocks;
-    struct clocks_instant
-        loaded; /* taken before the state file was read; its remaining time counts from here */
+    struct clocks_instant loaded; /* just before the state file was read */
     struct lease_nonce incarnation;
     struct machine_mark machine; /* of this host, for nonces */
 
@@ -90,7 +89,7 @@ struct node {
 };
 
 /* Connects the parts to the loop and sends the first event. Returns 0 or -errno. */
-int node_start(struct node *node, const struct lease_saved_state *memory);
+int node_start(struct node *node, const struct lease_saved_state *saved);
 
 /* Performs the commands of one step (execute.c). */
 void execute_commands(struct node *node, const struct lease_commands *commands);

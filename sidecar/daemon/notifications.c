@@ -18,14 +18,13 @@
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
 struct receiver {
-    char name[CONFIG_TEXT_MAX];
-    const char *lease, *member; /* from the configuration; never change */
+    char name[32];
+    struct hook_facts facts; /* also has the names of lease and member */
     struct config_events events;
     uint64_t number; /* of the last notice; owned by the loop */
     struct hook_spec hook;
     struct hook_run run;        /* owned by the delivery thread */
     _Atomic uint64_t budget_ns; /* a reload may change it */
-    const char *run_dir, *state_dir, *libexec_dir, *promote_cgroup, *unit;
     const struct config_webhook *webhook;
     struct delivery_queue *delivery_queue;
     pthread_mutex_t lock;
@@ -51,34 +50,23 @@ static void get_error(struct receiver *r, char ret_error[WEBHOOK_ERROR_MAX + 1])
 static void on_line(void *userdata, const char *line)
 {
     const struct receiver *r = userdata;
-    char quoted[HOOK_LINE_MAX * 2];
 
-    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s", r->lease,
-             hook_step(&r->run), log_quote(line, quoted, sizeof quoted));
+    log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s",
+             r->facts.lease, hook_step(&r->run), LOG_QUOTE(line));
 }
 
 static enum delivery_result run_hook(void *userdata, const struct notice *notice)
 {
     struct receiver *r = userdata;
-    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
-    struct hook_facts facts = {.lease = r->lease,
-                               .member = r->member,
-                               .role = notice->role,
-                               .reason = notice->reason,
-                               .previous = "",
-                               .run_dir = r->run_dir,
-                               .state_dir = r->state_dir,
-                               .libexec_dir = r->libexec_dir,
-                               .promote_cgroup = r->promote_cgroup,
-                               .unit = r->unit,
-                               .epoch = notice->epoch,
-                               .nonce = no_nonce,
-                               .event = notice->what,
-                               .from = notice->from,
-                               .alarm = notice->alarm};
-
+    struct hook_facts facts = r->facts;
     struct hook_spec hook = r->hook;
 
+    facts.role = notice->role;
+    facts.reason = notice->reason;
+    facts.epoch = notice->epoch;
+    facts.event = notice->what;
+    facts.from = notice->from;
+    facts.alarm = notice->alarm;
     hook.budget_ns = r->budget_ns;
     /* No retry: the hook may have failed after it did its work, and would then alert people twice. */
     bool ok = hook_run_to_end(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
@@ -104,8 +92,8 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
     struct receiver *r = userdata;
     const struct webhook webhook = {.url = r->webhook->url,
                                     .ca_file = r->webhook->ca_file,
-                                    .lease = r->lease,
-                                    .member = r->member,
+                                    .lease = r->facts.lease,
+                                    .member = r->facts.member,
                                     .timeout_ns = r->webhook->timeout_ns,
                                     .is_cancelled = is_abandoned,
                                     .userdata = r};
@@ -126,17 +114,16 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
 static void on_failed(void *userdata, const struct notice *notice, unsigned tries)
 {
     struct receiver *r = userdata;
-    char error[WEBHOOK_ERROR_MAX + 1], quoted[2 * WEBHOOK_ERROR_MAX + 3];
+    char error[WEBHOOK_ERROR_MAX + 1];
 
     get_error(r, error);
-
-    log_warning(
-        "notice-lost", "A notice could not be delivered. The lease is not affected", "Check the receiver",
-        "lease=%s receiver=%s number=%" PRIu64 " what=%s role=%s tries=%u error=%s", r->lease, r->name,
-        notice->number, notice->what, notice->role, tries, log_quote(error, quoted, sizeof quoted));
+    log_warning("notice-lost", "A notice could not be delivered. The lease is not affected",
+                "Check the receiver",
+                "lease=%s receiver=%s number=%" PRIu64 " what=%s role=%s tries=%u error=%s", r->facts.lease,
+                r->name, notice->number, notice->what, notice->role, tries, LOG_QUOTE(error));
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- all receivers */
 
 static void add(struct node *n, struct receiver *r, const struct delivery_queue_config *delivery_queue)
 {
@@ -146,7 +133,7 @@ static void add(struct node *n, struct receiver *r, const struct delivery_queue_
     if (error < 0) {
         log_error("notice", "Cannot start the delivery thread. This receiver gets no notices",
                   "Check the limit on processes, then restart the sidecar",
-                  "lease=%s receiver=%s error=\"%s\"", r->lease, r->name, strerror(-error));
+                  "lease=%s receiver=%s error=\"%s\"", r->facts.lease, r->name, strerror(-error));
         free(r);
         return;
     }
@@ -165,13 +152,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     }
     snprintf(r->name, sizeof r->name, "%s", name);
     pthread_mutex_init(&r->lock, NULL);
-    r->lease = n->config->name;
-    r->member = n->config->member;
-    r->run_dir = n->config->run_dir;
-    r->state_dir = n->config->state_dir;
-    r->libexec_dir = config_libexec_dir(n->config);
-    r->promote_cgroup = n->cgroups.controller;
-    r->unit = n->config->controller_unit;
+    r->facts = hooks_facts(n);
     return r;
 }
 
@@ -181,11 +162,7 @@ static void start_notify(struct node *n)
 
     if (!r)
         return;
-    r->hook = (struct hook_spec){.kind = HOOK_NOTIFY,
-                                 .path = n->config->notify,
-                                 .launcher = n->launcher_path,
-                                 .cgroup = n->cgroups.notify[0] ? n->cgroups.notify : NULL,
-                                 .page_fd = -1};
+    r->hook = hooks_spec(n, HOOK_NOTIFY, n->config->notify, n->cgroups.notify, 0);
     r->budget_ns = n->config->notify_budget_ns;
     r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
     add(n, r,
@@ -241,8 +218,7 @@ void notifications_on_note(struct node *n, const struct lease_command *c, const 
     snprintf(notice.what, sizeof notice.what, "%s", lease_note_name(c->note.note));
     snprintf(notice.from, sizeof notice.from, "%s", lease_role_name(role ? c->note.from : n->lease.role));
     snprintf(notice.role, sizeof notice.role, "%s", lease_role_name(role ? c->note.role : n->lease.role));
-    snprintf(notice.reason, sizeof notice.reason, "%s", event->reason);
-    utf8_sanitise(notice.reason); /* the last character may be cut, which JSON rejects */
+    utf8_copy(notice.reason, sizeof notice.reason, event->reason);
     for (size_t i = 0; i < n->notifications.count; i++) {
         struct receiver *r = n->notifications.receivers[i];
 
@@ -266,9 +242,8 @@ void notifications_end(struct notifications *a)
         delivery_queue_stop(a->receivers[i]->delivery_queue);
     while (a->count > 0) {
         struct receiver *r = a->receivers[--a->count];
-        uint64_t now = clocks_boot_ns();
 
-        if (delivery_queue_end(r->delivery_queue, now < end ? end - now : 0)) {
+        if (delivery_queue_end(r->delivery_queue, clocks_until_ns(end))) {
             pthread_mutex_destroy(&r->lock);
             free(r);
         }

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "daemon/node.h"
 #include "config/options.h"
@@ -23,7 +22,7 @@ struct reload {
     struct node *node;
     struct config *config; /* the active configuration */
     int fd;
-    bool reading, pending; /* again: SIGHUP arrived during the read */
+    bool reading, pending; /* pending: SIGHUP arrived during the read */
 
     /* owned by the thread while it reads */
     struct config loaded;
@@ -32,17 +31,15 @@ struct reload {
     struct view_reload status;
 };
 
-/* ---------------------------------------------------------------- in a thread of its own */
+/* ---------------------------------------------------------------- in its own thread */
 
 static void *read_file(void *userdata)
 {
     struct reload *r = userdata;
-    const uint64_t one = 1;
 
     backoff_retry_now(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
-    if (write(r->fd, &one, sizeof one) < 0)
-        errno = 0; /* the counter can't be full */
+    eventfd_write(r->fd, 1);
     return NULL;
 }
 
@@ -118,16 +115,13 @@ static bool warn_needs_restart(struct reload *r, size_t i)
 
 static void log_warnings(const struct reload *r)
 {
-    char quoted[2 * sizeof r->errors.warnings[0]];
-
     for (size_t i = 0; i < r->errors.nonfatal_count; i++)
         log_warning("reload", "The configuration has a flaw", "Fix it and reload", "lease=%s mistake=%s",
-                    r->config->name, log_quote(r->errors.nonfatal[i], quoted, sizeof quoted));
+                    r->config->name, LOG_QUOTE(r->errors.nonfatal[i]));
 
     for (size_t i = 0; i < r->errors.warning_count; i++)
         log_warning("reload", "The configuration has a suspicious value", "Fix it, unless it is intended",
-                    "lease=%s what=%s", r->config->name,
-                    log_quote(r->errors.warnings[i], quoted, sizeof quoted));
+                    "lease=%s what=%s", r->config->name, LOG_QUOTE(r->errors.warnings[i]));
 }
 
 static void apply(struct reload *r)
@@ -169,11 +163,9 @@ static void apply(struct reload *r)
 
 static void log_errors(struct reload *r)
 {
-    char quoted[2 * sizeof r->status.error];
-
     for (size_t i = 0; i < r->errors.count; i++)
         log_error("reload", "The configuration has an error", NULL, "lease=%s mistake=%s", r->config->name,
-                  log_quote(r->errors.list[i], quoted, sizeof quoted));
+                  LOG_QUOTE(r->errors.list[i]));
     log_error("reload", "The reload failed. Nothing has changed", "Fix the file and reload",
               "lease=%s file=%s mistakes=%zu", r->config->name, r->config->file, r->errors.count);
     utf8_copy(r->status.error, sizeof r->status.error, r->errors.list[0]);
@@ -194,9 +186,9 @@ static void start_reading(struct reload *r)
 static void on_read(void *userdata)
 {
     struct reload *r = userdata;
-    uint64_t count;
+    eventfd_t count;
 
-    if (read(r->fd, &count, sizeof count) < 0)
+    if (eventfd_read(r->fd, &count) < 0)
         return;
     r->reading = false;
     r->status.at_s = time(NULL);
@@ -228,21 +220,13 @@ int reload_start(struct node *n, struct config *config)
 
     if (!r)
         return -ENOMEM;
+    n->reload = r; /* never freed: its thread may hang in a read */
     r->node = n;
     r->config = config;
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_read, r);
 
-    if (error >= 0)
-        error = loop_signal(n->loop, SIGHUP, on_hangup, r);
-    if (error >= 0) {
-        n->reload = r; /* never freed: its thread may hang in a read */
-        return 0;
-    }
-    if (r->fd >= 0)
-        close(r->fd);
-    free(r);
-    return error;
+    return error < 0 ? error : loop_signal(n->loop, SIGHUP, on_hangup, r);
 }
 
 const struct view_reload *reload_status(const struct reload *r)

@@ -12,7 +12,7 @@
 struct node;
 struct reload;
 
-/* @config belongs to the node. A reload changes it in the loop's thread. Returns 0 or -errno. */
+/* @config belongs to the node. A reload changes it in the loop's thread. Negative: an errno. */
 int reload_start(struct node *node, struct config *config);
 
 const struct view_reload *reload_status(const struct reload *reload);

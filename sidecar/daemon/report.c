@@ -10,131 +10,65 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-static enum log_level level_of(enum lease_note note)
-{
-    switch (note) {
-    case LEASE_NOTE_ROGUE:
-    case LEASE_NOTE_REGRESSION:
-    case LEASE_NOTE_NO_ROW:
-    case LEASE_NOTE_DUPLICATE:
-    case LEASE_NOTE_UNSTOPPED: return LOG_LEVEL_ERROR;
-    case LEASE_NOTE_START_TIMEOUT:
-    case LEASE_NOTE_NOT_ADOPTED:
-    case LEASE_NOTE_STALLED:
-    case LEASE_NOTE_STALL_TIMEOUT:
-    case LEASE_NOTE_LOST: return LOG_LEVEL_WARNING;
-    case LEASE_NOTE_STALL_ENDED:
-    case LEASE_NOTE_STARTING:
-    case LEASE_NOTE_STARTED:
-    case LEASE_NOTE_ROLE:
-    case LEASE_NOTE_ACQUIRED:
-    case LEASE_NOTE_RELEASED:
-    case LEASE_NOTE_HOLD:
-    case LEASE_NOTE_UNHOLD:
-    case LEASE_NOTE_STOPPED: return LOG_LEVEL_INFO;
-    }
-    return LOG_LEVEL_INFO;
-}
-
-struct meaning {
+/* The notes that are missing here have log lines with more fields. */
+static const struct note_text {
+    enum log_level level;
     const char *msg, *hint;
+} note_texts[LEASE_NOTE_LAST + 1] = {
+    [LEASE_NOTE_ACQUIRED] = {LOG_LEVEL_INFO, "This member has acquired the lease"},
+    [LEASE_NOTE_RELEASED] = {LOG_LEVEL_INFO, "This member has released the lease"},
+    [LEASE_NOTE_LOST] = {LOG_LEVEL_WARNING,
+                         "The lease is lost, and another member may lead. The controller is stopped by force",
+                         "galera-lease history shows who took it"},
+    [LEASE_NOTE_STOPPED] = {LOG_LEVEL_INFO, "The controller has stopped"},
+    [LEASE_NOTE_ROGUE] = {LOG_LEVEL_ERROR,
+                          "A controller runs here although this member does not lead. It is being stopped",
+                          "Find what starts it: an enabled unit, cron, a person"},
+    [LEASE_NOTE_REGRESSION] =
+        {LOG_LEVEL_ERROR,
+         "The database went back to an older epoch. The next start takes an epoch above all known ones",
+         "Find the restore or crash, then run galera-lease alarm ack --lease NAME --reason TEXT"},
+    [LEASE_NOTE_NO_ROW] = {LOG_LEVEL_ERROR, "The row of this lease is gone. No member can lead",
+                           "Find the cause, then run galera-lease init --lease NAME"},
+    [LEASE_NOTE_UNSTOPPED] =
+        {LOG_LEVEL_ERROR,
+         "The stop is not confirmed. The guardian fences the controller before the lease is released",
+         "See the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED},
+    [LEASE_NOTE_HOLD] = {LOG_LEVEL_INFO, "The hold is in effect"},
+    [LEASE_NOTE_UNHOLD] = {LOG_LEVEL_INFO, "The hold has ended"},
+    [LEASE_NOTE_STARTING] =
+        {LOG_LEVEL_INFO,
+         "The controller runs, but check or health_url does not pass yet. It has start_timeout for that"},
+    [LEASE_NOTE_STARTED] = {LOG_LEVEL_INFO, "The controller is healthy"},
+    [LEASE_NOTE_START_TIMEOUT] = {LOG_LEVEL_WARNING,
+                                  "check or health_url did not pass within start_timeout. The controller is "
+                                  "stopped, and another member may lead",
+                                  "See event=controller-output and event=health. If it only needs more time, "
+                                  "raise start_timeout and reload"},
+    [LEASE_NOTE_STALLED] = {LOG_LEVEL_WARNING, "Writes are stalled; this member keeps leading",
+                            "If no schema change or backup is planned, run SHOW PROCESSLIST on every node"},
+    [LEASE_NOTE_STALL_ENDED] = {LOG_LEVEL_INFO, "Writes commit again"},
+    [LEASE_NOTE_STALL_TIMEOUT] =
+        {LOG_LEVEL_WARNING,
+         "Writes have been stalled for stall_timeout. The controller is stopped when the lease runs out",
+         "End the stall. For longer schema changes, raise stall_timeout and reload"},
 };
 
-static struct meaning meaning_of(enum lease_note note)
-{
-    switch (note) {
-    case LEASE_NOTE_ROGUE:
-        return (struct meaning){
-            "A controller runs here although this member does not lead. It is being stopped",
-            "Find what starts it: an enabled unit, cron, a person"};
-    case LEASE_NOTE_REGRESSION:
-        return (struct meaning){
-            "The database went back to an older epoch. The next start takes an epoch above all known ones",
-            "Find the restore or crash, then run galera-lease alarm ack --lease NAME --reason TEXT"};
-    case LEASE_NOTE_NO_ROW:
-        return (struct meaning){"The row of this lease is gone. No member can lead",
-                                "Find the cause, then run galera-lease init --lease NAME"};
-    case LEASE_NOTE_UNSTOPPED:
-        return (struct meaning){
-            "The stop is not confirmed. The guardian fences the controller before the lease is released",
-            "See the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED};
-    case LEASE_NOTE_LOST:
-        return (struct meaning){
-            "The lease is lost, and another member may lead. The controller is stopped by force",
-            "galera-lease history shows who took it"};
-    case LEASE_NOTE_STARTING:
-        return (struct meaning){
-            "The controller runs, but check or health_url does not pass yet. It has start_timeout for that",
-            NULL};
-    case LEASE_NOTE_START_TIMEOUT:
-        return (struct meaning){"check or health_url did not pass within start_timeout. The controller is "
-                                "stopped, and another member may lead",
-                                "See event=controller-output and event=health. If it only needs more time, "
-                                "raise start_timeout and reload"};
-    case LEASE_NOTE_STALLED:
-        return (struct meaning){
-            "Writes are stalled; this member keeps leading",
-            "If no schema change or backup is planned, run SHOW PROCESSLIST on every node"};
-    case LEASE_NOTE_STALL_ENDED: return (struct meaning){"Writes commit again", NULL};
-    case LEASE_NOTE_STALL_TIMEOUT:
-        return (struct meaning){
-            "Writes have been stalled for stall_timeout. The controller is stopped when the lease runs out",
-            "End the stall. For longer schema changes, raise stall_timeout and reload"};
-    case LEASE_NOTE_STARTED: return (struct meaning){"The controller is healthy", NULL};
-    case LEASE_NOTE_ACQUIRED: return (struct meaning){"This member has acquired the lease", NULL};
-    case LEASE_NOTE_RELEASED: return (struct meaning){"This member has released the lease", NULL};
-    case LEASE_NOTE_HOLD: return (struct meaning){"The hold is in effect", NULL};
-    case LEASE_NOTE_UNHOLD: return (struct meaning){"The hold has ended", NULL};
-    case LEASE_NOTE_STOPPED: return (struct meaning){"The controller has stopped", NULL};
-    case LEASE_NOTE_DUPLICATE:
-    case LEASE_NOTE_NOT_ADOPTED:
-    case LEASE_NOTE_ROLE: break; /* they have their own lines */
-    }
-    return (struct meaning){"", NULL};
-}
+/* The history event for a role change; NULL: other notes already cover it. */
+static const char *const role_events[LEASE_ROLES] = {[LEASE_PROMOTING] = "promoting",
+                                                     [LEASE_LEADER] = "leading",
+                                                     [LEASE_DEMOTING] = "demoting",
+                                                     [LEASE_FENCED] = "fenced"};
 
 /* An alarm stays open in the database until an operator acknowledges it. */
 static bool is_alarm(const struct lease_command *c)
 {
-    switch (c->note.note) {
-    case LEASE_NOTE_ROGUE:
-    case LEASE_NOTE_REGRESSION:
-    case LEASE_NOTE_NO_ROW:
-    case LEASE_NOTE_DUPLICATE: return true;
-    case LEASE_NOTE_LOST:
-        return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
-    case LEASE_NOTE_UNSTOPPED:
-    case LEASE_NOTE_ROLE:
-    case LEASE_NOTE_ACQUIRED:
-    case LEASE_NOTE_RELEASED:
-    case LEASE_NOTE_HOLD:
-    case LEASE_NOTE_UNHOLD:
-    case LEASE_NOTE_STARTING:
-    case LEASE_NOTE_STARTED:
-    case LEASE_NOTE_START_TIMEOUT:
-    case LEASE_NOTE_NOT_ADOPTED:
-    case LEASE_NOTE_STALLED:
-    case LEASE_NOTE_STALL_ENDED:
-    case LEASE_NOTE_STALL_TIMEOUT:
-    case LEASE_NOTE_STOPPED: return false;
-    }
-    return false;
-}
+    enum lease_note note = c->note.note;
 
-/* The history event for a role change; NULL: other notes already cover it. */
-static const char *role_event(enum lease_role role)
-{
-    switch (role) {
-    case LEASE_PROMOTING: return "promoting";
-    case LEASE_LEADER: return "leading";
-    case LEASE_DEMOTING: return "demoting";
-    case LEASE_FENCED: return "fenced";
-    case LEASE_BOOT:
-    case LEASE_FOLLOWER:
-    case LEASE_ACQUIRING:
-    case LEASE_ROLES: return NULL;
-    }
-    return NULL;
+    if (note == LEASE_NOTE_LOST)
+        return c->note.reason == LEASE_REASON_TWIN || c->note.reason == LEASE_REASON_ROW_MISSING;
+    return note == LEASE_NOTE_ROGUE || note == LEASE_NOTE_REGRESSION || note == LEASE_NOTE_NO_ROW ||
+           note == LEASE_NOTE_DUPLICATE;
 }
 
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
@@ -152,10 +86,11 @@ static void get_host_names(const struct node *n, char *here, size_t size, const 
 static void fill_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;
-    bool asked = n->requests.id != 0 && (reason == LEASE_REASON_STEP_DOWN ||
-                                         reason == LEASE_REASON_SWITCHOVER || reason == LEASE_REASON_HOLD);
+    bool requested =
+        n->requests.id != 0 && (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
+                                reason == LEASE_REASON_HOLD);
 
-    if (asked)
+    if (requested)
         snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
                  n->requests.current.reason[0] ? ": " : "", n->requests.current.reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
@@ -176,10 +111,9 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
     utf8_sanitise(buf); /* a character may have been cut */
 }
 
-static void log_double(const struct node *n)
+static void log_duplicate(const struct node *n)
 {
-    char here[sizeof n->config->address], quoted_here[2 * sizeof here + 3],
-        quoted_there[2 * sizeof n->members.duplicate_address + 3];
+    char here[sizeof n->config->address];
     const char *there;
 
     get_host_names(n, here, sizeof here, &there);
@@ -188,17 +122,16 @@ static void log_double(const struct node *n)
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
-              n->config->name, n->config->member, log_quote(here, quoted_here, sizeof quoted_here),
-              log_quote(there, quoted_there, sizeof quoted_there));
+              n->config->name, n->config->member, LOG_QUOTE(here), LOG_QUOTE(there));
 }
 
 /* Is this member stopping its controller without a request to do so? */
 static bool is_unplanned_stop(const struct lease_command *c)
 {
-    bool asked = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
-                 c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START;
+    bool requested = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
+                     c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START;
 
-    return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !asked;
+    return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !requested;
 }
 
 static void log_role(const struct node *n, const struct lease_command *c)
@@ -215,12 +148,12 @@ static void log_role(const struct node *n, const struct lease_command *c)
 
 static void log_note(const struct node *n, const struct lease_command *c)
 {
-    const struct meaning m = meaning_of(c->note.note);
+    const struct note_text *text = &note_texts[c->note.note];
 
     if (c->note.note == LEASE_NOTE_ROLE)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
-        log_double(n);
+        log_duplicate(n);
     else if (c->note.note == LEASE_NOTE_NOT_ADOPTED)
         log_warning("not-adopted",
                     "The running controller is not taken over. It is stopped, and the leader starts it",
@@ -229,7 +162,7 @@ static void log_note(const struct node *n, const struct lease_command *c)
                     n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
                     lease_adoption_refusal(&n->lease));
     else
-        log_emit(level_of(c->note.note), lease_note_name(c->note.note), m.msg, m.hint,
+        log_emit(text->level, lease_note_name(c->note.note), text->msg ? text->msg : "", text->hint,
                  "lease=%s member=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
                  lease_reason_name(c->note.reason), c->note.epoch);
 }
@@ -248,7 +181,7 @@ void report_note(struct node *n, const struct lease_command *c)
     char reason[ROWS_TEXT_MAX + 1];
     struct client_event event = {.at_ms = wall_ms(),
                                  .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
-                                 .what = role ? role_event(c->note.role) : lease_note_name(c->note.note),
+                                 .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
                                  .reason = reason,
                                  .alarm = is_alarm(c)};
 

@@ -13,6 +13,7 @@
 #include "daemon/node.h"
 #include "util/clocks.h"
 #include "util/log.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define UNFINISHED_OUTCOME "unknown: the sidecar that had begun it ended; the history tells what came of it"
@@ -127,8 +128,6 @@ void requests_on_read(struct node *n, const struct client_answer *a)
         members_read(n); /* before the claim, so that has_successor() sees current rows */
     if (!q || client_claim(n->client, q->id) < 0)
         return;
-    char who[2 * sizeof q->who + 3], why[2 * sizeof q->reason + 3];
-
     n->requests.id = q->id;
     n->requests.released = false;
     n->requests.current = *q;
@@ -138,8 +137,8 @@ void requests_on_read(struct node *n, const struct client_answer *a)
     /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
              "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
-             (unsigned long long)q->id, action_specs[q->action].verb, log_quote(q->who, who, sizeof who),
-             log_quote(q->reason, why, sizeof why), (unsigned long long)q->epoch);
+             (unsigned long long)q->id, action_specs[q->action].verb, LOG_QUOTE(q->who), LOG_QUOTE(q->reason),
+             (unsigned long long)q->epoch);
 }
 
 static const struct lease_peer *find_peer(const struct lease *l, const char *name)
@@ -160,16 +159,11 @@ static bool is_surely_silent(const struct lease *l, const struct lease_peer *p)
 /* The members that could take the lease now: "m2, m3". */
 static void list_candidates(const struct lease *l, char *buf, size_t size)
 {
-    size_t used = 0;
-
-    snprintf(buf, size, "none");
-    for (uint32_t i = 0; i < l->peer_count && used < size; i++) {
-        const struct lease_peer *p = &l->peers[i];
-
+    buf[0] = '\0';
+    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
         if (p->member.priority != 0 && lease_peer_alive(l, p) &&
             strcmp(p->member.name, l->config.member) != 0)
-            used += (size_t)snprintf(buf + used, size - used, "%s%s", used > 0 ? ", " : "", p->member.name);
-    }
+            strbuf_append(buf, size, "%s%s", buf[0] ? ", " : "", p->member.name);
 }
 
 /*
@@ -180,7 +174,7 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
 static bool refuse_silent(struct node *n, const char *target)
 {
     const struct lease_peer *p = find_peer(&n->lease, target);
-    const struct rows_member *place = client_member_info(n->client, target);
+    const struct rows_member *info = client_member_info(n->client, target);
     char others[ROWS_TEXT_MAX / 2], outcome[ROWS_TEXT_MAX + 1];
 
     if (!p || !is_surely_silent(&n->lease, p))
@@ -188,7 +182,7 @@ static bool refuse_silent(struct node *n, const char *target)
     list_candidates(&n->lease, others, sizeof others);
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
-             place ? place->seen_at : "?", others);
+             info ? info->seen_at : "?", others[0] ? others : "none");
     finish(n, outcome);
     return true;
 }
@@ -204,9 +198,9 @@ static bool has_successor(const struct node *n)
     const struct lease *l = &n->lease;
 
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++) {
-        const struct rows_member *place = client_member_info(n->client, p->member.name);
+        const struct rows_member *info = client_member_info(n->client, p->member.name);
         bool recent =
-            place && place->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
+            info && info->seen_ms <= lease_timing_peer_timeout_ns(&l->config.timing) / LEASE_NS_PER_MS;
         bool ended = memcmp(&p->member.incarnation, &no_nonce, sizeof no_nonce) == 0;
 
         if (strcmp(p->member.name, l->config.member) != 0 && !ended && (lease_peer_alive(l, p) || recent) &&

@@ -18,12 +18,11 @@ bool stall_status_explains(unsigned error)
 static uint64_t holder_beat_ns(const struct node *n)
 {
     const struct lease *l = &n->lease;
-    const struct rows_member *place = client_member_info(n->client, l->row.holder);
+    const struct rows_member *info = client_member_info(n->client, l->row.holder);
 
-    if (!place || !rows_member_has_role(place, "leader") ||
-        place->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
+    if (!info || !rows_member_has_role(info, "leader") || info->seen_ms >= l->now.slow_ns / LEASE_NS_PER_MS)
         return 0;
-    uint64_t written_ns = l->now.slow_ns - place->seen_ms * LEASE_NS_PER_MS;
+    uint64_t written_ns = l->now.slow_ns - info->seen_ms * LEASE_NS_PER_MS;
 
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strcmp(l->peers[i].member.name, l->row.holder) == 0)

@@ -20,7 +20,7 @@
 #define AMPLE_FILES 16
 #define PLAIN       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
-/* ---------------------------------------------------------------- folders */
+/* ---------------------------------------------------------------- directories */
 
 /* Needs no write, so a disk at rest stays at rest. */
 static bool seems_writable(const char *directory)
@@ -36,9 +36,7 @@ static bool seems_writable(const char *directory)
 static bool test_write_fails(const char *option, const char *directory, struct start_problem *ret)
 {
     static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
-    char path[PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/probe", directory);
+    const char *path = FSIO_PATH(directory, "probe");
     int r = fsio_replace(path, text, sizeof text, 0600, true);
 
     unlink(path);
@@ -78,10 +76,9 @@ static bool run_dir_fails(const struct config *c, struct start_problem *ret)
 /* The process hook overwrites its record in place. That works in a full run_dir. */
 static bool has_process_record(const struct config *c)
 {
-    char path[PATH_MAX];
+    const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED);
     struct stat st;
 
-    snprintf(path, sizeof path, "%s/" COMMAND_STARTED, c->run_dir);
     return stat(path, &st) == 0 && st.st_size > 0 && access(path, W_OK) == 0;
 }
 
@@ -99,7 +96,7 @@ static bool hook_file_fails(const char *path, struct start_problem *ret)
            start_problem_set(ret, "the promote hook %s\ncorrect that file", reason);
 }
 
-/* In a folder of hooks, an earlier part may provide a later one. So only the first part counts. */
+/* In a directory of hooks, an earlier part may provide a later one. So only the first part counts. */
 static bool promote_fails(const struct config *c, struct start_problem *ret)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
@@ -122,9 +119,9 @@ static bool command_fails(const struct config *c, struct start_problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");
     size_t length = strspn(line, PLAIN);
-    char conf[PATH_MAX], program[sizeof c->controller_command];
+    const char *conf = FSIO_PATH(c->state_dir, "process.conf");
+    char program[sizeof c->controller_command];
 
-    snprintf(conf, sizeof conf, "%s/process.conf", c->state_dir);
     if (length == 0 || !strchr(" \t", line[length]) || access(conf, F_OK) == 0)
         return false;
     snprintf(program, sizeof program, "%.*s", (int)length, line);

@@ -209,7 +209,7 @@ static void notify_service_manager(struct node *n, const char *why)
 /* run_dir is memory, so this writes to no disk. */
 void status_write(struct node *n)
 {
-    char path[CONFIG_PATH_MAX + 16];
+    const char *path = FSIO_PATH(n->config->run_dir, "status.json");
 
     n->status_due = false;
     collect_details(n, &n->status.view.details);
@@ -218,7 +218,6 @@ void status_write(struct node *n)
     json_auto_t *json = view_json(&n->status.view);
     _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));
 
-    snprintf(path, sizeof path, "%s/status.json", n->config->run_dir);
     int r = text ? fsio_replace(path, text, strlen(text), 0644, false) : 0;
 
     if (r < 0)

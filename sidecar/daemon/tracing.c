@@ -8,6 +8,7 @@
 
 #include "daemon/node.h"
 #include "trace/replay.h"
+#include "util/fsio.h"
 #include "util/log.h"
 
 #define LAST_LINES     12
@@ -127,26 +128,24 @@ static void order_fence(struct node *n)
 static void log_last_steps(const struct node *n)
 {
     struct ring_line lines[LAST_LINES];
-    char text[LAST_WIDTH], quoted[2 * LAST_WIDTH];
+    char text[LAST_WIDTH];
     unsigned count = ring_last(&n->tracing.ring, LAST_LINES, lines);
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
         log_error("assert-trace", "A step before the failed assertion", NULL, "lease=%s line=%s",
-                  n->config->name, log_quote(text, quoted, sizeof quoted));
+                  n->config->name, LOG_QUOTE(text));
     }
     if (n->tracing.current_event && trace_event_print(n->tracing.current_event, text, sizeof text) > 0)
         log_error("assert-trace", "The assertion failed in this step", NULL, "lease=%s line=%s",
-                  n->config->name, log_quote(text, quoted, sizeof quoted));
+                  n->config->name, LOG_QUOTE(text));
 }
 
 static void save(const struct node *n, const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {
         .event = n->tracing.current_event, .expression = expression, .file = file, .line = line};
-    char path[CONFIG_PATH_MAX + 16];
-
-    snprintf(path, sizeof path, "%s/assert.trace", n->config->run_dir);
+    const char *path = FSIO_PATH(n->config->run_dir, "assert.trace");
     int r = ring_save(&n->tracing.ring, &a, path);
 
     if (r < 0)

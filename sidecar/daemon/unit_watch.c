@@ -53,7 +53,6 @@ static void on_message(void *userdata)
 {
     struct node *n = userdata;
     struct unit_watch *w = &n->unit_watch;
-    char quoted[2 * HEALTH_TEXT_SIZE];
     struct message m;
     ssize_t size = read(w->fd, &m, sizeof m);
 
@@ -64,8 +63,7 @@ static void on_message(void *userdata)
     if (m.dead && !w->logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
                     m.stopped_cleanly ? HEALTH_RESTART_HINT : "journalctl -u with the unit's name says why",
-                    "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch,
-                    log_quote(m.text, quoted, sizeof quoted));
+                    "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch, LOG_QUOTE(m.text));
     w->logged = true;
     event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_ENDED,
                                                        .ended = {.left = m.dead, .dead = m.dead}});

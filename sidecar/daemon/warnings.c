@@ -26,17 +26,16 @@ static void check_version(struct node *n, const char *endpoint, const char *vers
 {
     const char *wanted = "";
     enum version_result r = version_check(version, &wanted);
-    char quoted[2 * sizeof n->warnings.versions[0] + 3], text[96];
+    char text[96];
 
-    log_quote(version, quoted, sizeof quoted);
     snprintf(text, sizeof text, "The server is older than %s, and has known bugs that affect leases", wanted);
     if (r == VERSION_OLD)
         log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name,
-                    endpoint, quoted);
+                    endpoint, LOG_QUOTE(version));
     else if (r == VERSION_FOREIGN)
         log_warning("server",
                     "The server is not a known MariaDB version. galera-lease is tested with MariaDB only",
-                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, quoted);
+                    NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, LOG_QUOTE(version));
 }
 
 static void check_schema(struct node *n, const char *endpoint, uint32_t revision)

@@ -13,7 +13,7 @@
 #include "util/clocks.h"
 #include "util/compat.h"
 
-#define POLL_MS 50 /* is_cancelled is asked this often */
+#define POLL_MS 50 /* is_cancelled is called this often */
 
 struct transfer {
     CURL *easy;
@@ -133,7 +133,7 @@ static bool iterate(struct transfer *t, int wait_ms)
     return t->done || curl_multi_poll(t->multi, NULL, 0, wait_ms, NULL) == CURLM_OK;
 }
 
-/* Runs until the transfer ends, the time is over, or the caller gives up. */
+/* Runs until the transfer ends, the time is over, or the caller cancels it. */
 static int run_until_done(struct transfer *t, const struct http_client_request *q, CURLcode *ret_code)
 {
     uint64_t end_ns = clocks_boot_ns() + q->timeout_ns;

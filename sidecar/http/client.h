@@ -18,7 +18,7 @@
 enum http_client_result {
     HTTP_CLIENT_OK = 0,
     HTTP_CLIENT_FAILED,    /* no answer: not reached, out of time, not trusted ... */
-    HTTP_CLIENT_CANCELLED, /* because is_cancelled said so */
+    HTTP_CLIENT_CANCELLED, /* is_cancelled returned true */
 };
 
 struct http_client_request {
@@ -27,7 +27,7 @@ struct http_client_request {
     const char *const *headers;           /* "Name: value" each, then NULL; NULL: none */
     const char *ca_file;                  /* the only trusted CA; NULL or "": the system's CAs */
     uint64_t timeout_ns;                  /* for the whole request */
-    bool (*is_cancelled)(void *userdata); /* asked about twenty times a second; NULL: never */
+    bool (*is_cancelled)(void *userdata); /* called about twenty times a second; NULL: never */
     void *userdata;
 };
 

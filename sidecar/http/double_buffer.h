@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The memory through which the sidecar tells its HTTP process everything. That process can only read it.
+ * The shared memory that has all data for the HTTP process. That process can only read it.
  *
  * Each part has two copies. The writer fills the older one, and then makes it the newer one. The reader
  * copies the newer one, and tries again if the writer has posted meanwhile. So the writer never waits, and a

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Reads the HTTP server's certificate and key every HTTP_RETRY_S, and posts them on the board when they have
- * changed. This is the sidecar's job, because only root may be able to read them. It has a thread, because a
- * disk may hang.
+ * Reads the HTTP server's certificate and key every HTTP_RETRY_S, and writes them to the double buffer when
+ * they have changed. This is the sidecar's job, because only root may be able to read them. It has a thread,
+ * because a disk may hang.
  */
 #include "http/double_buffer.h"
 
@@ -12,7 +12,7 @@ struct keypair {
     char cert[KEYPAIR_FILE_MAX], key[KEYPAIR_FILE_MAX]; /* PEM */
 };
 
-/* Texts and board are the caller's, and must outlive the thread. */
+/* Texts and buffer are the caller's, and must outlive the thread. */
 struct keypair_config {
     const char *cert, *key;
     struct double_buffer *double_buffer;

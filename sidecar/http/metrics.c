@@ -1,6 +1,7 @@
 #include "http/metrics.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "util/macro.h"
 
@@ -18,15 +19,19 @@ static void family(struct metrics *m, const char *name, const char *type, const 
     strbuf_add(m->out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", name, help, name, type);
 }
 
-/* Label values may hold anything: quotes, backslashes and line ends are escaped. */
-static void escaped(struct strbuf *out, const char *text)
+/* Label values may hold anything: quotes, backslashes and line ends are escaped. @name NULL: no label. */
+static void add_label(struct strbuf *out, const char *name, const char *value)
 {
-    for (; *text; text++) {
-        if (*text == '\n')
+    if (!name)
+        return;
+    strbuf_add(out, ",%s=\"", name);
+    for (; *value; value++) {
+        if (*value == '\n')
             strbuf_add(out, "\\n");
         else
-            strbuf_add(out, *text == '"' || *text == '\\' ? "\\%c" : "%c", *text);
+            strbuf_add(out, *value == '"' || *value == '\\' ? "\\%c" : "%c", *value);
     }
+    strbuf_add(out, "\"");
 }
 
 /* Starts a sample with up to two extra labels; NULL: no label. */
@@ -34,16 +39,8 @@ static void sample(struct metrics *m, const char *suffix, const char *label, con
                    const char *label2, const char *value2)
 {
     strbuf_add(m->out, PREFIX "%s%s{lease=\"%s\"", m->name, suffix, m->lease);
-    if (label && value) {
-        strbuf_add(m->out, ",%s=\"", label);
-        escaped(m->out, value);
-        strbuf_add(m->out, "\"");
-    }
-    if (label2 && value2) {
-        strbuf_add(m->out, ",%s=\"", label2);
-        escaped(m->out, value2);
-        strbuf_add(m->out, "\"");
-    }
+    add_label(m->out, label, value);
+    add_label(m->out, label2, value2);
     strbuf_add(m->out, "} ");
 }
 
@@ -62,8 +59,7 @@ static void seconds(struct strbuf *out, uint64_t ns)
 static void number(struct metrics *m, const char *name, const char *type, uint64_t value, const char *help)
 {
     family(m, name, type, help);
-    sample(m, "", NULL, NULL, NULL, NULL);
-    strbuf_add(m->out, "%" PRIu64 "\n", value);
+    labelled(m, NULL, NULL, value);
 }
 
 static void duration(struct metrics *m, const char *name, uint64_t ns, const char *help)
@@ -76,21 +72,14 @@ static void duration(struct metrics *m, const char *name, uint64_t ns, const cha
 static void histogram(struct metrics *m, const struct histogram *h, const char *label, const char *value)
 {
     uint64_t count = 0;
-    char bound[32];
 
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        struct strbuf t;
+        char bound[32] = "+Inf";
 
         count += h->counts[i];
-        strbuf_init(&t, bound, sizeof bound);
-        if (i == HISTOGRAM_BOUNDS)
-            strbuf_add(&t, "+Inf");
-        else
-            strbuf_add(&t, "%g", (double)histogram_bounds_ns[i] / LEASE_NS_PER_S);
-        if (label)
-            sample(m, "_bucket", label, value, "le", bound);
-        else
-            sample(m, "_bucket", "le", bound, NULL, NULL);
+        if (i < HISTOGRAM_BOUNDS)
+            snprintf(bound, sizeof bound, "%g", (double)histogram_bounds_ns[i] / LEASE_NS_PER_S);
+        sample(m, "_bucket", label, value, "le", bound);
         strbuf_add(m->out, "%" PRIu64 "\n", count);
     }
     sample(m, "_sum", label, value, NULL, NULL);
@@ -106,10 +95,8 @@ static void controller(struct metrics *m, const struct view *v)
 {
     family(m, "controller_healthy", "gauge",
            "The last result of health_url for the controller that leads here.");
-    if (v->health != VIEW_HEALTH_UNKNOWN) {
-        sample(m, "", NULL, NULL, NULL, NULL);
-        strbuf_add(m->out, "%d\n", v->health == VIEW_HEALTHY);
-    }
+    if (v->health != VIEW_HEALTH_UNKNOWN)
+        labelled(m, NULL, NULL, v->health == VIEW_HEALTHY);
     family(m, "health_answers_total", "counter", "Answers of health_url by result.");
     labelled(m, "outcome", "healthy", v->counters.healthy);
     labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
@@ -190,12 +177,12 @@ static void write_stalls(struct metrics *m, const struct view *v, const struct v
 /* Alarms are counters, because a scrape could miss a short alarm in a gauge. */
 static void alarms(struct metrics *m, const struct view *v)
 {
-    static const enum lease_note those[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,
+    static const enum lease_note notes[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,
                                             LEASE_NOTE_NO_ROW, LEASE_NOTE_DUPLICATE};
 
     family(m, "alarms_total", "counter", "Alarms that this member raised.");
-    for (size_t i = 0; i < ARRAY_SIZE(those); i++)
-        labelled(m, "alarm", lease_note_name(those[i]), v->counters.alarms[those[i]]);
+    for (size_t i = 0; i < ARRAY_SIZE(notes); i++)
+        labelled(m, "alarm", lease_note_name(notes[i]), v->counters.alarms[notes[i]]);
 }
 
 static void hooks(struct metrics *m, const struct view *v)
@@ -210,7 +197,7 @@ static void hooks(struct metrics *m, const struct view *v)
         labelled(m, "hook", counters_hook_name((enum counters_hook)i), c->hooks[i].failures);
 }
 
-static void safety_net(struct metrics *m, const struct view *v, const struct view_now *now)
+static void guardian_and_loop(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct counters *c = &v->counters;
 
@@ -300,7 +287,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     hooks(&m, v);
     controller(&m, v);
     crashes(&m, &v->details.crash_loop);
-    safety_net(&m, v, now);
+    guardian_and_loop(&m, v, now);
     database(&m, v, now);
     notices(&m, &v->details);
     server(&m, now);

@@ -6,6 +6,7 @@
 
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 
 static const char address_placeholder[] = "{address}", port_placeholder[] = "{port}";
 
@@ -53,32 +54,24 @@ static void split_host_port(const char *text, char *ret_host, size_t size, uint1
 int redirect_url(const char *url, const char *address, uint16_t port, char *buf, size_t size)
 {
     char host[REDIRECT_URL_MAX];
-    size_t used = 0;
+    struct strbuf out;
 
     split_host_port(address, host, sizeof host, &port);
-    const char *bracket = strchr(host, ':') ? "[" : "";
-
     if (host[0] == '\0' || (port == 0 && strstr(url, port_placeholder)))
         return -ENOENT;
     if (!address_ok(host))
         return -EINVAL;
+    strbuf_init(&out, buf, size);
     while (*url) {
-        char part[REDIRECT_URL_MAX] = {*url};
-        size_t step = 1;
-
         if (starts_with(url, address_placeholder)) {
-            snprintf(part, sizeof part, "%s%s%s", bracket, host, bracket[0] ? "]" : "");
-            step = strlen(address_placeholder);
+            strbuf_add(&out, strchr(host, ':') ? "[%s]" : "%s", host);
+            url += strlen(address_placeholder);
         } else if (starts_with(url, port_placeholder)) {
-            snprintf(part, sizeof part, "%u", port);
-            step = strlen(port_placeholder);
+            strbuf_add(&out, "%u", port);
+            url += strlen(port_placeholder);
+        } else {
+            strbuf_add(&out, "%c", *url++);
         }
-        if (used + strlen(part) >= size)
-            return -EINVAL;
-        strcpy(buf + used, part);
-        used += strlen(part);
-        url += step;
     }
-    buf[used] = '\0';
-    return 0;
+    return out.overflow ? -EINVAL : 0;
 }

@@ -84,7 +84,7 @@ static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connec
     return NULL;
 }
 
-/* Lets the request wait for the next turn. The other connections are served meanwhile. */
+/* Lets the request wait for the next iteration. The other connections are served meanwhile. */
 static enum MHD_Result postpone(struct http_server *s, struct MHD_Connection *connection)
 {
     struct slot *slot = slot_of(s, connection);
@@ -276,7 +276,7 @@ int http_server_open(struct http_server *s, const char *cert, const char *key)
     return 0;
 }
 
-/* ---------------------------------------------------------------- turns */
+/* ---------------------------------------------------------------- iterations */
 
 /* How long to wait for something to happen. */
 static int due_ms(struct http_server *s, int timeout_ms)

@@ -15,12 +15,15 @@
 #include "http/handler.h"
 
 #define HTTP_CONNECTIONS_MAX 32
-#define HTTP_MEMORY                                                                                          \
-    ((size_t)16384) /* of one connection: line, headers (browsers send cookies of other ports, too) and      \
-                      reply's headers; longer ones: 431 or 414 */
-#define HTTP_IDLE_NS  (10 * LEASE_NS_PER_S)
-#define HTTP_RETRY_S  5
-#define HTTP_BODY_MAX 262144
+#define HTTP_IDLE_NS         (10 * LEASE_NS_PER_S)
+#define HTTP_RETRY_S         5
+#define HTTP_BODY_MAX        262144
+
+/*
+ * For one connection: the request's line and headers, and the reply's headers. Browsers also send the cookies
+ * of other ports. A longer request gets 431 or 414.
+ */
+#define HTTP_MEMORY ((size_t)16384)
 
 struct http_counts {
     uint64_t requests, connections, dropped;

@@ -16,7 +16,7 @@
 #include "util/format.h"
 
 #define HASH_BYTES    6
-#define DEPTH_MAX     8  /* of nested folders */
+#define DEPTH_MAX     8  /* of nested directories */
 #define HASH_TEXT_MAX 12 /* hex digits of a hash; "unreadable" is shorter */
 
 struct drift {
@@ -177,7 +177,7 @@ static bool is_directory(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Hashes the name and word of each file that matches @pattern. Descends into folders. */
+/* Hashes the name and hash of each file that matches @pattern. Descends into directories. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
 static bool add_matches(const struct drift *d, const char *pattern, char *text, unsigned depth, size_t *count,
                         EVP_MD_CTX *hash)

@@ -3,7 +3,7 @@
  * Hashes the controller's files, to compare them between members. The hash is 48 bits of SHA-256. It leaves
  * out ignored lines. The type of line end and a missing final newline make no difference.
  *
- * A path may also be a folder or a pattern ("/etc/cmon.d/" followed by "*.cnf"). Then one hash covers the
+ * A path may also be a directory or a pattern ("/etc/cmon.d/" followed by "*.cnf"). Then one hash covers the
  * names and contents of all its files.
  *
  * The digest is one line, sorted by path: "/etc/cmon.cnf:0123456789ab,/etc/x:missing". The database compares
@@ -16,7 +16,7 @@
 
 #define DRIFT_FILES_MAX      8
 #define DRIFT_PATTERNS_MAX   16
-#define DRIFT_MATCHES_MAX    1000       /* files under one path that is a pattern or a folder */
+#define DRIFT_MATCHES_MAX    1000       /* files under one path that is a pattern or a directory */
 #define DRIFT_SIZE_MAX       (1u << 20) /* of a file: a bigger one is not compared */
 #define DRIFT_DIGEST_MAX     1023
 #define DRIFT_ENTRY_OVERHEAD 14 /* bytes of an entry in addition to its path */

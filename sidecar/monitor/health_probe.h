@@ -5,20 +5,10 @@
  *
  * Thread: any that may block.
  */
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-struct health_probe {
-    const char *url, *ca_file; /* see http/client.h */
-    const char *text;          /* "" or NULL: any body will do */
-    uint64_t timeout_ns;
-    bool (*is_cancelled)(void *userdata);
-    void *userdata;
-};
+#include "http/client.h"
 
 enum health_probe_result { HEALTH_PROBE_PASSED, HEALTH_PROBE_FAILED, HEALTH_PROBE_CANCELLED };
 
-/* @ret_error: the error message; "" when healthy. */
-enum health_probe_result health_probe_run(const struct health_probe *health_probe, char *ret_error,
-                                          size_t size);
+/* @text: "" if any body will do. @ret_error: "" unless the probe has failed. */
+enum health_probe_result health_probe_run(const struct http_client_request *request, const char *text,
+                                          char *ret_error, size_t size);

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "util/clocks.h"
 #include "util/thread.h"
 
 struct poller {
@@ -14,37 +14,25 @@ struct poller {
     uint64_t interval_ns;
     struct thread thread;
     int fd;
-    bool has_result;
     struct poller_result result;
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
-}
 
 static void poller_thread(void *userdata)
 {
     struct poller *p = userdata;
-    uint64_t one = 1;
 
     thread_lock(&p->thread);
     while (!p->thread.stopping) {
         struct poller_result result = {0};
 
         thread_unlock(&p->thread);
-        uint64_t started_ns = now_ns();
+        uint64_t started_ns = clocks_boot_ns();
 
         p->check(p->userdata, &result);
-        result.took_ns = now_ns() - started_ns;
+        result.took_ns = clocks_boot_ns() - started_ns;
         thread_lock(&p->thread);
         p->result = result;
-        p->has_result = true;
-        if (write(p->fd, &one, sizeof one) < 0)
-            errno = 0; /* already readable */
+        eventfd_write(p->fd, 1);
         thread_sleep(&p->thread, p->interval_ns);
     }
     thread_unlock(&p->thread);
@@ -79,14 +67,11 @@ int poller_fd(const struct poller *p)
 
 bool poller_take(struct poller *p, struct poller_result *ret)
 {
-    uint64_t count;
-    bool has_result;
+    eventfd_t count;
 
     thread_lock(&p->thread);
-    if (read(p->fd, &count, sizeof count) < 0)
-        errno = 0; /* nothing new */
-    has_result = p->has_result;
-    p->has_result = false;
+    bool has_result = eventfd_read(p->fd, &count) == 0;
+
     if (has_result)
         *ret = p->result;
     thread_unlock(&p->thread);

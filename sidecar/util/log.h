@@ -35,6 +35,10 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
 /* @text with quotes around it and everything unprintable replaced, in @buf; returns @buf. */
 const char *log_quote(const char *text, char *buf, size_t size);
 
+/* The same with a buffer that lasts until the end of the block. */
+#define LOG_QUOTE_SIZE  2048
+#define LOG_QUOTE(text) log_quote(text, (char[LOG_QUOTE_SIZE]){""}, LOG_QUOTE_SIZE)
+
 #define log_error(event, ...)   log_emit(LOG_LEVEL_ERROR, event, __VA_ARGS__)
 #define log_warning(event, ...) log_emit(LOG_LEVEL_WARNING, event, __VA_ARGS__)
 #define log_info(event, ...)    log_emit(LOG_LEVEL_INFO, event, __VA_ARGS__)

@@ -109,7 +109,7 @@ static void send_text(int fd, const char *text)
     assert_int_equal(send(fd, text, strlen(text), MSG_NOSIGNAL), strlen(text));
 }
 
-/* All that comes until the other side closes, is silent for @timeout_ms, or has said @last. */
+/* Reads until the server closes, is silent for @timeout_ms, or has sent @last. */
 static const char *read_to(int fd, int timeout_ms, const char *last)
 {
     static char buf[8192];
@@ -243,7 +243,7 @@ static void test_stalled_clients_do_not_block_a_new_one(void **state)
         open += poll(&(struct pollfd){.fd = stalled[i], .events = POLLIN}, 1, 0) == 0;
         close(stalled[i]);
     }
-    /* Most have been closed: the places are few. */
+    /* Most have been closed: there are few slots. */
     assert_in_range(open, 1, HTTP_CONNECTIONS_MAX);
     assert_in_range(last_counts.dropped, MANY - HTTP_CONNECTIONS_MAX, MANY);
     assert_in_range(last_counts.connections, 1, HTTP_CONNECTIONS_MAX + 8);
@@ -281,7 +281,7 @@ static int request_late(void)
     return fd;
 }
 
-/* More requests wait than there are places. Others are answered meanwhile. */
+/* More requests wait than there are slots. Others are answered meanwhile. */
 static void test_postponed_replies_do_not_block_others(void **state)
 {
     int waiting[2 * HTTP_CONNECTIONS_MAX];

@@ -21,7 +21,7 @@ static char root[64];
 static struct config config;
 static struct start_check check;
 
-/* Runs in the test's folder. */
+/* Runs in the test's directory. */
 static void shell(const char *script)
 {
     char line[1024];
@@ -62,7 +62,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* @says NULL: the controller can start. */
+/* @expected NULL: the controller can start. */
 static void expect(const char *expected)
 {
     struct start_problem o = {0};

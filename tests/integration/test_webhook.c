@@ -167,7 +167,7 @@ static void test_status_decides_the_retry(void **state)
     }
 }
 
-/* Port 1 of loopback: nobody listens. The environment's proxy is not asked either. */
+/* No server listens on port 1 of loopback. The environment's proxy must not be used. */
 static void test_refused_connection_is_retried(void **state)
 {
     struct webhook w = {.url = "http://127.0.0.1:1/", .lease = "l", .member = "m", .timeout_ns = 10000 * MS};

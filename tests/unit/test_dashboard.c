@@ -60,7 +60,7 @@ static void add_history(const char *kind, const char *at, const char *member, co
     add_row(&dashboard.history.table, texts);
 }
 
-/* m1 leads, m2 is asked at 2026-01-02 03:04:05. */
+/* m1 leads, and m2 gets the request at 2026-01-02 03:04:05. */
 static int setup(void **state)
 {
     (void)state;

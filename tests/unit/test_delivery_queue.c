@@ -13,7 +13,7 @@
 
 #define MS UINT64_C(1000000)
 
-/* A receiver that does as told. */
+/* A receiver that fails or hangs on demand. */
 struct receiver {
     pthread_mutex_t lock;
     pthread_cond_t change;

@@ -118,7 +118,7 @@ static void test_unusable_file_is_named_as_such(void **state)
     (void)state;
     unlink(path);
     assert_string_equal(file_hash(NULL, 0), "missing");
-    assert_int_equal(mkfifo(path, 0644), 0); /* nobody writes: it must not be waited for */
+    assert_int_equal(mkfifo(path, 0644), 0); /* it has no writer, and must not block */
     assert_string_equal(file_hash(NULL, 0), "unreadable");
     unlink(path);
     write_file(big, DRIFT_SIZE_MAX);
@@ -136,7 +136,7 @@ static void put(const char *name, const char *text)
     assert_int_equal(fsio_replace(full_path, text, strlen(text), 0600, false), 0);
 }
 
-/* Returns the digest of folder/@pattern. */
+/* Returns the digest of directory/@pattern. */
 static const char *pattern_hash(const char *pattern)
 {
     static char digest[DRIFT_DIGEST_MAX + 1];

@@ -164,7 +164,7 @@ static void test_empty_view_answers_503(void **state)
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
         assert_int_equal(get(paths[i]), 503);
     assert_int_equal(get("/metrics"), 200);
-    assert_int_equal(get("/"), 200); /* the page is there, and asks again */
+    assert_int_equal(get("/"), 200); /* the page is static, and polls for its data */
     assert_int_equal(get("/leader/"), 404);
 }
 
@@ -328,7 +328,7 @@ static void test_metrics_show_the_counters(void **state)
     counters_write_answered(c, LEASE_RESULT_OK, 2 * S + 2 * LEASE_NS_PER_MS);
     counters_write_sent(c, LEASE_WRITE_RENEW, 4 * S);
     counters_write_timed_out(c);
-    counters_write_answered(c, LEASE_RESULT_OK, 9 * S); /* nobody waits for it */
+    counters_write_answered(c, LEASE_RESULT_OK, 9 * S); /* after its timeout */
     counters_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
     counters_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
     counters_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
