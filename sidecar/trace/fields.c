@@ -64,6 +64,7 @@ static bool is_omitted(const struct field *f, const void *at)
     return f->kind == FIELD_STRUCT || (f->kind != FIELD_ENUM && memcmp(at, &zero, sizes[f->kind]) == 0);
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): the tables are constant, and nest three deep */
 void fields_print(struct strbuf *line, const struct field *fields, const void *from)
 {
     for (const struct field *f = fields; f && f->name; f++) {
@@ -223,6 +224,7 @@ static void parse_field(struct field_parser *p, const struct field *f, void *to)
     skip(p, length);
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): as in fields_print() */
 bool fields_parse_one(struct field_parser *p, const struct field *fields, void *to)
 {
     for (const struct field *f = fields; f && f->name; f++) {
