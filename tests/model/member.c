@@ -300,6 +300,34 @@ static bool discover_old_sidecar(struct world *w, unsigned i)
     return true;
 }
 
+static bool inject_fault(struct world *w, unsigned i, enum fault fault)
+{
+    struct host *h = &w->hosts[i];
+    bool able = h->alive && !h->paused;
+
+    switch ((unsigned)fault) {
+    case FAULT_PAUSE:
+        if (!able || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
+            return false;
+        h->paused = true;
+        return true;
+    case FAULT_DISK:
+        if (!able || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
+            return false;
+        saved(w, i, false);
+        return true;
+    case FAULT_STEP_DOWN:
+    case FAULT_SWITCHOVER:
+    case FAULT_STOP: return able && operator_request(w, i, fault);
+    case FAULT_KILL:
+    case FAULT_BOTH:
+    case FAULT_BOTH_PERMANENT:
+    case FAULT_REBOOT:
+    case FAULT_DISK_LOST: return h->alive && kill_sidecar(w, i, fault);
+    default: return false;
+    }
+}
+
 bool member_act(struct world *w, struct action a)
 {
     unsigned i = a.host;
@@ -345,25 +373,6 @@ bool member_act(struct world *w, struct action a)
             return false;
         power_off(h, false);
         return true;
-    case MOVE_FAULT + FAULT_PAUSE:
-        if (!able || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
-            return false;
-        h->paused = true;
-        return true;
-    case MOVE_FAULT + FAULT_DISK:
-        if (!able || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
-            return false;
-        saved(w, i, false);
-        return true;
-    case MOVE_FAULT + FAULT_STEP_DOWN:
-    case MOVE_FAULT + FAULT_SWITCHOVER:
-    case MOVE_FAULT + FAULT_STOP: return able && operator_request(w, i, (enum fault)(a.move - MOVE_FAULT));
-    case MOVE_FAULT + FAULT_KILL:
-    case MOVE_FAULT + FAULT_BOTH:
-    case MOVE_FAULT + FAULT_BOTH_PERMANENT:
-    case MOVE_FAULT + FAULT_REBOOT:
-    case MOVE_FAULT + FAULT_DISK_LOST:
-        return h->alive && kill_sidecar(w, i, (enum fault)(a.move - MOVE_FAULT));
-    default: return false;
+    default: return a.move >= MOVE_FAULT && inject_fault(w, i, (enum fault)(a.move - MOVE_FAULT));
     }
 }

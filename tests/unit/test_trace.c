@@ -88,6 +88,70 @@ static void row(struct lease_row *r)
     r->pulse = random_number();
 }
 
+static void random_start(struct lease_event *e)
+{
+    e->start = (struct lease_saved_state){.epoch_seen = random_number(),
+                                          .epoch = random_number(),
+                                          .remaining_ns = random_number(),
+                                          .unfinished = random_below(2),
+                                          .rebooted = random_below(2)};
+    nonce(e->start.nonce.bytes);
+    nonce(e->start.next.bytes);
+    nonce(e->start.incarnation.bytes);
+    e->start.adopt = random_below(2);
+}
+
+static void random_probe(struct lease_event *e)
+{
+    e->probe.id = (uint32_t)random_number();
+    e->probe.endpoint = (uint32_t)random_number();
+    e->probe.ok = random_below(2);
+    e->probe.instance = random_number();
+    e->probe.view = random_number();
+    e->probe.size = (uint32_t)random_number();
+}
+
+static void random_members(struct trace_event *t, struct lease_event *e)
+{
+    e->members.list = t->members;
+    e->members.count = random_below(4);
+    for (size_t i = 0; i < e->members.count; i++) {
+        struct lease_member *m = &t->members[i];
+
+        m->name[0] = 'm'; /* a member needs a name */
+        name(m->name + 1 - (m->name[1] != 0));
+        nonce(m->incarnation.bytes);
+        m->heartbeat = random_number();
+        m->epoch_seen = random_number();
+        m->priority = (uint32_t)random_number();
+        m->drifted = random_below(2);
+        m->reads_pulse = random_below(2);
+        m->name[0] = 'm';
+        m->name[LEASE_NAME_MAX] = '\0';
+    }
+}
+
+static void random_settings(struct lease_event *e)
+{
+    e->settings.priority = (uint32_t)random_number();
+    e->settings.restarts = (uint32_t)random_number();
+    e->settings.check_failures = (uint32_t)random_number();
+    e->settings.restart_window_ns = random_number();
+    e->settings.start_timeout_ns = random_number();
+    e->settings.stop_timeout_ns = random_number();
+    e->settings.stall_timeout_ns = random_number();
+}
+
+static void random_read(struct lease_event *e)
+{
+    e->read.op = (uint32_t)random_number();
+    e->read.result = random_below(5);
+    e->read.non_primary = random_below(2);
+    e->read.instance = random_number();
+    e->read.instance_up_ns = random_number();
+    row(&e->read.row);
+}
+
 static void random_event(struct trace_event *t)
 {
     struct lease_event *e = &t->event;
@@ -98,38 +162,14 @@ static void random_event(struct trace_event *t)
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     nonce(e->entropy);
     switch (e->type) {
-    case LEASE_EVENT_START:
-        e->start = (struct lease_saved_state){.epoch_seen = random_number(),
-                                              .epoch = random_number(),
-                                              .remaining_ns = random_number(),
-                                              .unfinished = random_below(2),
-                                              .rebooted = random_below(2)};
-        nonce(e->start.nonce.bytes);
-        nonce(e->start.next.bytes);
-        nonce(e->start.incarnation.bytes);
-        e->start.adopt = random_below(2);
-        break;
-    case LEASE_EVENT_READ:
-        e->read.op = (uint32_t)random_number();
-        e->read.result = random_below(5);
-        e->read.non_primary = random_below(2);
-        e->read.instance = random_number();
-        e->read.instance_up_ns = random_number();
-        row(&e->read.row);
-        break;
+    case LEASE_EVENT_START: random_start(e); break;
+    case LEASE_EVENT_READ: random_read(e); break;
     case LEASE_EVENT_WRITE:
         e->write.op = (uint32_t)random_number();
         e->write.result = random_below(5);
         e->write.denied = random_below(2);
         break;
-    case LEASE_EVENT_PROBE:
-        e->probe.id = (uint32_t)random_number();
-        e->probe.endpoint = (uint32_t)random_number();
-        e->probe.ok = random_below(2);
-        e->probe.instance = random_number();
-        e->probe.view = random_number();
-        e->probe.size = (uint32_t)random_number();
-        break;
+    case LEASE_EVENT_PROBE: random_probe(e); break;
     case LEASE_EVENT_HOOK:
         e->hook.id = (uint32_t)random_number();
         e->hook.result = random_below(3);
@@ -142,24 +182,7 @@ static void random_event(struct trace_event *t)
         e->saved.id = (uint32_t)random_number();
         e->saved.ok = random_below(2);
         break;
-    case LEASE_EVENT_MEMBERS:
-        e->members.list = t->members;
-        e->members.count = random_below(4);
-        for (size_t i = 0; i < e->members.count; i++) {
-            struct lease_member *m = &t->members[i];
-
-            m->name[0] = 'm'; /* a member needs a name */
-            name(m->name + 1 - (m->name[1] != 0));
-            nonce(m->incarnation.bytes);
-            m->heartbeat = random_number();
-            m->epoch_seen = random_number();
-            m->priority = (uint32_t)random_number();
-            m->drifted = random_below(2);
-            m->reads_pulse = random_below(2);
-            m->name[0] = 'm';
-            m->name[LEASE_NAME_MAX] = '\0';
-        }
-        break;
+    case LEASE_EVENT_MEMBERS: random_members(t, e); break;
     case LEASE_EVENT_REQUEST:
         e->request.kind = random_below(3);
         e->request.id = random_number();
@@ -168,15 +191,7 @@ static void random_event(struct trace_event *t)
         name(e->request.target);
         break;
     case LEASE_EVENT_FITNESS: e->fitness.fit = random_below(2); break;
-    case LEASE_EVENT_SETTINGS:
-        e->settings.priority = (uint32_t)random_number();
-        e->settings.restarts = (uint32_t)random_number();
-        e->settings.check_failures = (uint32_t)random_number();
-        e->settings.restart_window_ns = random_number();
-        e->settings.start_timeout_ns = random_number();
-        e->settings.stop_timeout_ns = random_number();
-        e->settings.stall_timeout_ns = random_number();
-        break;
+    case LEASE_EVENT_SETTINGS: random_settings(e); break;
     case LEASE_EVENT_HEALTH:
         e->health.epoch = random_below(100);
         e->health.healthy = random_below(2);
