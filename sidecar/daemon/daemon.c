@@ -214,6 +214,7 @@ static void end_run(struct node *n)
     status_write(n);
     notifications_end(&n->notifications);
     monitors_end(&n->monitors);
+    fitness_end(&n->fitness);
     http_child_end(n);
     flush_writes(n);
     tracing_end(&n->tracing);

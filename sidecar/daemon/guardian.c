@@ -157,7 +157,7 @@ static void leave_without_watchdog(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (!n->monitors.watchdog_missing || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
+    if (!n->fitness.watchdog_missing || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
         n->lease.role != LEASE_LEADER || n->lease.handover.active)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,

@@ -76,6 +76,7 @@ static void run_steps(void *userdata)
             continue;
         hooks_after_step(n);
         monitors_after_step(n);
+        fitness_after_step(n);
         members_after_step(n);
         unit_watch_after_step(n);
         stall_status_after_step(n);
@@ -135,7 +136,7 @@ static void on_saved(void *userdata)
 
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
-            monitors_on_save_error(n);
+            fitness_on_save_error(n);
             errors_set_last(n, "state file: %s", strerror(-error));
             if (!errors_logged_recently(n, n->errors.last)) /* the write is retried */
                 log_error(
@@ -281,7 +282,7 @@ static void on_client(void *userdata)
     struct node *n = userdata;
 
     client_dispatch(n->client);
-    monitors_check_endpoint(n);
+    fitness_check_endpoint(n);
 }
 
 static void on_heartbeat_timer(void *userdata)
@@ -301,7 +302,7 @@ static void on_tick(void *userdata)
     struct node *n = userdata;
 
     client_tick(n->client, clocks_boot_ns());
-    monitors_check_endpoint(n);
+    fitness_check_endpoint(n);
     status_tick(n);
     http_child_tick(n);
     guardian_tick(n);
@@ -344,7 +345,7 @@ static void on_guardian_report(void *userdata)
 
     if (!guardian_read_report(n))
         return;
-    monitors_check_watchdog(n);
+    fitness_check_watchdog(n);
     run_steps(n);
     if (!page_fencing(n->guardian.page))
         return;
@@ -378,6 +379,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     loop_after_callback(n->loop, run_steps, n);
     controller_watch_init(n);
     notifications_start(n);
+    fitness_start(n);
     monitors_start(n);
     status_init(n);
     http_child_init(n);

@@ -13,6 +13,7 @@
 #include "daemon/crashes.h"
 #include "daemon/errors.h"
 #include "daemon/event_queue.h"
+#include "daemon/fitness.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
@@ -83,6 +84,7 @@ struct node {
     struct warnings warnings;
     struct notifications notifications;
     struct monitors monitors;
+    struct fitness fitness;
     struct counters counters;
     struct http_child http_child;
     struct tracing tracing;

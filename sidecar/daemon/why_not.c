@@ -64,7 +64,7 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     }
     if (status != LEASE_STATUS_UNFIT)
         return why;
-    monitors_unfit_reason(n, buf, size);
+    fitness_unfit_reason(n, buf, size);
     utf8_sanitise(buf);
     return buf;
 }
@@ -94,8 +94,8 @@ const char *why_not_action(const struct node *n, char *buf, size_t size)
         return "";
     if (advice)
         return advice;
-    if (status == LEASE_STATUS_UNFIT && monitors_remedy(n))
-        return monitors_remedy(n);
+    if (status == LEASE_STATUS_UNFIT && fitness_remedy(n))
+        return fitness_remedy(n);
     if (status == LEASE_STATUS_STOPPED)
         return BAR_START_ADVICE;
     if (status == LEASE_STATUS_RETIRED)

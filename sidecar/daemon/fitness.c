@@ -1,0 +1,244 @@
+#include "daemon/fitness.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+#include "util/utf8.h"
+
+#define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
+
+/* R14: an adoption starts nothing, and its refusal would stop a running controller. */
+static bool start_blocked(const struct node *n)
+{
+    const struct fitness *f = &n->fitness;
+
+    return (f->start_awaited_ns != 0 || f->start_problem.reason[0]) && n->lease.adoption.until_fast_ns == 0;
+}
+
+static bool is_fit(const struct node *n)
+{
+    const struct fitness *f = &n->fitness;
+    bool prechecked = !n->config->precheck[0] || (f->has_precheck_result && f->prechecked.good);
+
+    return prechecked && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n);
+}
+
+/* Tells the core whether this member may be elected. */
+static void report_fitness(struct node *n)
+{
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = is_fit(n)}};
+
+    n->fitness.reported_fit = e.fitness.fit;
+    event_queue_push(&n->events, &e);
+    n->heartbeat_due = true; /* fitness affects the ranking */
+    n->status_due = true;
+}
+
+void fitness_after_step(struct node *n)
+{
+    if (clocks_boot_ns() >= n->fitness.start_awaited_ns)
+        n->fitness.start_awaited_ns = 0;
+    if (!n->lease.exited && is_fit(n) != n->fitness.reported_fit)
+        report_fitness(n);
+}
+
+void fitness_check_endpoint(struct node *n)
+{
+    struct fitness *f = &n->fitness;
+    const char *reason = client_unreachable_reason(n->client),
+               *endpoint = config_controller_endpoint(n->config);
+
+    if (reason && !reason[0])
+        return; /* not tested yet */
+    if (f->endpoint_checked && f->endpoint_reachable == !reason)
+        return;
+    if (reason)
+        log_warning("reach",
+                    n->lease.role == LEASE_LEADER
+                        ? "The controller's database node does not answer. This member keeps the lease, but "
+                          "cannot be elected again until the node answers"
+                        : "The controller's database node does not answer. This member does not compete for "
+                          "the lease",
+                    "Check that node", "lease=%s member=%s controller_endpoint=%s may_lead=no why=%s",
+                    n->config->name, n->config->member, endpoint, LOG_QUOTE(reason));
+    else if (f->endpoint_checked) /* do not log a good first answer */
+        log_info("reach", "The controller's database node answers", NULL,
+                 "lease=%s member=%s controller_endpoint=%s may_lead=yes", n->config->name, n->config->member,
+                 endpoint);
+    f->endpoint_checked = true;
+    f->endpoint_reachable = !reason;
+    report_fitness(n);
+}
+
+void fitness_check_watchdog(struct node *n)
+{
+    bool watchdog_missing = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
+
+    if (watchdog_missing == n->fitness.watchdog_missing)
+        return;
+    n->fitness.watchdog_missing = watchdog_missing;
+    report_fitness(n);
+}
+
+void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
+{
+    const struct fitness *f = &n->fitness;
+    const char *reason = client_unreachable_reason(n->client);
+
+    if (reason && !reason[0])
+        snprintf(buf, size, "It has not asked the database node that its controller uses yet.");
+    else if (reason)
+        snprintf(buf, size, "The database node that its controller uses does not answer: %s: %s",
+                 config_controller_endpoint(n->config), reason);
+    else if (f->watchdog_missing)
+        snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
+                 n->config->watchdog_device, guardian_watchdog_fault(n));
+    else if (fitness_remedy(n))
+        snprintf(buf, size, ROWS_CANNOT_START "%s.", f->start_problem.reason);
+    else if (start_blocked(n))
+        snprintf(buf, size, "It has not checked yet whether its controller can start.");
+    else
+        snprintf(buf, size, "Its precheck does not let it lead: %s",
+                 f->has_precheck_result ? f->prechecked.text : "it has not answered yet");
+}
+
+const char *fitness_remedy(const struct node *n)
+{
+    const struct fitness *f = &n->fitness;
+
+    return f->start_problem.reason[0] && !f->watchdog_missing && !client_unreachable_reason(n->client)
+               ? f->start_problem.remedy
+               : NULL;
+}
+
+/* ---------------------------------------------------------------- precheck */
+
+static void keep_first_line(void *userdata, const char *line)
+{
+    struct poller_result *result = userdata;
+
+    if (result->text[0] == '\0')
+        snprintf(result->text, sizeof result->text, "%s", line);
+}
+
+/* Runs in the poller's thread. Reads only data that never changes while the sidecar runs. */
+static void run_precheck(void *userdata, struct poller_result *ret)
+{
+    const struct node *n = userdata;
+    const struct config *c = n->config;
+    struct hook_facts facts = hooks_facts(n);
+    struct hook_spec spec =
+        hooks_spec(n, HOOK_PRECHECK, c->precheck, n->cgroups.precheck, c->timing.check_budget_ns);
+    enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
+
+    ret->good = outcome == HOOK_OK;
+    if (outcome == HOOK_TIMED_OUT)
+        snprintf(ret->text, sizeof ret->text, "no answer within check_budget");
+    else if (outcome == HOOK_NOT_RUN)
+        snprintf(ret->text, sizeof ret->text, "it cannot be run");
+    else if (ret->text[0] == '\0')
+        snprintf(ret->text, sizeof ret->text, "it failed and said nothing");
+}
+
+static void on_precheck(void *userdata)
+{
+    struct node *n = userdata;
+    struct fitness *f = &n->fitness;
+    struct poller_result result;
+
+    if (!poller_take(f->precheck, &result))
+        return;
+    counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.good, result.took_ns);
+    bool changed = !f->has_precheck_result || result.good != f->prechecked.good ||
+                   (!result.good && strcmp(result.text, f->prechecked.text) != 0);
+
+    f->prechecked = result;
+    f->has_precheck_result = true;
+    if (!changed)
+        return;
+    if (result.good)
+        log_info("precheck", "The precheck hook passed", NULL, "lease=%s member=%s may_lead=yes",
+                 n->config->name, n->config->member);
+    else
+        log_warning("precheck", "The precheck hook failed. This member cannot be elected", NULL,
+                    "lease=%s member=%s may_lead=no why=%s", n->config->name, n->config->member,
+                    LOG_QUOTE(result.text));
+    report_fitness(n);
+}
+
+/* ---------------------------------------------------------------- start check */
+
+/* Runs in the poller's thread. */
+static void run_start_check(void *userdata, struct poller_result *ret)
+{
+    struct node *n = userdata;
+    struct start_problem problem = {0};
+
+    ret->good = !start_check_run(&n->fitness.start_check, n->config, &problem);
+    if (!ret->good)
+        snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
+}
+
+static void log_start_problem(const struct node *n)
+{
+    const struct start_problem *problem = &n->fitness.start_problem;
+
+    if (!problem->reason[0])
+        log_info("startable", "The controller can start on this host again", NULL,
+                 "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
+    else
+        log_warning("startable",
+                    n->lease.role == LEASE_LEADER
+                        ? "The controller could not start on this host again. This member keeps leading, but "
+                          "cannot be elected again"
+                        : "The controller cannot start on this host. This member cannot be elected",
+                    problem->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name,
+                    n->config->member, LOG_QUOTE(problem->reason));
+}
+
+static void on_start_check(void *userdata)
+{
+    struct node *n = userdata;
+    struct fitness *f = &n->fitness;
+    struct poller_result result;
+    struct start_problem problem = {0};
+
+    if (!poller_take(f->start, &result))
+        return;
+    start_problem_set(&problem, "%s", result.text);
+    utf8_sanitise(problem.reason);
+    utf8_sanitise(problem.remedy);
+    f->start_awaited_ns = 0;
+    bool changed = strcmp(problem.reason, f->start_problem.reason) != 0;
+
+    f->start_problem = problem;
+    if (changed)
+        log_start_problem(n);
+    if (changed || is_fit(n) != f->reported_fit)
+        report_fitness(n);
+}
+
+void fitness_on_save_error(struct node *n)
+{
+    atomic_store(&n->fitness.start_check.save_failed, true);
+}
+
+/* ---------------------------------------------------------------- start and end */
+
+void fitness_start(struct node *n)
+{
+    n->fitness.start_awaited_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
+    monitors_start_poller(n, "start", run_start_check, on_start_check, &n->fitness.start);
+    if (n->config->precheck[0])
+        monitors_start_poller(n, "precheck", run_precheck, on_precheck, &n->fitness.precheck);
+}
+
+void fitness_end(struct fitness *f)
+{
+    if (f->start && poller_end(f->start, MONITORS_END_NS))
+        start_check_free(&f->start_check);
+    if (f->precheck)
+        poller_end(f->precheck, MONITORS_END_NS);
+}

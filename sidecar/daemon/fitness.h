@@ -1,0 +1,37 @@
+#pragma once
+/*
+ * Decides whether this member may be elected (R9, R11), and reports that to the core. It needs its
+ * controller's database node, a required watchdog, a passed precheck hook and a passed start check.
+ */
+#include "daemon/start_check.h"
+#include "monitor/poller.h"
+
+struct node;
+
+struct fitness {
+    bool watchdog_missing;                     /* a watchdog is required, and cannot be used */
+    bool endpoint_checked, endpoint_reachable; /* does the database node that the controller uses answer? */
+    struct poller *precheck;                   /* NULL: none is configured */
+    struct poller_result prechecked;           /* the last result */
+    bool has_precheck_result;
+    bool reported_fit; /* as last reported to the core */
+
+    struct poller *start;
+    struct start_check start_check;     /* belongs to that poller */
+    uint64_t start_awaited_ns;          /* its first result is awaited until then; 0: no longer */
+    struct start_problem start_problem; /* its last result */
+};
+
+void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */
+void fitness_end(struct fitness *fitness);
+
+void fitness_after_step(struct node *node);
+void fitness_check_endpoint(struct node *node); /* after a database answer or a tick */
+void fitness_check_watchdog(struct node *node); /* after a report of the guardian */
+void fitness_on_save_error(struct node *node);  /* the state file could not be written */
+
+/* Why this member cannot be elected: one sentence. */
+void fitness_unfit_reason(const struct node *node, char *buf, size_t size);
+
+/* What to do if the controller cannot start here; NULL: it can, or another reason comes first. */
+const char *fitness_remedy(const struct node *node);
