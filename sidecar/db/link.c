@@ -105,13 +105,11 @@ bool link_ignore_error(struct worker_result *result)
 /* Reads one result set. NULL: it is too large, memory ran out, or the connection broke. */
 static struct table *fetch(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
 {
-    struct table *table = calloc(1, sizeof(*table));
-    size_t columns = mysql_num_fields(res);
+    struct table *table = table_new(mysql_num_fields(res));
     MYSQL_ROW row;
 
-    if (!table || columns == 0 || columns > TABLE_COLUMNS_MAX)
-        return table_free(table);
-    table->columns = columns;
+    if (!table)
+        return NULL;
     while ((row = mysql_fetch_row(res)))
         if (!table_add_row(table, row, mysql_fetch_lengths(res)))
             return table_free(table);

@@ -41,6 +41,15 @@ bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *r
     return text && strlen(text) <= U64_DIGITS_MAX && parse_u64(text, ret_value) == 0;
 }
 
+struct table *table_new(size_t columns)
+{
+    struct table *table = columns > 0 && columns <= TABLE_COLUMNS_MAX ? calloc(1, sizeof *table) : NULL;
+
+    if (table)
+        table->columns = columns;
+    return table;
+}
+
 bool table_add_row(struct table *table, char *const *values, const unsigned long *sizes)
 {
     if (table->rows >= TABLE_ROWS_MAX)

@@ -37,6 +37,9 @@ const char *table_string(const struct table *table, size_t row, size_t column);
 /* false: not there, or not a plain decimal number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);
 
+/* NULL: no columns, too many, or no memory. */
+struct table *table_new(size_t columns);
+
 /* Copies a row. False: a limit is exceeded, or memory ran out. The table must then be freed. */
 bool table_add_row(struct table *table, char *const *values, const unsigned long *sizes);
 
