@@ -21,7 +21,7 @@ exe_guardian = executable('galera-lease-guardian', 'main.c', 'orphan.c', 'watchd
 
 # This directory is the libexec_dir of a build tree, so it has the shipped hooks too.
 build_libexecdir = meson.current_build_dir()
-run_command('ln', '-sfn', meson.project_source_root() / 'hooks', build_libexecdir / 'hooks', check: true)
+run_command('ln', '-sfn', build_hooksdir, build_libexecdir / 'hooks', check: true)
 exe_unit = executable('galera-lease-unit',
   '../libexec/unit_check.c', '../libexec/unit_main.c', '../libexec/unit_start.c', '../libexec/unit_stop.c',
   dependencies: units_dep, install: true, install_dir: pkglibexecdir)

@@ -6,7 +6,7 @@ from lab import Lab
 from observer import Observer
 from order import Order
 from released import LATEST
-from sidecars import BINARY, BUILD, LIBEXEC, ROOT, Group, wait_for
+from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, Group, wait_for
 
 TTL_S = 6.0
 PROMOTE_S = 6.0
@@ -48,7 +48,7 @@ class World:
     def _equip(self, member, options):
         hook = member.dir / "hook"
         hook.write_text(HOOK.format(dir=member.dir))
-        (member.dir / "hooks").symlink_to(ROOT / "hooks")
+        (member.dir / "hooks").symlink_to(HOOK_DIR)
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
         member.command = f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} {self.group.lease} {options}".strip(
@@ -62,7 +62,7 @@ class World:
             binary, libexec = prefix / "bin/galera-lease", prefix / "libexec/galera-lease"
             hooks, trace = libexec / "hooks", None  # only the build that wrote a trace can replay it
         else:
-            binary, libexec, hooks, trace = BINARY, LIBEXEC, ROOT / "hooks", member.dir / "trace"
+            binary, libexec, hooks, trace = BINARY, LIBEXEC, HOOK_DIR, member.dir / "trace"
         (member.dir / "hooks.new").symlink_to(hooks)
         (member.dir / "hooks.new").replace(member.dir / "hooks")
         member.binary, member.trace, member.options["libexec_dir"] = binary, trace, str(libexec)

@@ -2,9 +2,9 @@
 import os
 
 import pytest
-from program import ROOT, run
+from program import HOOK_DIR, run
 
-HOOK = str(ROOT / "hooks/process")
+HOOK = str(HOOK_DIR / "process")
 NAME_RULE = "is not a valid name: 1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or '-'"
 DURATION_RULE = 'is not a duration: write whole numbers with ms, s, m, h or d, like "20s" or "1m30s"'
 PRIVATE_RULE = (

@@ -7,7 +7,7 @@ test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: f
 
 test('hook_process', executable('test_hook_process', 'test_hook_process.c',
     dependencies: [hook_dep, dep_cmocka]),
-  env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': source_root / 'hooks/process'},
+  env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': build_hooksdir / 'process'},
   depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]),
   suite: 'integration', timeout: 60, priority: first)
@@ -23,7 +23,7 @@ test('start_check', executable('test_start_check', 'test_start_check.c', include
   suite: 'integration')
 test('units', executable('test_units', 'units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c',
     include_directories: inc_tests, dependencies: [units_dep, dep_cmocka]),
-  env: {'HOOK': source_root / 'hooks/systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
+  env: {'HOOK': build_hooksdir / 'systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
   depends: exe_unit, suite: 'integration', timeout: 90)
 
 # The cases of these unit tests that need root.

@@ -8,6 +8,7 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
+HOOK_DIR = BUILD / "hooks"
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
@@ -17,7 +18,7 @@ os.environ["ASAN_OPTIONS"] = f'{os.environ.get("ASAN_OPTIONS", "")}:detect_leaks
 
 # Everything that must be there, on line 1; what a test adds begins on line 2.
 VALID_CONFIG = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demote = "HOOK"; fence = "HOOK"; '
-        'check = "HOOK"; member = "m";\n').replace("HOOK", str(ROOT / "hooks/process"))
+        'check = "HOOK"; member = "m";\n').replace("HOOK", str(HOOK_DIR / "process"))
 
 
 def run(*args, timeout=20):

@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import pytest
-from program import BUILD, ROOT
+from program import BUILD, HOOK_DIR
 
 RUNNING, STOPPED = 0, 3
 DASH, BASH = "dash", "bash --posix"  # what /bin/sh is on most hosts
@@ -78,7 +78,7 @@ class Host:
             "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"), "GALERA_LEASE_RUNDIR": str(self.dir),
             "GALERA_LEASE_STATEDIR": str(self.dir), "GALERA_LEASE_BUDGET_MS": "3000"}
         # kills what the hook runs, too
-        command = ["timeout", "-s", "KILL", "20", *shell.split(), str(ROOT / "hooks" / self.name)]
+        command = ["timeout", "-s", "KILL", "20", *shell.split(), str(HOOK_DIR / self.name)]
         done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, check=False)
         return done.returncode, done.stdout.replace(str(self.conf), "CONF").replace(str(self.dir), "DIR")
@@ -130,7 +130,7 @@ def each(fixture, cases):
 
 
 def cases_of(forms, for_each_hook):
-    """All hooks share the code that reads the file (tests/lint/check-hooks), so one hook is enough for most
+    """All hooks share the code that reads the file (hooks/conf.sh), so one hook is enough for most
     forms."""
     return [(hook, form) for form in forms for hook in (VALID_CONFIG if form in for_each_hook else ["floating-ip"])]
 
@@ -370,7 +370,7 @@ def test_program_is_found_through_link(tmp_path):
     hooks = tmp_path / "libexec/hooks"
     hooks.mkdir(parents=True)
     shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", hooks.parent)
-    (tmp_path / "link").symlink_to(shutil.copy(ROOT / "hooks/process", hooks))
+    (tmp_path / "link").symlink_to(shutil.copy(HOOK_DIR / "process", hooks))
     facts = {"HOOK": "check", "NAME": "cmon", "MEMBER": "node1", "RUNDIR": tmp_path, "STATEDIR": tmp_path}
     environment = {f"GALERA_LEASE_{name}": value for name, value in facts.items()}
     assert subprocess.run([tmp_path / "link"], env=environment, check=False).returncode == STOPPED

@@ -13,7 +13,7 @@ import tempfile
 import time
 
 import pytest
-from program import BINARY, BUILD, VALID_CONFIG, ROOT, needs_root
+from program import BINARY, BUILD, HOOK_DIR, VALID_CONFIG, needs_root
 
 pytestmark = needs_root
 
@@ -44,7 +44,7 @@ class Sidecar:
     def __init__(self, directory):
         self.dir, self.process, self.tls = directory, None, False
         shutil.copy(BINARY, directory)
-        shutil.copy(ROOT / "hooks/process", directory)
+        shutil.copy(HOOK_DIR / "process", directory)
         for name in ("guardian", "launch", "process"):
             shutil.copy(BUILD / f"sidecar/guardian/galera-lease-{name}", directory)
         (directory / "password").write_text(SECRET)
@@ -52,7 +52,7 @@ class Sidecar:
 
     def start(self, *prefix, more="", user=0):
         (self.dir / "conf").write_text(
-            VALID_CONFIG.replace(str(ROOT / "hooks"), str(self.dir)) + more +
+            VALID_CONFIG.replace(str(HOOK_DIR), str(self.dir)) + more +
             f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
             f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n')
         for path in (self.dir, *self.dir.iterdir()):

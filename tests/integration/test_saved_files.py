@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from inputs import check, config_text, mkdir, write
-from program import BINARY, BUILD, VALID_CONFIG, ROOT, run
+from program import BINARY, BUILD, HOOK_DIR, VALID_CONFIG, run
 
 # ---- a configuration
 
@@ -410,7 +410,7 @@ def test_hook_configuration_is_checked_once(directory, form):
         (directory / "process.conf").write_bytes(data)
     hooks = mkdir(directory / "hooks", 0o755)
     write(hooks / "10-own", 0o755, text="#!/bin/sh\necho must not run\nexit 1\n")
-    write(hooks / "20-process", 0o755, text=(ROOT / "hooks/process").read_text())
+    write(hooks / "20-process", 0o755, text=(HOOK_DIR / "process").read_text())
     every = {name: '"DIR/hooks"' for name in ("promote", "demote", "fence", "check")}
     more = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
     assert check(directory, config_text(**every, **more)) == (code, [message] if message else [])

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from sidecars import ROOT, TICKER, boottime_ns, wait_for
+from sidecars import HOOK_DIR, TICKER, boottime_ns, wait_for
 
 BOOT_ID = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
 ADOPTION_HOOK = """#!/bin/sh
@@ -31,7 +31,7 @@ def adoptable_controller(group):
         environment = os.environ | {"GALERA_LEASE_EPOCH": "0"}
         started.append(subprocess.Popen(["flock", "-F", lock, TICKER, ticks], env=environment))
         wait_for("the controller", ticks.exists, 5)
-        hook.write_text(ADOPTION_HOOK.format(lock=lock, pid=started[-1].pid, process=ROOT / "hooks/process"))
+        hook.write_text(ADOPTION_HOOK.format(lock=lock, pid=started[-1].pid, process=HOOK_DIR / "process"))
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
         member.run.mkdir()

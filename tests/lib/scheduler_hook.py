@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
-from sidecars import ROOT
+from sidecars import HOOK_DIR
 
-SCHEDULER_HOOK = ROOT / "hooks/event-scheduler"
+SCHEDULER_HOOK = HOOK_DIR / "event-scheduler"
 
 
 @pytest.fixture

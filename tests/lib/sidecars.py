@@ -12,6 +12,7 @@ from freezer import freeze
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build"))
 BINARY = BUILD / "sidecar/cli/galera-lease"
+HOOK_DIR = BUILD / "hooks"
 LIBEXEC = BUILD / "sidecar/guardian"
 TICKER = BUILD / "tests/lib/ticker"
 # With an older Connector/C, sidecars refuse TCP without TLS.
@@ -82,7 +83,7 @@ class Sidecar:
         self.command = f"{TICKER} {self.ticks}" + (f" --late {LATE_MS}" if LATE_MS else "")
         self.endpoints = None  # its own node's socket, then the others
         self.options = {"ttl": "6s", "check_interval": "500ms", "restarts": 0, "stop_timeout": "3s"} | options
-        self.hook = {h: str(ROOT / "hooks/process") for h in ("promote", "demote", "fence", "check")}
+        self.hook = {h: str(HOOK_DIR / "process") for h in ("promote", "demote", "fence", "check")}
 
     def times(self):
         """The default values of the time options. Empty with derived_times."""

@@ -10,7 +10,7 @@ import tempfile
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from sidecars import BINARY, LIBEXEC, ROOT, wait_for  # noqa: E402
+from sidecars import BINARY, HOOK_DIR, LIBEXEC, wait_for  # noqa: E402
 
 REASON = ("--reason", "a test")
 VERBS = [("list",), ("check",), ("history",), ("step-down", *REASON), ("switchover", "--to", "m2", *REASON),
@@ -55,7 +55,7 @@ def server(request):
 def config(request, server, tmp_path):
     (tmp_path / "password").write_text("secret\n")
     (tmp_path / "password").chmod(0o600)
-    hooks = "".join(f'{hook} = "{ROOT}/hooks/process";\n' for hook in ("promote", "demote", "fence", "check"))
+    hooks = "".join(f'{hook} = "{HOOK_DIR}/process";\n' for hook in ("promote", "demote", "fence", "check"))
     (tmp_path / "process.conf").write_text('COMMAND="/bin/sleep 600"\n')
     (tmp_path / "x.conf").write_text(
         f'name = "x"; endpoints = ("{server[0][request.param]}"); user = "lease";\n'

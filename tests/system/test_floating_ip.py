@@ -6,9 +6,9 @@ import subprocess
 import pytest
 
 from lab import sh
-from sidecars import ROOT, wait_for
+from sidecars import HOOK_DIR, ROOT, wait_for
 
-HOOK = ROOT / "hooks/floating-ip"
+HOOK = HOOK_DIR / "floating-ip"
 RUNNING, STOPPED = 0, 3
 
 
@@ -192,7 +192,7 @@ def test_address_moves_with_leader(three, tmp_path):
             directory = m.dir / f"{kind}.d"
             directory.mkdir()
             (directory / "10-floating-ip").symlink_to(HOOK)
-            (directory / "20-process").symlink_to(ROOT / "hooks/process")
+            (directory / "20-process").symlink_to(HOOK_DIR / "process")
             m.hook[kind] = str(directory)
         (m.state / "floating-ip.conf").write_text(f'ADDRESS="{address}/24"\nINTERFACE="eth0"\n')
         m.start()

@@ -75,7 +75,7 @@ def test_released_sidecar_works_with_new_hook(group, release, cgroup):
 def test_new_sidecar_works_with_released_hook(group, release):
     member = group.add(1, restarts=3)
     copy = member.dir / "process"
-    copy.write_text(release.source("hooks/process"))
+    copy.write_text((release.tree() / PREFIX / "hooks/process").read_text())
     copy.chmod(0o755)
     member.hook = dict.fromkeys(member.hook, str(copy))
     group.init().start()

@@ -50,7 +50,7 @@ unit_tests = {
   'service': {'deps': [util_dep]},
   'setup': {'deps': [cli_dep]},
   'shipped': {'deps': [hook_dep],
-    'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': source_root / 'hooks'},
+    'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},
     'depends': [exe_launch, exe_process]},
   'state': {'deps': [state_dep],
     'sources': ['state/main.c', 'state/fixture.c', 'state/text.c', 'state/disk.c', 'state/saver.c',

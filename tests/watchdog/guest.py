@@ -13,7 +13,7 @@ import subprocess
 import threading
 import time
 
-from sidecars import BINARY, BUILD, LIBEXEC, ROOT, TICKER, wait_for
+from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TICKER, wait_for
 
 BASE_MODULES = ("watchdog", "e1000", "loop", "crc16", "mbcache", "jbd2", "crc32c_generic", "ext4")
 Q35 = ("-M", "q35", "-global", "ICH9-LPC.noreboot=false")
@@ -120,7 +120,7 @@ class Guest:
         # hooks/process needs the GNU tools; busybox's shell prefers its own
         for program in ("/bin/sh", "/bin/grep", "/bin/sed"):
             self.put_program(program, program)
-        self.put(ROOT / "hooks/process", "/opt/hooks/process")
+        self.put(HOOK_DIR / "process", "/opt/hooks/process")
         for module in MODULES:
             self.put(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
         self.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
