@@ -10,6 +10,7 @@
 #include "db/bar.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/utf8.h"
 
 /* Avoids the view of alarms: in an older schema it is slow with a long history. */
@@ -90,13 +91,9 @@ static int print_list(const struct cli_options *o, const struct config *config)
 /* On a terminal each list replaces the previous list. Otherwise the lists are appended. */
 static void print_header(const struct config *config)
 {
-    struct timespec now;
-    struct tm utc;
-    char text[32];
+    char text[FORMAT_TIME_SIZE];
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &utc);
-    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &utc);
+    format_utc(time(NULL), "%F %T", text);
     printf("%s%s at %s (UTC)\n", isatty(STDOUT_FILENO) ? "\033[H\033[J" : "", config->name, text);
     fflush(stdout);
 }

@@ -12,6 +12,7 @@
 #include "http/view_json.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
@@ -62,12 +63,10 @@ static void print_reload(const json_t *r)
     const json_t *waiting = json_object_get(r, "waits_for_restart");
     const char *error = status_file_text(r, "mistake");
     time_t at = (time_t)number_of(r, "at");
-    char names[STATUS_TEXT_MAX] = "", when[32];
-    struct tm tm;
+    char names[STATUS_TEXT_MAX] = "", when[FORMAT_TIME_SIZE];
 
-    if (at <= 0 || !gmtime_r(&at, &tm))
+    if (at <= 0 || !format_utc(at, "%FT%TZ", when)[0])
         return;
-    strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
     print_line("reloaded:", "%s%s%s", when, error[0] ? " REFUSED, nothing changed: " : "", error);
     for (size_t i = 0; i < json_array_size(waiting); i++) {
         const char *name = json_string_value(json_array_get(waiting, i));

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "daemon/node.h"
+#include "util/clocks.h"
 #include "util/log.h"
 #include "util/utf8.h"
 
@@ -167,19 +168,11 @@ static void log_note(const struct node *n, const struct lease_command *c)
                  lease_reason_name(c->note.reason), c->note.epoch);
 }
 
-static uint64_t wall_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 void report_note(struct node *n, const struct lease_command *c)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     char reason[ROWS_TEXT_MAX + 1];
-    struct client_event event = {.at_ms = wall_ms(),
+    struct client_event event = {.at_ms = clocks_wall_ms(),
                                  .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
                                  .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
                                  .reason = reason,

@@ -4,11 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "db/client.h"
 #include "db/pulse.h"
 #include "db/replication.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
@@ -299,14 +299,9 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
 /* A UTC literal, independent of the connection's time zone. */
 static void add_time(struct strbuf *s, uint64_t at_ms)
 {
-    time_t seconds = (time_t)(at_ms / 1000);
-    char text[32];
-    struct tm tm;
+    char text[FORMAT_TIME_SIZE];
 
-    if (!gmtime_r(&seconds, &tm) || strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &tm) == 0)
-        strbuf_add(s, "UTC_TIMESTAMP(3)");
-    else
-        strbuf_add(s, "'%s.%03u'", text, (unsigned)(at_ms % 1000));
+    strbuf_add(s, "'%s'", format_utc_ms(at_ms, ' ', text));
 }
 
 /* IGNORE: the event may already be stored, if the answer to an earlier try was lost. */

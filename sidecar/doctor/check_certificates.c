@@ -2,6 +2,7 @@
 #include <time.h>
 
 #include "doctor/check.h"
+#include "util/format.h"
 
 #define WARN_S (INT64_C(14) * 86400)
 
@@ -28,14 +29,11 @@ static const struct {
 
 static void check_expiry(const struct doctor_certificate *c, int64_t now, struct findings *f)
 {
-    time_t expires = (time_t)c->expires;
-    char date[32] = "";
-    struct tm tm;
+    char date[FORMAT_TIME_SIZE];
 
     if (c->expires - now > WARN_S)
         return;
-    if (gmtime_r(&expires, &tm))
-        strftime(date, sizeof date, "%F %R UTC", &tm);
+    format_utc((time_t)c->expires, "%F %R UTC", date);
     findings_add(f, FINDING_WARN, "certificate", c->path, uses[c->use].fix, "%s%s%s %s on %s: %s%s",
                  uses[c->use].name, c->subject[0] ? " " : "", c->subject,
                  c->expires > now ? "expires" : "expired", date, c->expires > now ? "after that, " : "",

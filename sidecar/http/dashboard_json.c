@@ -1,18 +1,17 @@
 /* The JSON of the dashboard. Markup in user texts is passed on: code that shows them must escape it. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "db/member_status.h"
 #include "db/reason.h"
 #include "http/dashboard.h"
 #include "http/view_json.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
 #define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
-#define TIME_MAX   32
 
 /* Columns of statement_history(). */
 enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
@@ -35,16 +34,6 @@ static json_t *text_json(const char *text)
 
     utf8_copy(clean, sizeof clean, text);
     return json_string(clean);
-}
-
-/* As the database prints it, in UTC. */
-static void time_text(uint64_t at_ms, char buf[TIME_MAX])
-{
-    time_t s = (time_t)(at_ms / 1000);
-    struct tm utc;
-    size_t n = gmtime_r(&s, &utc) ? strftime(buf, TIME_MAX, "%Y-%m-%d %H:%M:%S", &utc) : 0;
-
-    snprintf(buf + n, TIME_MAX - n, ".%03u", (unsigned)(at_ms % 1000));
 }
 
 /* Seconds since then; null: never. */
@@ -211,7 +200,7 @@ static json_t *alarms_json(const struct context *s)
 }
 
 struct event {
-    char at[TIME_MAX];
+    char at[FORMAT_TIME_SIZE];
     uint64_t number;
     json_t *json; /* owned */
 };
@@ -254,7 +243,7 @@ static json_t *events_json(const struct context *s)
     for (size_t i = 0; list && i < s->history_rows && count < CLIENT_HISTORY_MAX; i++) {
         if (!is_kind(t, i, "event"))
             continue;
-        snprintf(list[count].at, TIME_MAX, "%s", table_text(t, i, AT));
+        snprintf(list[count].at, FORMAT_TIME_SIZE, "%s", table_text(t, i, AT));
         table_u64(t, i, NUMBER, &list[count].number);
         list[count++].json = row_json(t, i);
     }
@@ -267,7 +256,7 @@ static json_t *events_json(const struct context *s)
                                      [REASON] = own->reason,
                                      [WHO] = ""};
 
-        time_text(own->at_ms, e->at);
+        format_utc_ms(own->at_ms, ' ', e->at);
         if (is_stored(s, e->at, own->what))
             continue;
         e->number = UINT64_MAX - i;
@@ -292,9 +281,9 @@ static json_t *hold_json(const struct context *s)
                              text_json(table_text(t, i, REASON)));
     if (s->v->hold_left_ns == 0)
         return json_null();
-    char until[TIME_MAX];
+    char until[FORMAT_TIME_SIZE];
 
-    time_text(((uint64_t)s->now->wall_s + s->v->hold_left_ns / LEASE_NS_PER_S) * 1000, until);
+    format_utc_ms(((uint64_t)s->now->wall_s + s->v->hold_left_ns / LEASE_NS_PER_S) * 1000, ' ', until);
     return json_pack("{s:s, s:s}", "until", until, "reason", "");
 }
 
@@ -326,10 +315,10 @@ static json_t *dashboard_object(const struct context *s)
 {
     const char *unhealthy = view_unhealthy_reason(s->v, s->now), *state = lease_state(s);
     bool held = view_is_leader(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
-    char at[TIME_MAX], url[REDIRECT_URL_MAX];
+    char at[FORMAT_TIME_SIZE], url[REDIRECT_URL_MAX];
     json_t *root = json_object();
 
-    time_text((uint64_t)s->now->wall_s * 1000, at);
+    format_utc_ms((uint64_t)s->now->wall_s * 1000, ' ', at);
     at[strlen("2026-01-02 03:04:05")] = '\0';
     json_object_set_new(root, "lease", json_string(s->v->site.lease));
     json_object_set_new(root, "member", json_string(s->v->site.member));

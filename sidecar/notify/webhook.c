@@ -7,29 +7,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "http/client.h"
 #include "util/format.h"
+#include "util/strbuf.h"
 
 #define BODY_VERSION 1
 
-static void format_at(uint64_t at_ms, char *buf, size_t size)
-{
-    time_t seconds = (time_t)(at_ms / 1000);
-    struct tm utc;
-    char date[32];
-
-    gmtime_r(&seconds, &utc);
-    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(buf, size, "%s.%03uZ", date, (unsigned)(at_ms % 1000));
-}
-
 char *webhook_body(const struct webhook *w, const struct notice *n)
 {
-    char at[48];
+    char at[FORMAT_TIME_SIZE + 1];
 
-    format_at(n->at_ms, at, sizeof at);
+    format_utc_ms(n->at_ms, 'T', at);
+    strbuf_append(at, sizeof at, "Z");
     json_t *body = json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:I, s:s}", "version",
                              BODY_VERSION, "lease", w->lease, "member", w->member, "event", n->what, "from",
                              n->from, "role", n->role, "reason", n->reason, "epoch", (json_int_t)n->epoch,

@@ -15,6 +15,7 @@
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 
 /* Version 2 adds the line "next" at the end. Without a next nonce, we write version 1. */
 #define TITLE       "galera-lease state "
@@ -63,18 +64,18 @@ size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID
 {
     static const struct lease_nonce zero_nonce;
     char nonce[2 * LEASE_NONCE_SIZE + 1], next[2 * LEASE_NONCE_SIZE + 1];
+    struct strbuf text;
     bool has_next = memcmp(&r->next, &zero_nonce, sizeof zero_nonce) != 0;
 
     format_hex(r->nonce.bytes, sizeof r->nonce.bytes, nonce);
     format_hex(r->next.bytes, sizeof r->next.bytes, next);
-    int n = snprintf(ret_text, STATE_TEXT_MAX, STATE_FORMAT, has_next ? '2' : '1', boot, r->epoch_seen, nonce,
-                     r->epoch, r->remaining_ns, r->at.boot_ns, r->at.raw_ns, r->at.mono_ns);
-
+    strbuf_init(&text, ret_text, STATE_TEXT_MAX);
+    strbuf_add(&text, STATE_FORMAT, has_next ? '2' : '1', boot, r->epoch_seen, nonce, r->epoch,
+               r->remaining_ns, r->at.boot_ns, r->at.raw_ns, r->at.mono_ns);
     if (has_next)
-        n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "next %s\n", next);
-    n += snprintf(ret_text + n, STATE_TEXT_MAX - (size_t)n, "sum %016" PRIx64 "\n",
-                  hash_bytes(HASH_INIT, ret_text, (size_t)n));
-    return (size_t)n;
+        strbuf_add(&text, "next %s\n", next);
+    strbuf_add(&text, "sum %016" PRIx64 "\n", hash_bytes(HASH_INIT, ret_text, text.length));
+    return text.length;
 }
 
 static int damaged_or_other(const char *text, size_t length)

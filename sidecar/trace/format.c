@@ -8,6 +8,7 @@
 #include "core_digest.h"
 #include "trace/fields.h"
 #include "util/build_version.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
@@ -66,15 +67,13 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
                         const struct lease *state, char *buf, size_t size)
 {
     struct trace_header h = {.format = FORMAT_VERSION, .reason = reason, .dropped = dropped};
-    time_t now = time(NULL);
     struct strbuf line;
-    struct tm tm;
 
     own_digest(&h.core);
     snprintf(h.version, sizeof h.version, "%s", build_version);
     snprintf(h.lease, sizeof h.lease, "%s", lease);
     snprintf(h.member, sizeof h.member, "%s", state->config.member);
-    strftime(h.utc, sizeof h.utc, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm));
+    format_utc(time(NULL), "%FT%TZ", h.utc);
     strbuf_init(&line, buf, size);
     strbuf_add(&line, "segment");
     fields_print(&line, header, &h);

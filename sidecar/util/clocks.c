@@ -28,6 +28,11 @@ uint64_t clocks_boot_ns(void)
     return read_clock(CLOCK_BOOTTIME);
 }
 
+uint64_t clocks_wall_ms(void)
+{
+    return read_clock(CLOCK_REALTIME) / NS_PER_MS;
+}
+
 uint64_t clocks_until_ns(uint64_t deadline_ns)
 {
     return sub_u64(deadline_ns, clocks_boot_ns());

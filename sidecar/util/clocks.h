@@ -51,6 +51,9 @@ static inline struct timespec clocks_timespec(uint64_t ns)
 /* A handled signal ends the sleep early. */
 void clocks_sleep(uint64_t ns);
 
+/* Wall time since 1970, only for time stamps. */
+uint64_t clocks_wall_ms(void);
+
 /* One instant in terms that another process of the same boot understands. */
 struct clocks_instant {
     uint64_t boot_ns, raw_ns, mono_ns;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "util/clocks.h"
 
@@ -31,6 +32,23 @@ const char *format_text(char *buf, size_t size, const char *format, ...)
     vsnprintf(buf, size, format, args);
     va_end(args);
     return buf;
+}
+
+const char *format_utc(time_t seconds, const char *format, char ret[FORMAT_TIME_SIZE])
+{
+    struct tm tm;
+
+    if (!gmtime_r(&seconds, &tm) || strftime(ret, FORMAT_TIME_SIZE, format, &tm) == 0)
+        ret[0] = '\0';
+    return ret;
+}
+
+const char *format_utc_ms(uint64_t ms, char separator, char ret[FORMAT_TIME_SIZE])
+{
+    size_t length = strlen(format_utc((time_t)(ms / 1000), separator == 'T' ? "%FT%T" : "%F %T", ret));
+
+    snprintf(ret + length, FORMAT_TIME_SIZE - length, ".%03u", (unsigned)(ms % 1000));
+    return ret;
 }
 
 static void encode_hex(const char *digits, const uint8_t *bytes, size_t count, char *buf)

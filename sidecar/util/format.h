@@ -1,7 +1,10 @@
 #pragma once
-/* Values as text, in the forms that parse.h reads. */
+/* Values as text. */
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
+
+#define FORMAT_TIME_SIZE 32
 
 /* Writes the shortest exact text of @ns: "1500ms", "20s". */
 const char *format_duration(uint64_t ns, char *buf, size_t size);
@@ -13,6 +16,12 @@ __attribute__((format(printf, 3, 4))) const char *format_text(char *buf, size_t 
 /* The same, in memory that lasts until the end of the enclosing block. */
 #define FORMAT_DURATION(ns) format_duration(ns, (char[32]){""}, 32)
 #define FORMAT(size, ...)   format_text((char[size]){""}, size, __VA_ARGS__)
+
+/* strftime() in UTC. Returns @ret, which is empty if @seconds is out of range. */
+const char *format_utc(time_t seconds, const char *format, char ret[FORMAT_TIME_SIZE]);
+
+/* "2026-01-31 12:00:00.250" in UTC, with @separator (' ' or 'T') before the hour. Returns @ret. */
+const char *format_utc_ms(uint64_t ms, char separator, char ret[FORMAT_TIME_SIZE]);
 
 /* @buf has room for 2 * @count + 1 bytes. */
 void format_hex(const uint8_t *bytes, size_t count, char *buf);

@@ -9,10 +9,11 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
@@ -77,15 +78,10 @@ static bool write_line(const char *line, size_t length)
 
 static bool to_stderr(enum log_level level, const char *event, const char *message)
 {
-    char line[LINE_MAX_BYTES + 128];
-    struct timespec now;
-    struct tm tm;
+    char line[LINE_MAX_BYTES + 128], now[FORMAT_TIME_SIZE];
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &tm);
-    snprintf(line, sizeof line, "ts=%04d-%02d-%02dT%02d:%02d:%02d.%03ldZ level=%s event=%s %s\n",
-             tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec,
-             now.tv_nsec / 1000000, level_names[level], event, message);
+    snprintf(line, sizeof line, "ts=%sZ level=%s event=%s %s\n", format_utc_ms(clocks_wall_ms(), 'T', now),
+             level_names[level], event, message);
     return write_line(line, strlen(line));
 }
 

@@ -1,0 +1,61 @@
+/* Strings at the limit of their buffer. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <errno.h>
+
+#include <cmocka.h>
+
+#include "util/strbuf.h"
+
+static void test_overflow_drops_all_later_pieces(void **state)
+{
+    char buf[6];
+    struct strbuf b;
+
+    (void)state;
+    strbuf_init(&b, buf, sizeof buf);
+    strbuf_add(&b, "%d", 123);
+    assert_int_equal(strbuf_end(&b), 3);
+    strbuf_add(&b, "456");
+    strbuf_add(&b, "7");
+    strbuf_add_hex(&b, (const uint8_t[]){0xab}, 1);
+    assert_int_equal(strbuf_end(&b), -ENOSPC);
+    assert_string_equal(buf, "123");
+}
+
+static void test_hex_needs_room_for_the_nul(void **state)
+{
+    static const uint8_t bytes[] = {0xab, 0x01};
+    char buf[5];
+    struct strbuf b;
+
+    (void)state;
+    strbuf_init(&b, buf, 5);
+    strbuf_add_hex(&b, bytes, 2);
+    assert_string_equal(buf, "ab01");
+    strbuf_init(&b, buf, 4);
+    strbuf_add_hex(&b, bytes, 2);
+    assert_int_equal(strbuf_end(&b), -ENOSPC);
+}
+
+static void test_append_truncates(void **state)
+{
+    char buf[6] = "123";
+
+    (void)state;
+    strbuf_append(buf, sizeof buf, "%d", 456);
+    assert_string_equal(buf, "12345");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_overflow_drops_all_later_pieces),
+        cmocka_unit_test(test_hex_needs_room_for_the_nul),
+        cmocka_unit_test(test_append_truncates),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
