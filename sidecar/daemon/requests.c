@@ -20,6 +20,8 @@
 
 #define SLOW_POLL_FACTOR 4 /* poll less often while renewals announce the requests */
 
+static void requests_poll(void *userdata);
+
 static bool accepts_requests(const struct node *n)
 {
     return (n->lease.role == LEASE_LEADER || n->lease.role == LEASE_PROMOTING) && !n->lease.handover.active;
@@ -104,7 +106,7 @@ static void poll_in(struct node *n, unsigned polls)
     loop_timer_inexact(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
 }
 
-void requests_poll(void *userdata)
+static void requests_poll(void *userdata)
 {
     struct node *n = userdata;
 

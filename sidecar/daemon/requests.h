@@ -18,14 +18,13 @@ struct requests {
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
         REQUEST_EXECUTED
     } state;
-    uint64_t executed_ns;                /* when it was acted on, by clocks_boot_ns() */
-    uint64_t announced_ns;               /* when a renewal's answer last said whether there is a request */
+    uint64_t executed_ns;                /* when it was executed, by clocks_boot_ns() */
+    uint64_t announced_ns;               /* when a renewal last reported whether there is a request */
     bool none_unfinished;                /* every request that a previous sidecar claimed has an outcome */
     uint64_t hold_id;                    /* the request behind the current hold */
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
-void requests_poll(void *node);
 void requests_on_renewal(struct node *node, const struct client_answer *answer); /* of a write of the lease */
 void requests_on_read(struct node *node, const struct client_answer *answer);
 void requests_on_claim(struct node *node, const struct client_answer *answer);

@@ -15,6 +15,7 @@
 
 #include "notify/webhook.h"
 #include "http/client.h"
+#include "util/clocks.h"
 
 #define MS UINT64_C(1000000)
 
@@ -29,14 +30,6 @@ static const struct notice notice = {.number = 7,
                                      .from = "promoting",
                                      .role = "leader",
                                      .reason = "free \"\\\n"};
-
-static uint64_t now_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 * MS + (uint64_t)t.tv_nsec;
-}
 
 static int start_receiver(void **state)
 {
@@ -184,11 +177,11 @@ static void test_refused_connection_is_retried(void **state)
 static void test_hanging_receiver_times_out(void **state)
 {
     char error[WEBHOOK_ERROR_MAX + 1];
-    uint64_t start = now_ns();
+    uint64_t start = clocks_boot_ns();
 
     (void)state;
     assert_int_equal(deliver("/hang", 300 * MS, NULL, error), DELIVERY_RETRY);
-    assert_true(now_ns() - start >= 250 * MS && now_ns() - start < 3000 * MS);
+    assert_true(clocks_boot_ns() - start >= 250 * MS && clocks_boot_ns() - start < 3000 * MS);
     assert_non_null(strstr(error, "timed out"));
 }
 
@@ -197,7 +190,7 @@ static uint64_t cancel_at_ns;
 static bool is_cancelled(void *userdata)
 {
     (void)userdata;
-    return now_ns() >= cancel_at_ns;
+    return clocks_boot_ns() >= cancel_at_ns;
 }
 
 static void test_hanging_delivery_can_be_cancelled(void **state)
@@ -205,9 +198,9 @@ static void test_hanging_delivery_can_be_cancelled(void **state)
     char error[WEBHOOK_ERROR_MAX + 1];
 
     (void)state;
-    cancel_at_ns = now_ns() + 200 * MS;
+    cancel_at_ns = clocks_boot_ns() + 200 * MS;
     assert_int_equal(deliver("/hang", 3600000 * MS, is_cancelled, error), DELIVERY_RETRY);
-    assert_true(now_ns() - cancel_at_ns < 2000 * MS);
+    assert_true(clocks_boot_ns() - cancel_at_ns < 2000 * MS);
     assert_string_equal(error, "the sidecar ended meanwhile");
 }
 

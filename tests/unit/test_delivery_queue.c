@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "notify/delivery_queue.h"
+#include "util/clocks.h"
 
 #define MS UINT64_C(1000000)
 
@@ -23,14 +24,6 @@ struct receiver {
     bool hang;
     unsigned failed_number, failed_tries;
 };
-
-static uint64_t now_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 * MS + (uint64_t)t.tv_nsec;
-}
 
 static enum delivery_result deliver(void *userdata, const struct notice *notice)
 {
@@ -132,7 +125,7 @@ static void test_failed_delivery_is_retried(void **state)
 {
     struct delivery_queue *c = start_queue(4, 20 * MS);
     struct delivery_queue_counts counts;
-    uint64_t dropped, start = now_ns();
+    uint64_t dropped, start = clocks_boot_ns();
 
     (void)state;
     receiver.failures = 3;
@@ -140,7 +133,7 @@ static void test_failed_delivery_is_retried(void **state)
     put(c, 1, &dropped);
     put(c, 2, &dropped);
     wait_tries(5);
-    assert_true(now_ns() - start >= (20 + 40 + 80) * MS);
+    assert_true(clocks_boot_ns() - start >= (20 + 40 + 80) * MS);
     assert_int_equal(receiver.seen[3], 1); /* the second waits for the first */
     assert_int_equal(receiver.seen[4], 2);
     do
@@ -191,7 +184,7 @@ static void test_hanging_receiver_does_not_block_the_sender(void **state)
     receiver.hang = true;
     put(c, 1, &dropped);
     wait_tries(1);
-    uint64_t start = now_ns();
+    uint64_t start = clocks_boot_ns();
 
     for (uint64_t i = 2; i <= DELIVERY_QUEUE_MAX + 1; i++)
         assert_false(put(c, i, &dropped));
@@ -199,7 +192,7 @@ static void test_hanging_receiver_does_not_block_the_sender(void **state)
         assert_true(put(c, DELIVERY_QUEUE_MAX + 2 + i, &dropped));
         assert_int_equal(dropped, 2 + i); /* the oldest that waits, never the one under way */
     }
-    assert_true(now_ns() - start < 500 * MS);
+    assert_true(clocks_boot_ns() - start < 500 * MS);
     delivery_queue_counts(c, &counts);
     assert_int_equal(counts.waiting, DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(counts.dropped, 3);
@@ -213,7 +206,7 @@ static void test_hanging_receiver_does_not_block_the_sender(void **state)
 static void test_end_delivers_queued_notices(void **state)
 {
     struct delivery_queue *c = start_queue(100, MS * 1000 * 3600);
-    uint64_t dropped, start = now_ns();
+    uint64_t dropped, start = clocks_boot_ns();
 
     (void)state;
     receiver.failures = 1;
@@ -222,7 +215,7 @@ static void test_end_delivers_queued_notices(void **state)
     wait_tries(1); /* now it pauses for an hour */
     put(c, 2, &dropped);
     assert_true(delivery_queue_end(c, 5000 * MS));
-    assert_true(now_ns() - start < 4000 * MS);
+    assert_true(clocks_boot_ns() - start < 4000 * MS);
     assert_int_equal(receiver.seen[receiver.tries - 1], 2);
 }
 
@@ -236,9 +229,9 @@ static void test_end_does_not_wait_for_a_hanging_receiver(void **state)
     put(c, 1, &dropped);
     put(c, 2, &dropped);
     wait_tries(1);
-    start = now_ns();
+    start = clocks_boot_ns();
     assert_false(delivery_queue_end(c, 50 * MS));
-    assert_true(now_ns() - start < 2000 * MS);
+    assert_true(clocks_boot_ns() - start < 2000 * MS);
     unblock_receiver(); /* its thread ends by itself, and delivers no more */
     nanosleep(&(struct timespec){.tv_nsec = 50 * (long)MS}, NULL);
     assert_int_equal(receiver.tries, 1);

@@ -11,19 +11,12 @@
 #include <cmocka.h>
 
 #include "monitor/poller.h"
+#include "util/clocks.h"
 
 #define MS UINT64_C(1000000)
 
 static atomic_uint check_count;
 static atomic_bool hang;
-
-static uint64_t now_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 * MS + (uint64_t)t.tv_nsec;
-}
 
 static void check(void *userdata, struct poller_result *ret)
 {
@@ -55,7 +48,7 @@ static void wait_result(struct poller *w)
 
 static void test_check_runs_at_once_and_repeats(void **state)
 {
-    uint64_t start = now_ns(); /* before its thread is there */
+    uint64_t start = clocks_boot_ns(); /* before its thread is there */
     struct poller *w = start_poller(250 * MS);
     struct poller_result result;
 
@@ -70,7 +63,7 @@ static void test_check_runs_at_once_and_repeats(void **state)
         assert_int_equal(result.good, i % 2 == 0);
         assert_false(poller_take(w, &result)); /* each once */
     }
-    assert_true(now_ns() - start >= 500 * MS);
+    assert_true(clocks_boot_ns() - start >= 500 * MS);
     assert_true(poller_end(w, 5000 * MS));
 }
 
@@ -104,11 +97,11 @@ static void test_hanging_check_does_not_block_the_caller(void **state)
     while (atomic_load(&check_count) == before) /* it hangs in this one */
         poll(NULL, 0, 1);
     poller_take(w, &result);
-    uint64_t start = now_ns();
+    uint64_t start = clocks_boot_ns();
 
     assert_false(poller_take(w, &result));
     assert_false(poller_end(w, 50 * MS));
-    assert_true(now_ns() - start < 2000 * MS);
+    assert_true(clocks_boot_ns() - start < 2000 * MS);
     atomic_store(&hang, false);
     poll(NULL, 0, 50);
 }
@@ -120,9 +113,9 @@ static void test_end_interrupts_the_pause(void **state)
 
     (void)state;
     wait_result(w);
-    start = now_ns();
+    start = clocks_boot_ns();
     assert_true(poller_end(w, 5000 * MS));
-    assert_true(now_ns() - start < 2000 * MS);
+    assert_true(clocks_boot_ns() - start < 2000 * MS);
 }
 
 int main(void)
