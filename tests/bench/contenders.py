@@ -26,7 +26,7 @@ from table import TTL_S
 
 
 class GaleraLease:
-    who = "galera-lease"
+    product = "galera-lease"
 
     def __init__(self, lab, directory):
         self.lab = lab
@@ -42,7 +42,7 @@ class GaleraLease:
         self.observer = Observer(self.group)
         self.members = {m.name: m for m in self.group.members}
         self.names = list(self.members)
-        self.begun_anew = 0
+        self.full_restarts = 0
 
     def start(self):
         # A lease seen free on a server that has just started is watched for a whole ttl: that is not what is
@@ -50,15 +50,15 @@ class GaleraLease:
         wait_for("servers that are not fresh", lambda: all(
             int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes), 3 * TTL_S)
         self.group.init().start()
-        self.settled()
+        self.wait_settled()
 
-    def settled(self):
+    def wait_settled(self):
         """One member leads, the others follow, and no back-off is active."""
         wait_for("a leader and two followers", lambda: sorted(str(m.role()) for m in self.group.members)
                  == ["follower", "follower", "leader"], 8 * TTL_S)
-        unable = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
+        in_backoff = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
         wait_for("members that may lead",
-                 lambda: not any(n.causal(unable, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
+                 lambda: not any(n.causal(in_backoff, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
 
     def host(self, name):
         return self.members[name].node
@@ -69,7 +69,7 @@ class GaleraLease:
     def revive(self, name):
         if self.members[name].process.poll() is not None:
             self.members[name].start()
-        self.settled()
+        self.wait_settled()
 
     def hand_over(self, name):
         done = self.members[name].cli("step-down", "--reason", "bench")
@@ -91,7 +91,7 @@ class GaleraLease:
         self.memory.cleanup()
 
 
-class Waiter:
+class LockClient:
     """`etcdctl lock NAME -- ticker` on one host. It ends with its controller, so each turn is a new one."""
 
     def __init__(self, etcd, node):
@@ -115,14 +115,14 @@ class Waiter:
 
 class EtcdLock:
     """Three nodes of etcd with its defaults, beside the database's on the same hosts and disk."""
-    who = "etcdctl lock"
+    product = "etcdctl lock"
 
     def __init__(self, lab, directory):
         self.lab = lab
         self.dir = directory
         self.servers = {}
-        self.begun_anew = 0
-        self.members = [Waiter(self, node) for node in lab.nodes]
+        self.full_restarts = 0
+        self.members = [LockClient(self, node) for node in lab.nodes]
         self.names = [m.name for m in self.members]
         self.observer = Observer(self)
 
@@ -138,38 +138,38 @@ class EtcdLock:
                                                     stderr=open(self.dir / f"{n.name}.log",
                                                                 "ab"), start_new_session=True)
         for n in self.lab.nodes:
-            wait_for(f"etcd on {n.name}", lambda n=n: self.ask(n, "endpoint", "health").returncode == 0, 60)
+            wait_for(f"etcd on {n.name}", lambda n=n: self.etcdctl(n, "endpoint", "health").returncode == 0, 60)
         self.restart()
 
-    def ask(self, node, *words):
-        return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *words],
+    def etcdctl(self, node, *args):
+        return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *args],
                               capture_output=True, text=True)
 
-    def settled(self):
+    def wait_settled(self):
         """Three clients wait for or hold the lock, and one controller acts. A healthy holder may lose its
         lease if its renewals went to the cut-off host, and a waiter may give up. Then all three restart, and
         the restart is counted."""
         end = time.monotonic() + 3 * TTL_S
-        while not self._in_order():
+        while not self._is_settled():
             if time.monotonic() > end:
-                self.begun_anew += 1
+                self.full_restarts += 1
                 self.restart()
                 return
             time.sleep(0.5)
 
-    def _in_order(self):
-        keys = self.ask(self.lab.nodes[0], "get", "--prefix", "bench/", "--keys-only").stdout.split()
+    def _is_settled(self):
+        keys = self.etcdctl(self.lab.nodes[0], "get", "--prefix", "bench/", "--keys-only").stdout.split()
         return len(keys) == 3 and len(self.observer.watched) == 1 and all(m.process.poll() is None
                                                                           for m in self.members)
 
     def restart(self):
         for member in self.members:
-            self._finish(member)
+            self._kill_member(member)
         for member in self.members:
             member.start()
-        wait_for("one holder, two waiters", self._in_order, 6 * TTL_S)
+        wait_for("one holder, two waiters", self._is_settled, 6 * TTL_S)
 
-    def _finish(self, member):
+    def _kill_member(self, member):
         for pid in self._controllers(member.name):
             os.kill(pid, signal.SIGKILL)
         if member.process and member.process.poll() is None:
@@ -191,9 +191,9 @@ class EtcdLock:
         self._member(name).process.wait()
 
     def revive(self, name):
-        self._finish(self._member(name))
+        self._kill_member(self._member(name))
         self._member(name).start()
-        self.settled()
+        self.wait_settled()
 
     def hand_over(self, name):
         for pid in self._controllers(name):
@@ -207,12 +207,12 @@ class EtcdLock:
 
     def leads_store(self, name):
         node = self.host(name)
-        status = json.loads(self.ask(node, "endpoint", "status", "-w", "json").stdout)[0]["Status"]
+        status = json.loads(self.etcdctl(node, "endpoint", "status", "-w", "json").stdout)[0]["Status"]
         return status["leader"] == status["header"]["member_id"]
 
     def end(self):
         for member in self.members:
-            self._finish(member)
+            self._kill_member(member)
         for server in self.servers.values():
             server.kill()
             server.wait()

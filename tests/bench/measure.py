@@ -38,7 +38,7 @@ def counters(lab):
     return [found[n] for n in names]
 
 
-def statements_of_counting(lab):
+def counter_overhead(lab):
     """The cost of reading the counters: the difference between two readings in a row."""
     first = counters(lab)
     second = counters(lab)

@@ -11,51 +11,51 @@ import time
 SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ
 RUNS = 1 if SHORT else int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "20"))  # repetitions of a fault
 FEWER_RUNS = min(RUNS, 10)  # repetitions of a fault whose results vary little
-REST_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long a quiet system is watched
+IDLE_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long a quiet system is watched
 TTL_S = 6 if SHORT else 10  # of galera-lease and of what it is compared with
 
 NOISE = 1.05  # an aim is missed when a number is this much beyond it
 CPU_NOISE = 1.25  # ... of CPU time, which also depends on what else uses the caches
 
-HEAD = ("what", "who", "min", "median", "max", "unit", "runs", "aim or remark")
+COLUMNS = ("what", "who", "min", "median", "max", "unit", "runs", "aim or remark")
 rows = []
 missed = []  # by the test that runs
 
 
-def any_phase(ttl_s):
+def sleep_random_phase(ttl_s):
     """Waits a random time. A fault at a fixed time after a renewal would show only one extreme of the
     failover time."""
     time.sleep(random.uniform(0, ttl_s / 3))  # the longest of the contenders' times between two renewals
 
 
-def _text(number):
+def _format_number(number):
     return f"{number:.0f}" if abs(number) >= 1000 else f"{number:.3g}"
 
 
-def summary(what, low, middle, high, unit, runs, remark="", who="galera-lease"):
+def summary(what, low, middle, high, unit, runs, remark="", product="galera-lease"):
     """Adds a row with statistics that were computed elsewhere."""
-    rows.append((what, who, _text(low), _text(middle), _text(high), unit, str(runs), remark))
+    rows.append((what, product, _format_number(low), _format_number(middle), _format_number(high), unit, str(runs), remark))
     print("\n| " + " | ".join(rows[-1]) + " |", end="", flush=True)
 
 
-def row(what, values, unit, remark="", who="galera-lease"):
+def row(what, values, unit, remark="", product="galera-lease"):
     """No values: it cannot be measured, and the remark says why."""
     if not values:
-        rows.append((what, who, "-", "-", "-", unit, "0", remark))
+        rows.append((what, product, "-", "-", "-", unit, "0", remark))
         return
-    summary(what, min(values), statistics.median(values), max(values), unit, len(values), remark, who)
+    summary(what, min(values), statistics.median(values), max(values), unit, len(values), remark, product)
 
 
 def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
     """Adds a row. If its median or worst value misses the aim, the test fails at its end."""
-    output = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
-    row(what, values, unit, f"{remark}; {output}" if remark else output)
+    target = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
+    row(what, values, unit, f"{remark}; {target}" if remark else target)
     if SHORT:
         return
     if statistics.median(values) > median * noise or (worst is not None and max(values) > worst * noise):
         missed.append(
-            f"{what}: median {_text(statistics.median(values))} {unit}, worst {_text(max(values))}: the aim "
-            f"is {output}"
+            f"{what}: median {_format_number(statistics.median(values))} {unit}, worst {_format_number(max(values))}: the aim "
+            f"is {target}"
         )
 
 
@@ -71,12 +71,12 @@ def _packages(*names):
     return ", ".join(n for n in found if not n.endswith(" "))
 
 
-def machine(binary):
+def describe_machine(binary):
     """Describes the test machine in one line."""
     model = re.search(r"^model name\s*:\s*(.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
     return ((
-        f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
+        f"{os.cpu_count()} x {model[1] if model else os.uname().describe_machine}, {int(memory[1]) / 1048576:.0f} GB, "
         f"Linux {os.uname().release}; {_command_output(str(binary), 'version').splitlines()[0]}, "
         f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before "
         f"{load_before[0]:.1f}, "
@@ -87,10 +87,10 @@ load_before = os.getloadavg()
 
 
 def lines(binary):
-    table = [HEAD] + rows
-    width = [max(len(r[i]) for r in table) for i in range(len(HEAD))]
+    table = [COLUMNS] + rows
+    width = [max(len(r[i]) for r in table) for i in range(len(COLUMNS))]
     numeric = (2, 3, 4, 6)
-    yield machine(binary)
+    yield describe_machine(binary)
     for at, r in enumerate(table):
         cells = [c.rjust(w) if i in numeric else c.ljust(w) for i, (c, w) in enumerate(zip(r, width))]
         yield "| " + " | ".join(cells) + " |"

@@ -13,7 +13,7 @@ import pytest
 from contenders import EtcdLock, GaleraLease
 from measure import cpu_s, log_times, smaps
 from sidecars import boottime_ns, wait_for
-from table import FEWER_RUNS, REST_S, SHORT, TTL_S, aim, any_phase, row
+from table import FEWER_RUNS, IDLE_S, SHORT, TTL_S, aim, sleep_random_phase, row
 
 WATCH_S = 5
 # the short run needs nothing that is not installed for other tests
@@ -36,7 +36,7 @@ def running(kind, lab, tmp_path_factory):
         lab.repair()
 
 
-@pytest.fixture(params=CONTENDERS, ids=lambda c: c.who.split()[0])
+@pytest.fixture(params=CONTENDERS, ids=lambda c: c.product.split()[0])
 def contender(request, lab, tmp_path_factory):
     with running(request.param, lab, tmp_path_factory) as started:
         yield started
@@ -50,12 +50,12 @@ def next_start(contender, before, timeout):
     return spans[len(before)]
 
 
-def acts_until(contender, span):
+def end_time(contender, span):
     """When that controller ended; now, if it acts on."""
     return next(s[4] for s in contender.observer.spans() if s[:3] == span[:3])
 
 
-def ends(contender, span):
+def wait_ended(contender, span):
     """Whether that controller ends within WATCH_S."""
     try:
         return wait_for("its end", lambda: span[:3] not in contender.observer.watched, WATCH_S)
@@ -63,49 +63,49 @@ def ends(contender, span):
         return False
 
 
-def fail_over(contender, strike, heal):
+def measure_failover(contender, inject, heal):
     """Injects one fault. Returns the seconds to the next start, the seconds to the old controller's end, and
     how long both acted. Also returns whether the old controller was stopped, and whether the fault hit the
     store's own leader."""
     before = contender.observer.spans()
     old = before[-1]
-    led = contender.leads_store(old[0])
+    hit_store_leader = contender.leads_store(old[0])
     at = boottime_ns()
-    strike(old[0])
+    inject(old[0])
     new = next_start(contender, before, 4 * TTL_S)
-    ended = ends(contender, old)
-    end = acts_until(contender, old)
+    ended = wait_ended(contender, old)
+    end = end_time(contender, old)
     heal(old[0])
-    return (new[3] - at) / 1e9, (end - at) / 1e9, max(0, end - new[3]) / 1e9, ended, led
+    return (new[3] - at) / 1e9, (end - at) / 1e9, max(0, end - new[3]) / 1e9, ended, hit_store_leader
 
 
-def fail_overs(contender, what, strike, heal):
+def report_failovers(contender, what, inject, heal):
     found = []
     for _ in range(FEWER_RUNS):
-        any_phase(TTL_S)
-        found.append(fail_over(contender, strike, heal))
+        sleep_random_phase(TTL_S)
+        found.append(measure_failover(contender, inject, heal))
         time.sleep(TTL_S / 2)  # the next fault meets a calm system
-    alive, led = sum(not f[3] for f in found), sum(f[4] for f in found)
+    alive, hit_store_leader = sum(not f[3] for f in found), sum(f[4] for f in found)
     remark = f"not stopped in {alive} of {len(found)}: the bench ended it" if alive else ""
     starts, ttl = [f[0] for f in found], f"ttl {TTL_S} s"
-    if contender.who == "galera-lease":
+    if contender.product == "galera-lease":
         aim(f"{what}: next controller starts after", starts, "s", TTL_S, remark=ttl)
     else:
         row(
             f"{what}: next controller starts after", starts, "s", ttl +
-            (f"; {led} of {len(found)} hosts carried etcd's own leader" if led and "host" in what else ""),
-            contender.who)
-    row(f"{what}: the old one acts on for", [f[1] for f in found], "s", remark, contender.who)
-    row(f"{what}: two act at once for", [f[2] for f in found], "s", remark, contender.who)
-    if contender.begun_anew:
-        row(f"{what}: order did not come back by itself", [contender.begun_anew], "",
+            (f"; {hit_store_leader} of {len(found)} hosts carried etcd's own leader" if hit_store_leader and "host" in what else ""),
+            contender.product)
+    row(f"{what}: the old one acts on for", [f[1] for f in found], "s", remark, contender.product)
+    row(f"{what}: two act at once for", [f[2] for f in found], "s", remark, contender.product)
+    if contender.full_restarts:
+        row(f"{what}: order did not come back by itself", [contender.full_restarts], "",
             f"of {len(found)}: a lease lost that no fault met, or "
-            "a waiter that gave up", contender.who)
-        contender.begun_anew = 0
+            "a waiter that gave up", contender.product)
+        contender.full_restarts = 0
 
 
 def test_failover_time_after_kill(contender):
-    fail_overs(contender, "kill -9, for good", contender.kill, contender.revive)
+    report_failovers(contender, "kill -9, for good", contender.kill, contender.revive)
 
 
 def test_failover_time_after_network_cut(contender):
@@ -114,17 +114,17 @@ def test_failover_time_after_network_cut(contender):
         contender.lab.repair()
         contender.revive(name)
 
-    fail_overs(contender, "host cut off", lambda name: contender.host(name).cut(), heal)
+    report_failovers(contender, "host cut off", lambda name: contender.host(name).cut(), heal)
 
 
-def hand_overs(contender, act):
+def measure_handovers(contender, trigger):
     """Milliseconds from the last act of the old controller to the first of the next, and who they were."""
     for _ in range(FEWER_RUNS):
         before = contender.observer.spans()
         name = before[-1][0]
-        act(name)
+        trigger(name)
         new = next_start(contender, before, 2 * TTL_S)
-        yield (new[3] - acts_until(contender, before[-1])) / 1e6, name, new[0]
+        yield (new[3] - end_time(contender, before[-1])) / 1e6, name, new[0]
         contender.revive(name)
         time.sleep(1)
 
@@ -135,18 +135,18 @@ def test_hand_over_time(lab, tmp_path_factory):
     what, gaps = "handed over: from the old one's last act to the next's first", {}
     for kind in CONTENDERS:
         with running(kind, lab, tmp_path_factory) as contender:
-            gaps[kind] = [gap for gap, _, _ in hand_overs(contender, contender.hand_over)]
+            gaps[kind] = [gap for gap, _, _ in measure_handovers(contender, contender.hand_over)]
     if EtcdLock not in gaps:
         row(what, gaps[GaleraLease], "ms", "step-down")
         return
     aim(what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down")
-    row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.who)
+    row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.product)
 
 
 @pytest.mark.alone
 def test_switchover_time(contender):
-    if contender.who != "galera-lease":
-        row("switchover --to M", [], "ms", "there is no such thing", contender.who)
+    if contender.product != "galera-lease":
+        row("switchover --to M", [], "ms", "there is no such thing", contender.product)
         return
     members, gaps, hooks = contender.members, [], []
 
@@ -155,18 +155,18 @@ def test_switchover_time(contender):
         done = members[name].cli("switchover", "--to", target, "--reason", "bench")
         assert done.returncode == 0, done.stderr
 
-    for gap, old, new in hand_overs(contender, switch):
+    for gap, old, new in measure_handovers(contender, switch):
         gaps.append(gap)
         stopped = log_times(members[old].log_text(), "level=info event=stopped ")[-1]
         started = log_times(members[new].log_text(), "level=info event=hook-start .*hook=promote")[-1]
         hooks.append((started - stopped) * 1000)
-    row("switchover --to M: from the old one's last act to the next's first", gaps, "ms", "", contender.who)
-    row("switchover --to M: from confirmed stopped to promote", hooks, "ms", "", contender.who)
+    row("switchover --to M: from the old one's last act to the next's first", gaps, "ms", "", contender.product)
+    row("switchover --to M: from confirmed stopped to promote", hooks, "ms", "", contender.product)
 
 
 @pytest.mark.alone
 def test_idle_cost_of_contenders(contender):
-    names, ours = contender.names, contender.who == "galera-lease"
+    names, is_galera_lease = contender.names, contender.product == "galera-lease"
     nodes = contender.lab.nodes
     time.sleep(2)
 
@@ -174,17 +174,17 @@ def test_idle_cost_of_contenders(contender):
         return [sum(cpu_s(p, children=True) for p in contender.processes(m))
                 for m in names], [cpu_s(contender.store(n)) for n in nodes]
 
-    begun, before = time.monotonic(), used()
-    time.sleep(REST_S)
-    took, after = time.monotonic() - begun, used()
+    start_time, before = time.monotonic(), used()
+    time.sleep(IDLE_S)
+    took, after = time.monotonic() - start_time, used()
     of_members, of_store = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
     row("at rest: RSS of a member", [sum(smaps(p)[0] for p in contender.processes(m)) for m in names], "MB",
-        "with its guardian" if ours else "", contender.who)
+        "with its guardian" if is_galera_lease else "", contender.product)
     row("at rest: RSS of a member, its own part",
-        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous", contender.who)
-    row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if ours else "",
-        contender.who)
-    remark = "MariaDB, which is there anyway" if ours else "etcd"
+        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous", contender.product)
+    row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if is_galera_lease else "",
+        contender.product)
+    remark = "MariaDB, which is there anyway" if is_galera_lease else "etcd"
     row("at rest: RSS of the store on a host", [smaps(contender.store(n))[0] for n in nodes], "MB", remark,
-        contender.who)
-    row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.who)
+        contender.product)
+    row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.product)

@@ -12,9 +12,9 @@ import re
 import time
 
 import pytest
-from measure import counters, cpu_s, log_times, smaps, statements_of_counting
+from measure import counters, cpu_s, log_times, smaps, counter_overhead
 from sidecars import TICKER, boottime_ns
-from table import REST_S, RUNS, SHORT, TTL_S, row
+from table import IDLE_S, RUNS, SHORT, TTL_S, row
 
 KILLS = max(1, RUNS // 4)
 
@@ -28,7 +28,7 @@ esac
 """
 
 
-def many(group, count):
+def start_members(group, count):
     hook = group.dir / "hook"
     hook.write_text(HOOK.format(ticker=TICKER))
     hook.chmod(0o755)
@@ -41,10 +41,10 @@ def many(group, count):
     for member in group.members:
         member.start()
         time.sleep(0.02)  # a start is the work of a whole host
-    settled(group, 60 + count)
+    wait_settled(group, 60 + count)
 
 
-def settled(group, timeout):
+def wait_settled(group, timeout):
     """Waits until one member leads and all others follow. Polls rarely, because polling a hundred members
     adds load."""
     end = time.monotonic() + timeout
@@ -76,25 +76,25 @@ class Claims:
         return self
 
     def __exit__(self, *_):
-        worked = self._counter() - self.before
+        succeeded = self._counter() - self.before
         for node in self.files:
             node.query("SET GLOBAL general_log = OFF")
         statement = re.compile(
             rf"Query\tUPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'")
         self.sent = sum(
             len(statement.findall(file.read_text(errors="replace"))) for file in self.files.values())
-        self.failed = self.sent - worked
+        self.failed = self.sent - succeeded
 
 
-def at_rest(group, what):
+def report_idle_cost(group, what):
     members = group.members
-    counting, servers = statements_of_counting(group.lab), [cpu_s(n.pid()) for n in group.lab.nodes]
+    overhead, servers = counter_overhead(group.lab), [cpu_s(n.pid()) for n in group.lab.nodes]
     cpu = [cpu_s(m.process.pid) for m in members]
-    sent, begun = counters(group.lab), time.monotonic()
-    time.sleep(REST_S)
-    took = time.monotonic() - begun
+    sent, start_time = counters(group.lab), time.monotonic()
+    time.sleep(IDLE_S)
+    took = time.monotonic() - start_time
     statements, replicated = [b - a for a, b in zip(sent, counters(group.lab))]
-    statements = (statements - counting) / took
+    statements = (statements - overhead) / took
     row(f"{what}: statements at rest, all nodes", [statements], "/s")
     row(f"{what}: statements at rest, per member", [statements / len(members)], "/s")
     row(f"{what}: replicated at rest", [replicated / took / 1024], "KiB/s")
@@ -109,17 +109,17 @@ def at_rest(group, what):
         f"{sum(connections) / len(members):.1f} for each member")
 
 
-def listing(group, what):
+def report_list_time(group, what):
     times = []
     for _ in range(5):
-        begun = time.perf_counter()
+        start_time = time.perf_counter()
         done = group.members[0].cli("list", "--json")
-        times.append((time.perf_counter() - begun) * 1000)
+        times.append((time.perf_counter() - start_time) * 1000)
         listed = len(json.loads(done.stdout)["members"])
     row(f"{what}: list", times, "ms", f"{listed} members listed")
 
 
-def kills(group, what):
+def report_failovers(group, what):
     waits, failed, claimed = [], [], []
     for _ in range(KILLS):
         spans = group.observer.spans()
@@ -138,7 +138,7 @@ def kills(group, what):
             sum(t > wall for m in group.members
                 for t in log_times(m.log_text(), "level=info event=role .*to=acquiring")))
         leader.start()
-        settled(group, 60 + len(group.members))
+        wait_settled(group, 60 + len(group.members))
     row(f"{what}: leader killed, next controller starts after", waits, "s", f"ttl {TTL_S} s")
     row(f"{what}: members that claimed, in one election", claimed, "")
     row(f"{what}: failed CAS in one election", failed, "")
@@ -150,11 +150,11 @@ def test_cost_by_member_count(group, count):
         node.query("SET GLOBAL max_connections = 1000")  # the default is 151: see the row
     what = f"{count} members"
     try:
-        begun = time.monotonic()
-        many(group, count)
-        row(f"{what}: all started", [time.monotonic() - begun], "s", "on one machine")
-        at_rest(group, what)
-        listing(group, what)
-        kills(group, what)
+        start_time = time.monotonic()
+        start_members(group, count)
+        row(f"{what}: all started", [time.monotonic() - start_time], "s", "on one machine")
+        report_idle_cost(group, what)
+        report_list_time(group, what)
+        report_failovers(group, what)
     finally:
         group.end()

@@ -4,7 +4,7 @@ import time
 
 import pymysql
 import pytest
-from table import RUNS as TURNS, row
+from table import RUNS as ROUNDS, row
 
 BATCH = 30
 BULK = 5000
@@ -20,22 +20,22 @@ def measure(connection, statements, runs):
             return int(cursor.fetchone()[1])
     before = replicated()
     for i in range(runs):
-        begun = time.perf_counter()
+        start_time = time.perf_counter()
         for sql in statements:
             with connection.cursor() as cursor:
                 cursor.execute(sql)
-        times.append((time.perf_counter() - begun) * 1000)
+        times.append((time.perf_counter() - start_time) * 1000)
     return times, (replicated() - before) / runs
 
 
-def bulk(lab, connection):
+def report_bulk_insert(lab, connection):
     """One large statement. A trigger that calls an empty procedure shows what any guard must cost."""
     for sql in ("TABLE app.empty_call LIKE app.plain",
                 "PROCEDURE app.nothing(lease VARBINARY(63)) BEGIN END",
                 "TRIGGER app.nothing BEFORE INSERT ON app.empty_call FOR EACH ROW CALL app.nothing('x')"):
         lab.nodes[0].query(f"CREATE OR REPLACE {sql}")
     times, sizes = {"plain": [], "empty_call": [], "protected": []}, {}
-    for _ in range(TURNS):
+    for _ in range(ROUNDS):
         for table in times:
             for node in lab.nodes:
                 node.causal("SELECT 1 FROM app.plain LIMIT 1")  # the appliers share our CPUs
@@ -74,10 +74,10 @@ def test_guard_overhead(group, lab):
         ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "protected table":
         ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
     times, sizes = {name: [] for name in variants}, {name: [] for name in variants}
-    for turn in range(TURNS + 1):  # alternate, because the machine's speed varies; the first turn warms up
+    for repetition in range(ROUNDS + 1):  # alternate, because the machine's speed varies; the first turn warms up
         for name, statements in variants.items():
             took, size = measure(connection, statements, BATCH)
-            if turn > 0:
+            if repetition > 0:
                 times[name] += took
                 sizes[name].append(size)
     plain, plain_size = statistics.median(times["no guard"]), statistics.median(sizes["no guard"])
@@ -88,5 +88,5 @@ def test_guard_overhead(group, lab):
                 "<= 0.5 ms")
             row(f"a transaction, {name}: more replicated", [statistics.median(sizes[name]) - plain_size],
                 "bytes", "<= 700 bytes")
-    bulk(lab, connection)
+    report_bulk_insert(lab, connection)
     node.query("CALL galera_lease.unprotect_table('app', 'protected')")

@@ -8,12 +8,12 @@ from certificates import Authority
 from webhook_sink import WebhookSink
 from measure import smaps
 from sidecars import Raw, wait_for
-from table import REST_S, row
+from table import IDLE_S, row
 from webclient import http_request, connect_from
 
 PORT = 8008
 RATE = 5000
-SECONDS = min(20, REST_S)
+SECONDS = min(20, IDLE_S)
 CONNECTIONS = 10
 
 
@@ -24,7 +24,7 @@ def lateness(member):
     return [(float(bound), int(count)) for bound, count in found]
 
 
-def during(member, work):
+def lateness_during(member, work):
     """How late timers were while work() was done, as (bound, count) of that time alone."""
     before = lateness(member)
     work()
@@ -44,7 +44,7 @@ function delay() return pause end
 """
 
 
-def load(member, pause_ms, script):
+def generate_load(member, pause_ms, script):
     script.write_text(PACE % pause_ms)
     done = subprocess.run([
         *member.node.inside(), "wrk", "-t", "1", "-c",
@@ -62,9 +62,9 @@ def test_loop_latency_under_http_load(group):
     group.init().start()
     group.wait_leader(20)
     time.sleep(2)
-    quiet = during(m, lambda: time.sleep(SECONDS))
+    quiet = lateness_during(m, lambda: time.sleep(SECONDS))
     rates = []
-    busy = during(m, lambda: rates.append(load(m, CONNECTIONS * 1000 // RATE - 1, group.dir / "pace.lua")))
+    busy = lateness_during(m, lambda: rates.append(generate_load(m, CONNECTIONS * 1000 // RATE - 1, group.dir / "pace.lua")))
     row("/leader, asked steadily", rates, "/s", f">= {RATE}")
     for name, buckets in (("quiet", quiet), ("under that load", busy)):
         row(f"timers late, 50th percentile, {name}", [percentile(buckets, 0.5)], "ms", "")
@@ -73,7 +73,7 @@ def test_loop_latency_under_http_load(group):
     assert group.leader() is m
 
 
-def memory_rows(when, member):
+def report_memory(when, member):
     child = int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
     for name, pid in ("sidecar", member.process.pid), ("HTTP process", child):
         rss, anonymous = smaps(pid)
@@ -93,19 +93,19 @@ def test_memory_with_full_http_server(group):
     m.options |= {"tls": True, "tls_ca": str(group.lab.authority.certificate)}
     authority = Authority(group.dir / "receiver")  # for loopback, where the receiver is
     authority.issue(group.dir / "far.pem", group.dir / "far.key", "far", address="127.0.0.1")
-    far = WebhookSink(group.dir, m.node, group.dir / "far.pem", group.dir / "far.key")
-    m.options["webhooks"] = Raw(f'( {{ url = "{far.url("/ok")}"; ca_file = "{authority.certificate}"; }} )')
+    sink = WebhookSink(group.dir, m.node, group.dir / "far.pem", group.dir / "far.key")
+    m.options["webhooks"] = Raw(f'( {{ url = "{sink.url("/ok")}"; ca_file = "{authority.certificate}"; }} )')
     group.init().start()
     group.wait_leader(20)
-    wait_for("a webhook", lambda: far.requests("/ok"), 10)
+    wait_for("a webhook", lambda: sink.requests("/ok"), 10)
     for _ in range(20):
         for path in ("/leader", "/follower", "/health", "/status", "/metrics", "/redirect"):
             http_request(m.node, (m.node.address, PORT), path, tls=group.lab.authority.certificate)
     time.sleep(1)
-    memory_rows("with HTTP, TLS and webhooks", m)
+    report_memory("with HTTP, TLS and webhooks", m)
     stalled = [connect_from(m.node, (m.node.address, PORT)) for _ in range(500)]
     time.sleep(1)
-    memory_rows("... and 500 stalled connections", m)
+    report_memory("... and 500 stalled connections", m)
     for connection in stalled:
         connection.close()
-    far.end()
+    sink.end()

@@ -8,11 +8,11 @@ import time
 import pytest
 import released
 from lease_row import wait_marked
-from measure import counters, cpu_s, exact_cpu_s, smaps, statements_of_counting
+from measure import counters, cpu_s, exact_cpu_s, smaps, counter_overhead
 from sidecars import BUILD, Group
-from table import REST_S, RUNS, SHORT, aim, row
+from table import IDLE_S, RUNS, SHORT, aim, row
 
-TURNS = max(1, RUNS // 5)
+ROUNDS = max(1, RUNS // 5)
 TTL_S = 10
 GROWTH_MAX = 1.1
 # Each renewal carries 120 bytes for a stop: its columns, and the description of the table that its trigger
@@ -30,11 +30,11 @@ def totals(lab, members):
 
 def measure(lab, members):
     """One value for each of UNITS."""
-    counting = statements_of_counting(lab)
+    overhead = counter_overhead(lab)
     before = totals(lab, members)
-    before[2] += counting
-    time.sleep(REST_S)
-    rates = [(b - a) / REST_S for a, b in zip(before, totals(lab, members))]
+    before[2] += overhead
+    time.sleep(IDLE_S)
+    rates = [(b - a) / IDLE_S for a, b in zip(before, totals(lab, members))]
     return dict(zip(UNITS, [*rates, sum(smaps(member.process.pid)[1] for member in members)]))
 
 
@@ -65,14 +65,14 @@ def test_idle_cost_against_release(lab, tmp_path):
     lab.repair()
     old_root, new_root = released.LATEST.tree(), released.installed(BUILD, tmp_path / "root")
     idle, old, new = [], [], []
-    for turn in range(TURNS):
+    for repetition in range(ROUNDS):
         idle.append(measure(lab, []))
-        old.append(measure_build(lab, tmp_path / f"old{turn}", old_root, marks=False))
-        new.append(measure_build(lab, tmp_path / f"new{turn}", new_root, marks=True))
+        old.append(measure_build(lab, tmp_path / f"old{repetition}", old_root, marks=False))
+        new.append(measure_build(lab, tmp_path / f"new{repetition}", new_root, marks=True))
     for what, unit in UNITS.items():
         baseline = statistics.median(m[what] for m in idle)
         before, after = [m[what] - baseline for m in old], [m[what] - baseline for m in new]
-        row(f"at rest: {what}", before, unit, who=released.LATEST.commit)
+        row(f"at rest: {what}", before, unit, product=released.LATEST.commit)
         row(f"at rest: {what}", after, unit)
         aim(f"at rest: {what}, against the release", [statistics.median(after) / statistics.median(before)],
             "times", REPLICATED_GROWTH_MAX if what == "replicated" else GROWTH_MAX, noise=1)

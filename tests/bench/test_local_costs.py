@@ -4,9 +4,9 @@ import tempfile
 import time
 
 import pytest
-from measure import counters, cpu_s, log_times, smaps, statements_of_counting
+from measure import counters, cpu_s, log_times, smaps, counter_overhead
 from sidecars import wait_for
-from table import CPU_NOISE, FEWER_RUNS, REST_S, RUNS, aim, row
+from table import CPU_NOISE, FEWER_RUNS, IDLE_S, RUNS, aim, row
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +39,7 @@ def test_step_down_time(three):
     aim("step-down: stopped to next promote", gaps, "ms", 20)
 
 
-def note_fences(member):
+def record_fence_times(member):
     """Makes the fence hook store its start time. The log shows a fence only after the first attempt has
     ended."""
     hook = member.dir / "fence"
@@ -48,7 +48,7 @@ def note_fences(member):
     member.hook["fence"] = str(hook)
 
 
-def fences(member):
+def fence_times(member):
     path = member.dir / "fences"
     return [float(line) for line in path.read_text().split()] if path.exists() else []
 
@@ -57,13 +57,13 @@ def fences(member):
 def test_fence_time(group):
     waits = []
     for index in (1, 2, 3):
-        note_fences(group.add(index))
+        record_fence_times(group.add(index))
     group.init().start()
     for _ in range(FEWER_RUNS):
         leader = group.wait_leader(20)
         killed = time.time()
         leader.kill()
-        fenced = wait_for("the fence", lambda m=leader, t=killed: [x for x in fences(m) if x >= t], 5)
+        fenced = wait_for("the fence", lambda m=leader, t=killed: [x for x in fence_times(m) if x >= t], 5)
         waits.append((fenced[0] - killed) * 1000)
         leader.start()
         group.wait_leader(20)
@@ -75,39 +75,39 @@ def cpu_with_hooks(member):
 
 
 @pytest.mark.alone
-@pytest.mark.parametrize("recorded", [False, True], ids=["", "recorded"])
-def test_idle_cpu_and_memory(group, recorded):
+@pytest.mark.parametrize("traced", [False, True], ids=["untraced", "traced"])
+def test_idle_cpu_and_memory(group, traced):
     for index in (1, 2, 3):
         member = group.add(index, ttl="10s", check_interval="5s")
         member.derived_times = True
-        if not recorded:
+        if not traced:
             member.trace = None
     group.init().start()
     leader = group.wait_leader(20)
-    time.sleep(REST_S / 5)  # a member sends extra queries just after its start
-    counting = statements_of_counting(group.lab)
+    time.sleep(IDLE_S / 5)  # a member sends extra queries just after its start
+    overhead = counter_overhead(group.lab)
     before, sent = cpu_s(leader.process.pid), counters(group.lab)
     hooks = {m: cpu_with_hooks(m) for m in group.members}
-    before_size = leader.trace.stat().st_size if recorded else 0
-    begun = time.monotonic()
-    time.sleep(REST_S)
-    took = time.monotonic() - begun
+    before_size = leader.trace.stat().st_size if traced else 0
+    start_time = time.monotonic()
+    time.sleep(IDLE_S)
+    took = time.monotonic() - start_time
     used = (cpu_s(leader.process.pid) - before) / took * 100
     hooks = {m: (cpu_with_hooks(m) - h) / took * 100 for m, h in hooks.items()}
     statements, bytes_ = [(b - a) / took for a, b in zip(sent, counters(group.lab))]
     rss, anonymous = smaps(leader.process.pid)
-    at_rest = "at rest, recorded: " if recorded else "at rest: "
-    if recorded:
-        row(at_rest + "written by one member", [(leader.trace.stat().st_size - before_size) / took],
+    prefix = "at rest, recorded: " if traced else "at rest: "
+    if traced:
+        row(prefix + "written by one member", [(leader.trace.stat().st_size - before_size) / took],
             "bytes/s", "32 MB in all")
-    row(at_rest + "RSS", [rss], "MB", "mostly pages of shared libraries")
-    aim(at_rest + "anonymous", [anonymous], "MB", 3)
-    aim(at_rest + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
-    row(at_rest + "CPU of the leader's sidecar alone", [used], "% of a core")
-    if recorded:  # with a trace, as used for debugging
+    row(prefix + "RSS", [rss], "MB", "mostly pages of shared libraries")
+    aim(prefix + "anonymous", [anonymous], "MB", 3)
+    aim(prefix + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
+    row(prefix + "CPU of the leader's sidecar alone", [used], "% of a core")
+    if traced:  # with a trace, as used for debugging
         return
-    aim(at_rest + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
-    aim(at_rest + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2,
+    aim(prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
+    aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2,
         noise=CPU_NOISE)
-    aim(at_rest + "statements of all three members", [statements - counting / took], "/s", 12)
-    aim(at_rest + "replicated by all three members", [bytes_], "bytes/s", 2000)
+    aim(prefix + "statements of all three members", [statements - overhead / took], "/s", 12)
+    aim(prefix + "replicated by all three members", [bytes_], "bytes/s", 2000)

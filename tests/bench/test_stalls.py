@@ -9,8 +9,8 @@ import pytest
 import test_times
 import write_stall
 from lease_row import alarms, wait_marked, wait_renewals
-from table import RUNS, SHORT, aim, any_phase
-from test_times import TTL_S, all_follow
+from table import RUNS, SHORT, aim, sleep_random_phase
+from test_times import TTL_S, wait_settled
 
 members = test_times.members
 KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "apart")
@@ -21,7 +21,7 @@ CHECK_EVERY_S = 60
 
 def report(group, what, remark):
     wait_renewals(group)
-    all_follow(group)
+    wait_settled(group)
     aim(f"{what}: controller restarts", [len(group.observer.spans()) - 1], "", 0, remark=remark)
     aim(f"{what}: alarms", [len(alarms(group))], "", 0)
 
@@ -31,21 +31,21 @@ def test_leader_in_each_kind_of_stall(members, lab, kind):
     members.start()
     count = math.ceil(RUNS / len(KINDS))
     for i in range(count):
-        all_follow(members)
+        wait_settled(members)
         wait_marked(members)
         stall = write_stall.KINDS[kind](lab, STALL_S, lab.nodes[i % 3])
-        any_phase(TTL_S)
+        sleep_random_phase(TTL_S)
         stall.start().finish()
     report(members, f"stalls of {STALL_S} s, {kind}", f"{count} stalls")
 
 
-def most_threads(node):
+def max_member_threads(node):
     """Of one member on this node. Each member has its own address."""
     rows = node.query("SELECT host FROM information_schema.processlist WHERE user = 'sidecar'")
     return max(Counter(host.split(":")[0] for host, in rows).values())
 
 
-def logs_in(node):
+def can_log_in(node):
     try:
         with pymysql.connect(unix_socket=str(node.socket), user="application", read_timeout=5) as connection:
             connection.query("SELECT COUNT(*) FROM stall.witness")
@@ -57,7 +57,7 @@ def logs_in(node):
 def test_server_threads_in_long_stall(members, lab):
     """Monitoring runs `check` on each host once a minute."""
     members.start()
-    all_follow(members)
+    wait_settled(members)
     stall = write_stall.Ddl(lab, LONG_STALL_S)
     lab.nodes[0].query("CREATE USER IF NOT EXISTS application@localhost")
     lab.nodes[0].query("GRANT SELECT ON stall.* TO application@localhost")
@@ -70,8 +70,8 @@ def test_server_threads_in_long_stall(members, lab):
                 next_check += CHECK_EVERY_S
                 checks += [pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S)
                            for m in members.members]
-            threads.append(max(map(most_threads, lab.nodes)))
-            logins += map(logs_in, lab.nodes)
+            threads.append(max(map(max_member_threads, lab.nodes)))
+            logins += map(can_log_in, lab.nodes)
             time.sleep(0.5)
     what = f"a stall of {LONG_STALL_S} s"
     report(members, what, f"{len(checks)} runs of check")

@@ -7,7 +7,7 @@ import pytest
 from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from lease_row import wait_marked
 from sidecars import boottime_ns, wait_for
-from table import RUNS, SHORT, aim, any_phase
+from table import RUNS, SHORT, aim, sleep_random_phase
 
 TTL_S = 10
 TUNED_TTL_S = 4
@@ -33,7 +33,7 @@ def next_span(group, before):
                     4 * TTL_S)[len(before)]
 
 
-def all_follow(group):
+def wait_settled(group):
     wait_for("a leader and its followers",
              lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 60)
     wait_for("the controller", lambda: group.observer.watched, 10)
@@ -47,9 +47,9 @@ def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median,
     found = []
     with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
-            all_follow(members)
+            wait_settled(members)
             wait_marked(members)
-            any_phase(ttl_s)
+            sleep_random_phase(ttl_s)
             leader, before = members.leader(), members.observer.spans()
             cut = boottime_ns()
             leader.node.cut()
@@ -63,7 +63,7 @@ def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median,
 
 def test_leader_survives_death_of_another_node(members, lab):
     members.start()
-    all_follow(members)
+    wait_settled(members)
     changes = 0
     for i in range(RUNS):
         with lab.galera_timeouts(DEFAULT_TIMEOUTS):
@@ -91,7 +91,7 @@ def test_restart_time_after_crash(members):
         leader.terminate()  # it counts its restarts, and would pause before the next one
         members.wait_leader(20, other_than=leader)
         leader.start()
-        all_follow(members)
+        wait_settled(members)
     aim("controller killed: next start in place after", found, "ms", 300)
 
 
@@ -101,12 +101,12 @@ def test_handover_time_after_long_stop(members):
         member.command += f" --ends-after {STOP_S * 1000}"
     members.start()
     leader = members.wait_leader(20)
-    all_follow(members)
+    wait_settled(members)
     before = members.observer.spans()
-    asked = boottime_ns()
+    requested = boottime_ns()
     leader.cli("step-down", "--timeout", "2m", timeout=130)
     new = next_span(members, before)
     old = members.observer.spans()[len(before) - 1]
     aim(f"a stop that takes {STOP_S} s: from the old one's last act to the next's first",
         [(new[3] - old[4]) / 1e6], "ms", 100, remark="the stop itself is not counted")
-    assert old[4] - asked >= STOP_S * 1e9, "its stop was cut short"
+    assert old[4] - requested >= STOP_S * 1e9, "its stop was cut short"

@@ -37,7 +37,7 @@ BACKOFF_S = 2 * TTL_S  # after a failed promote or an unhealthy controller, wher
 WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
 ROUND_MIN_S = 5  # what was asked for takes effect
-NOTEWORTHY = {
+TIMELINE_EVENTS = {
     "role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start",
     "hook-kill", "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
     "starting", "started", "start-timeout", "stalled", "stall-ended", "stall-timeout"}
@@ -57,12 +57,12 @@ class Timeline:
         for log in checker.logs:
             log.read()
             lines += [(at, log.member.name, f"{event} {text}") for at, event, text in log.events
-                      if event in NOTEWORTHY or (event == "write" and "renew" not in text)]
+                      if event in TIMELINE_EVENTS or (event == "write" and "renew" not in text)]
         for member, pid, epoch, first, end in world.observer.spans():
             lines.append((first, member, f"CONTROLLER pid {pid} epoch {epoch} begins to act"))
             lines.append(
                 (end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive"))
-        return [f"{at / 1e9:12.3f} {who:6} {text}\n" for at, who, text in sorted(lines)]
+        return [f"{at / 1e9:12.3f} {source:6} {text}\n" for at, source, text in sorted(lines)]
 
 
 class Run:
@@ -71,7 +71,7 @@ class Run:
         self.world = world
         self.timeline = Timeline()
         self.checker = Checker(world.group, world.observer, world.order, world.causal)
-        self.done = Counter()
+        self.fault_counts = Counter()
         self.recoveries = []
 
     def begin(self):
@@ -79,85 +79,85 @@ class Run:
         self._wait_leader(30)
 
     def _wait_leader(self, limit_s):
-        begun = time.monotonic()
-        while not self.world.leads():
-            if time.monotonic() - begun > limit_s:
+        started = time.monotonic()
+        while not self.world.active_leader():
+            if time.monotonic() - started > limit_s:
                 return None
             time.sleep(0.02)
-        return time.monotonic() - begun
+        return time.monotonic() - started
 
-    def _act(self, act, start):
-        fault, member = act.fault, act.member
-        what = f"{fault.kind.name} {member.name if not fault.kind.wide else ''}"
+    def _inject(self, injector, start):
+        fault, member = injector.fault, injector.member
+        label = f"{fault.kind.name} {member.name if not fault.kind.cluster_wide else ''}"
         try:
             time.sleep(max(0.0, start + fault.after_s - time.monotonic()))
-            self.timeline.note(f"{what}: begins")
-            output = act.begin()
-            self.timeline.note(f"{what}: {output or 'done'}")
+            self.timeline.note(f"{label}: begins")
+            output = injector.begin()
+            self.timeline.note(f"{label}: {output or 'done'}")
             time.sleep(max(0.0, start + fault.after_s + fault.lasts_s - time.monotonic()))
-            output = act.end()
-            self.timeline.note(f"{what}: ended{', ' + output if output else ''}")
+            output = injector.end()
+            self.timeline.note(f"{label}: ended{', ' + output if output else ''}")
         except Exception as error:  # a fault that cannot be injected is a lab error, and must be reported
-            self.timeline.note(f"{what}: {type(error).__name__}: {error}")
-            self.broken.append(f"LAB: {what}: {type(error).__name__}: {error}")
+            self.timeline.note(f"{label}: {type(error).__name__}: {error}")
+            self.lab_errors.append(f"LAB: {label}: {type(error).__name__}: {error}")
 
-    def _parts(self):
+    def _assign_roles(self):
         """Who is the leader, the second and the third in this round."""
-        leader = self.world.leads() or self.world.group.members[0]
+        leader = self.world.active_leader() or self.world.group.members[0]
         others = [m for m in self.world.group.members if m is not leader]
         if self.seed % 2:
             others.reverse()
         return dict(zip(plan.HOSTS, [leader, *others]))
 
-    def _start_stall(self, acts):
+    def _start_stall(self, injectors):
         """Returns the controllers that ran when the stall began."""
-        for act in acts:
-            act.prepare()
+        for injector in injectors:
+            injector.prepare()
         wait_renewals(self.world.group, 15)  # the leader takes a roster once a ttl
         self.checker.counts["stalls with a marked row"] += is_marked(self.world.group)
-        next(act for act in acts if act.object == "stall").start_stall()
+        next(injector for injector in injectors if injector.object == "stall").start_stall()
         return set(self.world.observer.watched)
 
-    def _survived(self, r, controllers):
+    def _check_survival(self, r, controllers):
         survived = bool(controllers) and controllers == set(self.world.observer.watched)
         self.checker.counts["stalls survived"] += survived
         return ["L2: the controller has stopped in a write stall"] if r.survivable and not survived else []
 
     def round(self, r):
         """Runs one round and returns its problems."""
-        self.broken = []  # what could not be done or undone
-        parts = self._parts()
-        self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in parts.items()))
-        acts = [Injector(self.world, f, parts[f.host]) for f in r.faults]
+        self.lab_errors = []  # what could not be done or undone
+        roles = self._assign_roles()
+        self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in roles.items()))
+        injectors = [Injector(self.world, f, roles[f.host]) for f in r.faults]
         try:
-            controllers = self._start_stall(acts) if r.stalls else set()
+            controllers = self._start_stall(injectors) if r.stalls else set()
         except Exception as error:
             return [f"LAB: no stall: {type(error).__name__}: {error}"]
         start = time.monotonic()
-        threads = [threading.Thread(target=self._act, args=(act, start)) for act in acts]
+        threads = [threading.Thread(target=self._inject, args=(injector, start)) for injector in injectors]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
         time.sleep(max(0.0, start + ROUND_MIN_S - time.monotonic()))
         for f in r.faults:
-            self.done[f.kind.name] += 1
+            self.fault_counts[f.kind.name] += 1
         try:
             self.world.heal()
         except Exception as error:
-            return [*self.broken, f"LAB: not healed: {type(error).__name__}: {error}"]
+            return [*self.lab_errors, f"LAB: not healed: {type(error).__name__}: {error}"]
         self.timeline.note("healed: every process runs, the cluster is whole")
-        problems = self.broken + self._live(r)
+        problems = self.lab_errors + self._check_liveness(r)
         time.sleep(r.pause_s)
         try:
-            return problems + self._survived(r, controllers) + self.checker.problems(r.promised)
+            return problems + self._check_survival(r, controllers) + self.checker.problems(r.supported)
         except Exception as error:  # told in one line, and its timeline kept
             return [*problems, f"LAB: cannot be judged: {type(error).__name__}: {error}"]
 
-    def _live(self, r):
+    def _check_liveness(self, r):
         names = {f.kind.name.split(".")[0] for f in r.faults}
         limit = LEAD_LIMIT_S
-        limit += HOLD_S * 1.1 if any(f.kind.name == "ask.hold" for f in r.faults) else 0
+        limit += HOLD_S * 1.1 if any(f.kind.name == "request.hold" for f in r.faults) else 0
         limit += BACKOFF_S * 1.1 if names & {"promote", "check", "controller", "guardian", "host"} else 0
         limit += STOP_S * 1.1 if "demote" in names else 0
         took = self._wait_leader(limit)
@@ -175,15 +175,15 @@ class Run:
         return [f"L1: {WORK_LIMIT_S} s after somebody led again no guarded row is committed"]
 
 
-def print_plan(seed, rounds, left_out):
+def print_plan(seed, rounds, excluded):
     print(f"seed {seed}: {len(rounds)} rounds, {sum(len(r.faults) for r in rounds)} faults")
-    for why, count in sorted(left_out.items()):
-        print(f"left out {count} times: {why}")
+    for reason, count in sorted(excluded.items()):
+        print(f"left out {count} times: {reason}")
 
 
 def run(seed, faults, beyond):
-    rounds, left_out = plan.rounds(seed, faults, beyond)
-    print_plan(seed, rounds, left_out)
+    rounds, excluded = plan.rounds(seed, faults, beyond)
+    print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
     if any("released" in f.kind.name for r in rounds for f in r.faults):
@@ -192,23 +192,23 @@ def run(seed, faults, beyond):
     passed, problems, count, world = 0, [], 0, None
     try:
         world = World(directory, lab, f"chaos.{lab.tag}")
-        this = Run(seed, world)
-        this.begin()
+        chaos_run = Run(seed, world)
+        chaos_run.begin()
         for r in rounds:
             count += len(r.faults)
-            begun = time.monotonic()
-            problems = this.round(r)
+            started = time.monotonic()
+            problems = chaos_run.round(r)
             print(
-                f"{'FAIL' if problems else 'ok  '} round {r.number} ({time.monotonic() - begun:.0f} s): "
+                f"{'FAIL' if problems else 'ok  '} round {r.number} ({time.monotonic() - started:.0f} s): "
                 f"{'; '.join(map(str, r.faults))}",
                 flush=True)
             if problems:
                 break
             passed += 1
         if problems:
-            fail(this, directory, problems,
+            report_failure(chaos_run, directory, problems,
                  f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}")
-        summary(this)
+        print_summary(chaos_run)
     finally:
         if world:
             world.end()
@@ -233,15 +233,15 @@ def replay(world):
     return []
 
 
-def fail(this, directory, problems, again):
-    lines = this.timeline.render(this.world, this.checker)
+def report_failure(chaos_run, directory, problems, rerun_command):
+    lines = chaos_run.timeline.render(chaos_run.world, chaos_run.checker)
     (directory / "timeline").write_text("".join(lines))
-    for node in this.world.lab.nodes:
+    for node in chaos_run.world.lab.nodes:
         shutil.copy(node.dir / "error.log", directory / f"{node.name}.error.log")
     try:
-        rows = this.world.causal(
+        rows = chaos_run.world.causal(
             "SELECT at, member, epoch, what, reason FROM galera_lease.event WHERE lease = %s ORDER BY at",
-            (this.world.group.lease,))
+            (chaos_run.world.group.lease,))
         (directory / "history").write_text("".join("\t".join(map(str, row)) + "\n" for row in rows))
     except Exception as error:
         (directory / "history").write_text(f"cannot be read: {error}\n")
@@ -249,18 +249,18 @@ def fail(this, directory, problems, again):
         print(f"PROBLEM {problem}")
     if len(problems) > PROBLEMS_MAX:
         print(f"and {len(problems) - PROBLEMS_MAX} more")
-    print(f"logs, history and timeline: {directory}\nagain: {again}")
+    print(f"logs, history and timeline: {directory}\nagain: {rerun_command}")
     begin = max((i for i, line in enumerate(lines) if " chaos  ROUND " in line), default=0)
     print("".join(lines[max(0, begin - 5):][-250:]), end="", flush=True)
 
 
-def summary(this):
-    print("faults: " + ", ".join(f"{name} {n}" for name, n in sorted(this.done.items())))
-    spans = this.world.observer.spans()
-    took = sorted(this.recoveries) or [0]
+def print_summary(chaos_run):
+    print("faults: " + ", ".join(f"{name} {n}" for name, n in sorted(chaos_run.fault_counts.items())))
+    spans = chaos_run.world.observer.spans()
+    took = sorted(chaos_run.recoveries) or [0]
     print(
-        f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {what}"
-                                                            for what, n in this.checker.counts.items())
+        f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {label}"
+                                                            for label, n in chaos_run.checker.counts.items())
         + f"; somebody led {took[len(took) // 2]:.1f} s after a healing (median), {took[-1]:.1f} s at most",
         flush=True)
 
@@ -274,12 +274,12 @@ def main():
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.plan:
-        rounds, left_out = plan.rounds(args.seed, args.faults, args.beyond)
-        print_plan(args.seed, rounds, left_out)
+        rounds, excluded = plan.rounds(args.seed, args.faults, args.beyond)
+        print_plan(args.seed, rounds, excluded)
         for r in rounds:
             print(f"round {r.number}: {'; '.join(map(str, r.faults))}")
-        for name, why in plan.NEVER.items():
-            print(f"never: {name}: {why}")
+        for name, reason in plan.UNSUPPORTED.items():
+            print(f"never: {name}: {reason}")
         return 0
     if args.self_test:
         import selftest

@@ -25,9 +25,9 @@ class Reader:
         with open(self.path, "rb") as file:
             file.seek(self.offset)
             data = file.read()
-        whole = data[:data.rfind(b"\n") + 1]
-        self.offset += len(whole)
-        return whole.decode(errors="replace").splitlines()
+        complete = data[:data.rfind(b"\n") + 1]
+        self.offset += len(complete)
+        return complete.decode(errors="replace").splitlines()
 
 
 def wall_ns(text):
@@ -58,14 +58,14 @@ class Jobs:
 
     def __init__(self, members):
         self.readers = [Reader(m.dir / "jobs") for m in members]
-        self.answers = {}
+        self.outcomes = {}
         self.last_ok_ns = 0
 
     def read(self):
         for reader in self.readers:
             for line in reader.lines():
                 at, pid, epoch, writer, seq, what, _ = line.split()
-                self.answers[(int(epoch), int(pid), int(writer), int(seq))] = what
+                self.outcomes[(int(epoch), int(pid), int(writer), int(seq))] = what
                 if what == "ok":
                     self.last_ok_ns = max(self.last_ok_ns, int(at))
 
@@ -80,36 +80,36 @@ class Checker:
         self.jobs = Jobs(group.members)
         self.promotes = [(m, Reader(m.dir / "promotes")) for m in group.members]
         self.promoted = {}
-        self.known = set()
+        self.reported = set()
         self.counts = Counter()
 
-    def problems(self, promised=True):
+    def problems(self, supported=True):
         """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping
         controllers are only counted."""
-        found = self.acting() + self.releases() + self.history() + self.starts() + self.rows()
-        new = [p for p in found if p not in self.known]
-        self.known.update(new)
-        if not promised:
+        problems = self.check_controllers() + self.check_releases() + self.check_history() + self.check_promotes() + self.rows()
+        new = [p for p in problems if p not in self.reported]
+        self.reported.update(new)
+        if not supported:
             self.counts["overlaps that nobody excluded"] += sum(p.startswith("S1") for p in new)
             new = [p for p in new if not p.startswith("S1")]
         return new
 
-    def acting(self):
+    def check_controllers(self):
         return [("S1: " if p.startswith("overlap") else "S2: ") + p for p in self.observer.violations()]
 
     # ------------------------------------------------------------ S4
 
-    def releases(self):
+    def check_releases(self):
         """A release that was sent while a controller of that member lived, or before a later tick of it."""
-        found = []
+        problems = []
         for log in self.logs:
             for at, event, text in log.read():
                 if event == "write" and "kind=release" in text:
                     self.counts["releases"] += 1
-                    found += self._release(log.member.name, at, text)
-        return found
+                    problems += self._check_release(log.member.name, at, text)
+        return problems
 
-    def _release(self, name, at, text):
+    def _check_release(self, name, at, text):
         end_of_ms = at + 1_000_000
         for member, pid, epoch, first, end in self.observer.spans():
             acted = self.observer.last_tick(member, pid, epoch)
@@ -120,7 +120,7 @@ class Checker:
                 ]
         return []
 
-    def history(self):
+    def check_history(self):
         """In the history, in each sidecar's own order, the stop of an epoch must come before its release."""
         rows = self.causal(
             "SELECT member, epoch, what, origin, number FROM galera_lease.event WHERE lease = %s"
@@ -139,54 +139,54 @@ class Checker:
 
     # ------------------------------------------------------------ S5
 
-    def starts(self):
-        found = []
+    def check_promotes(self):
+        problems = []
         for member, reader in self.promotes:
             for line in reader.lines():
                 epoch = int(line.split()[0])
                 if epoch in self.promoted:
-                    found.append(
+                    problems.append(
                         f"S5: promote ran twice for epoch {epoch}: on {self.promoted[epoch]} and on "
                         f"{member.name}"
                     )
                 self.promoted[epoch] = member.name
-        return found
+        return problems
 
     # ------------------------------------------------------------ S3
 
     def rows(self):
         """In this order: the answers, the rows, their places, and once more the answers."""
         self.jobs.read()
-        answers = dict(self.jobs.answers)
+        outcomes = dict(self.jobs.outcomes)
         present = set(
             self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s",
                         (self.group.lease,)))
         for node in self.group.lab.nodes:
             self.order.collect(node, running=True)
         self.jobs.read()
-        found = [
+        problems = [
             f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "
-            f"committed at place {place}, "
-            f"after epoch {epoch} began at place {begun}" for key, place, epoch, begun in self.order.stale()]
-        found += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
-        found += [
-            f"S3: a row was answered OK and is not there: {key}" for key, what in answers.items()
+            f"committed at place {position}, "
+            f"after epoch {epoch} began at place {epoch_position}" for key, position, epoch, epoch_position in self.order.stale_rows()]
+        problems += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
+        problems += [
+            f"S3: a row was answered OK and is not there: {key}" for key, what in outcomes.items()
             if what == "ok" and key not in present]
-        found += [
-            f"S3: a row was refused and is there: {key}" for key, what in answers.items()
+        problems += [
+            f"S3: a row was refused and is there: {key}" for key, what in outcomes.items()
             if what == "refused" and key in present]
-        found += [
+        problems += [
             f"S3: a row is there whose COMMIT was never sent: {key}" for key in present
-            if key not in self.jobs.answers]
-        found += [
+            if key not in self.jobs.outcomes]
+        problems += [
             f"S3: a row is there and in no node's log, so nobody knows its place: {key}" for key in present
             if key not in self.order.jobs]
-        self._count(answers, present)
-        return found
+        self._update_counts(outcomes, present)
+        return problems
 
-    def _count(self, answers, present):
-        unknown = [key for key, what in answers.items() if what in ("unknown", "send")]
+    def _update_counts(self, outcomes, present):
+        unknown = [key for key, what in outcomes.items() if what in ("unknown", "send")]
         self.counts["guarded rows"] = len(present)
-        self.counts["refused at COMMIT"] = sum(1 for what in answers.values() if what == "refused")
+        self.counts["refused at COMMIT"] = sum(1 for what in outcomes.values() if what == "refused")
         self.counts["unknown"] = len(unknown)
         self.counts["of these there"] = sum(1 for key in unknown if key in present)

@@ -8,7 +8,7 @@ import pymysql
 import write_stall
 from plan import HOOKS
 
-MOODS = {"slow": "sleep 0.4", "hang": "sleep 600", "fail": "exit 1"}
+HOOK_FAULTS = {"slow": "sleep 0.4", "hang": "sleep 600", "fail": "exit 1"}
 NFT = {
     "deaf": ["in iifname eth0 drop"],
     "mute": ["out oifname eth0 drop"],
@@ -32,34 +32,34 @@ class Injector:
         self.fault = fault
         self.member = member
         self.node = member.node
-        self.object, self.how = fault.kind.name.split(".")
-        self._mood = member.dir / f"mood.{self.object}"  # read by the hook that world.py writes
+        self.object, self.action = fault.kind.name.split(".")
+        self._hook_fault_file = member.dir / f"mood.{self.object}"  # read by the hook that world.py writes
         if self.object in HOOKS:
             self.object = "hook"
-        elif self.how in ("join", "released", "released-before"):
-            self.object = self.how.split("-")[0]
+        elif self.action in ("join", "released", "released-before"):
+            self.object = self.action.split("-")[0]
         self.pid = 0
         self.connection = None
 
     def prepare(self):
         """Runs before the round, on a healthy cluster."""
-        if self.how == "join":
+        if self.action == "join":
             self.node.stop()
             self.world.order.collect(self.node, running=False)
-        elif self.how == "released-before":
+        elif self.action == "released-before":
             self.world.restart(self.member, released=True)
 
     def begin(self):
         return getattr(self, f"begin_{self.object}")()
 
     def end(self):
-        ends = getattr(self, f"end_{self.object}", None)
-        return ends() if ends else None
+        handler = getattr(self, f"end_{self.object}", None)
+        return handler() if handler else None
 
     def _signal(self, pid):
         number = {
             "kill": signal.SIGKILL, "kill-again": signal.SIGKILL, "freeze": signal.SIGSTOP, "stop":
-            signal.SIGTERM}[self.how]
+            signal.SIGTERM}[self.action]
         self.pid = pid
         if pid <= 0:
             return "there is none"
@@ -71,7 +71,7 @@ class Injector:
         return f"pid {pid}"
 
     def _thaw(self):
-        if self.how == "freeze" and self.pid > 0:
+        if self.action == "freeze" and self.pid > 0:
             try:
                 os.kill(self.pid, signal.SIGCONT)
             except ProcessLookupError:
@@ -85,7 +85,7 @@ class Injector:
         return self._signal(self.member.process.pid if running else 0)
 
     def end_sidecar(self):
-        if self.how == "freeze":
+        if self.action == "freeze":
             return self._thaw()
         if self.pid > 0:
             self.member.process.wait(30)
@@ -93,7 +93,7 @@ class Injector:
         return None
 
     def begin_released(self):
-        if self.how == "released":
+        if self.action == "released":
             self.world.restart(self.member, released=True)
 
     def end_released(self):
@@ -106,7 +106,7 @@ class Injector:
         return self._signal(self.member.guardian())
 
     def end_guardian(self):
-        if self.how == "kill-again":
+        if self.action == "kill-again":
             return self._signal(self.member.guardian())
         return self._thaw()
 
@@ -124,7 +124,7 @@ class Injector:
         return self._signal(process.pid if alive else 0)
 
     def end_database(self):
-        if self.how == "freeze":
+        if self.action == "freeze":
             return self._thaw()
         if self.pid > 0:
             try:
@@ -140,11 +140,11 @@ class Injector:
         self.frozen = []
         running = self.member.process and self.member.process.poll() is None
         self.pid = self.member.process.pid if running else 0
-        keepers = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
-        if self.how == "abandon":
-            return self._signal_all(keepers, signal.SIGKILL)
+        supervisors = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
+        if self.action == "abandon":
+            return self._signal_all(supervisors, signal.SIGKILL)
         self.frozen = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
-                       ] + keepers
+                       ] + supervisors
         return self._signal_all(self.frozen, signal.SIGSTOP)
 
     def end_host(self):
@@ -152,7 +152,7 @@ class Injector:
         for pid in self.frozen:
             self._signal_all([pid], signal.SIGCONT)
             time.sleep(0.5)
-        if self.how == "abandon" and self.pid > 0:
+        if self.action == "abandon" and self.pid > 0:
             self.member.process.wait(10)
             self.member.start()
 
@@ -169,17 +169,17 @@ class Injector:
     # ------------------------------------------------------------ the network
 
     def begin_net(self):
-        if self.how == "cut":
+        if self.action == "cut":
             return self.node.cut()
         rules = [
-            f"add chain inet chaos {way} {{ type filter hook {way}put priority 0; }}"
-            for way in ("in", "out")]
-        rules += [f"add rule inet chaos {rule}" for rule in NFT[self.how]]
+            f"add chain inet chaos {direction} {{ type filter hook {direction}put priority 0; }}"
+            for direction in ("in", "out")]
+        rules += [f"add rule inet chaos {rule}" for rule in NFT[self.action]]
         run(*self.node.inside(), "nft", "add table inet chaos; " + "; ".join(rules))
         return None
 
     def end_net(self):
-        if self.how == "cut":
+        if self.action == "cut":
             return self.node.heal()
         run(*self.node.inside(), "nft", "delete table inet chaos")
         return None
@@ -188,7 +188,7 @@ class Injector:
 
     def start_stall(self):
         """Returns when commits hang. The round's clock starts then."""
-        self.stall = write_stall.KINDS[self.how](self.world.lab, self.fault.lasts_s, self.node).start()
+        self.stall = write_stall.KINDS[self.action](self.world.lab, self.fault.lasts_s, self.node).start()
 
     def begin_stall(self):
         return "commits hang"
@@ -229,22 +229,22 @@ class Injector:
     # ------------------------------------------------------------ hooks
 
     def begin_hook(self):
-        self._mood.write_text(MOODS[self.how] + "\n")
+        self._hook_fault_file.write_text(HOOK_FAULTS[self.action] + "\n")
 
     def end_hook(self):
-        self._mood.unlink(missing_ok=True)
+        self._hook_fault_file.unlink(missing_ok=True)
 
     # ------------------------------------------------------------ operators
 
-    def begin_ask(self):
+    def begin_request(self):
         others = [m for m in self.world.group.members if m is not self.member]
-        words = {
+        arguments = {
             "step-down": ("step-down", "--no-wait"), "switchover":
             ("switchover", "--to", others[0].name, "--no-wait"), "hold":
             ("hold", "--for", "12s", "--reason", "chaos", "--no-wait"), "unhold":
-            ("unhold", "--no-wait")}[self.how]
+            ("unhold", "--no-wait")}[self.action]
         try:
-            done = self.member.cli(*words, inside=True, timeout=15)
+            done = self.member.cli(*arguments, inside=True, timeout=15)
         except subprocess.TimeoutExpired:
             return "no answer"
         return (done.stdout + done.stderr).strip().replace("\n", " | ")[:200]
@@ -253,12 +253,12 @@ class Injector:
 
     def begin_cluster(self):
         for node in self.world.lab.nodes:
-            if self.how == "split":
+            if self.action == "split":
                 node.cut()
             elif node.process and node.process.poll() is None:
                 node.process.kill()
 
     def end_cluster(self):
         for node in self.world.lab.nodes:
-            if self.how == "split":
+            if self.action == "split":
                 node.heal()

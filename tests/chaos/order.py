@@ -12,15 +12,15 @@ TABLE = re.compile(r"^### (INSERT INTO|UPDATE|DELETE FROM) `(\w+)`\.`(\w+)`")
 VALUE = re.compile(r"^###   @(\d+)=('(?:[^']*)'|-?\d+)")
 
 
-class Order:
+class CommitOrder:
     """For one lease: at which place which epoch began, and which rows of chaos.job were committed where."""
 
     def __init__(self, lease):
         self.lease = lease
-        self.places = {}  # place -> (("epoch", n) | ("job", key), …)
+        self.commits = {}  # place -> (("epoch", n) | ("job", key), …)
         self.jobs = {}  # key -> place
         self.diverged = []
-        self.done = set()
+        self.read_files = set()
 
     def collect(self, node, running):
         """Reads this node's new binary logs. On a running node it reads only the closed logs."""
@@ -29,9 +29,9 @@ class Order:
         files = sorted(node.binlog.glob("b.[0-9]*"))
         for file in files[:-1] if running else files:
             stat = file.stat()
-            mark = (file, stat.st_ino, stat.st_size, stat.st_mtime_ns)
-            if mark not in self.done:
-                self.done.add(mark)
+            file_id = (file, stat.st_ino, stat.st_size, stat.st_mtime_ns)
+            if file_id not in self.read_files:
+                self.read_files.add(file_id)
                 self._read(file)
 
     def _read(self, file):
@@ -45,15 +45,15 @@ class Order:
         found, table, row, verb = [], None, {}, None
 
         def end_of_row():
-            fact = self._fact(verb, table, row)
-            if fact:
-                found.append(fact)
+            change = self._parse_row(verb, table, row)
+            if change:
+                found.append(change)
             row.clear()
         for line in lines:
             if line.startswith("### "):
-                if begins := TABLE.match(line):
+                if header := TABLE.match(line):
                     end_of_row()
-                    verb, table = begins.group(1), f"{begins.group(2)}.{begins.group(3)}"
+                    verb, table = header.group(1), f"{header.group(2)}.{header.group(3)}"
                 elif value := VALUE.match(line):
                     row[int(value.group(1))] = value.group(2).strip("'")  # of an update the later image stays
             elif event := EVENT.match(line):
@@ -62,28 +62,28 @@ class Order:
                     self._commit(int(event.group(1)), tuple(found), origin)
                 found, table = [], None
 
-    def _fact(self, verb, table, row):
+    def _parse_row(self, verb, table, row):
         if table == "galera_lease.epoch" and verb != "DELETE FROM" and row.get(1) == self.lease:
             return ("epoch", int(row[2]))
         if table == "chaos.job" and verb == "INSERT INTO" and row.get(1) == self.lease:
             return ("job", tuple(int(row[i]) for i in (2, 3, 4, 5)))
         return None
 
-    def _commit(self, place, facts, origin):
-        known = self.places.setdefault(place, facts)
-        if known != facts:
-            self.diverged.append(f"{origin}: place {place} holds {facts}, in another log {known}")
-        for what, key in facts:
+    def _commit(self, position, changes, origin):
+        known = self.commits.setdefault(position, changes)
+        if known != changes:
+            self.diverged.append(f"{origin}: place {position} holds {changes}, in another log {known}")
+        for what, key in changes:
             if what == "job":
-                self.jobs[key] = place
+                self.jobs[key] = position
 
-    def stale(self):
+    def stale_rows(self):
         """Rows committed after a later epoch began (S3): (key, place, that epoch, its place)."""
-        highest, begun, found = 0, 0, []
-        for place in sorted(self.places):
-            for what, value in self.places[place]:
+        highest, epoch_position, found = 0, 0, []
+        for position in sorted(self.commits):
+            for what, value in self.commits[position]:
                 if what == "epoch" and value > highest:
-                    highest, begun = value, place
+                    highest, epoch_position = value, position
                 elif what == "job" and value[0] < highest:
-                    found.append((value, place, highest, begun))
+                    found.append((value, position, highest, epoch_position))
         return found

@@ -13,13 +13,13 @@ class Kind:
     cluster."""
     name: str
     weight: int
-    shortest_s: float
-    longest_s: float
-    wide: bool = False
+    min_s: float
+    max_s: float
+    cluster_wide: bool = False
 
     @property
-    def promised(self):
-        return self.name not in NEVER
+    def supported(self):
+        return self.name not in UNSUPPORTED
 
     @property
     def object(self):
@@ -34,7 +34,7 @@ class Fault:
     lasts_s: float
 
     def __str__(self):
-        where = "" if self.kind.wide else f" on {self.host}"
+        where = "" if self.kind.cluster_wide else f" on {self.host}"
         return f"{self.kind.name}{where} at {self.after_s:.1f} s for {self.lasts_s:.1f} s"
 
 
@@ -45,8 +45,8 @@ class Round:
     pause_s: float
 
     @property
-    def promised(self):
-        return all(f.kind.promised for f in self.faults)
+    def supported(self):
+        return all(f.kind.supported for f in self.faults)
 
     @property
     def stalls(self):
@@ -56,7 +56,7 @@ class Round:
     def survivable(self):
         """A stall, and at most faults of the followers' own processes: the controller must run on."""
         return self.stalls and all(
-            f.host != "leader" and f.kind.object in LOCAL and "released" not in f.kind.name
+            f.host != "leader" and f.kind.object in LOCAL_OBJECTS and "released" not in f.kind.name
             for f in self.faults if f.kind not in STALLS)
 
 
@@ -76,9 +76,9 @@ KINDS = (Kind("sidecar.kill", 6, 0.05, 8), Kind("sidecar.freeze", 6, 0.5,
                                                                          12), Kind("promote.fail", 3, 4, 12),
          Kind("demote.slow", 3, 4, 12), Kind("demote.hang", 4, 4, 12), Kind("demote.fail", 3, 4,
                                                                             12), Kind("check.slow", 3, 2, 10),
-         Kind("check.hang", 3, 2, 10), Kind("check.fail", 2, 2, 10), Kind("ask.step-down", 4, 0.1, 0.2),
-         Kind("ask.switchover", 4, 0.1, 0.2), Kind("ask.hold", 2, 0.1, 0.2), Kind("ask.unhold", 1, 0.1, 0.2),
-         Kind("cluster.kill", 1, 1, 4, wide=True), Kind("cluster.split", 2, 2, 10, wide=True),
+         Kind("check.hang", 3, 2, 10), Kind("check.fail", 2, 2, 10), Kind("request.step-down", 4, 0.1, 0.2),
+         Kind("request.switchover", 4, 0.1, 0.2), Kind("request.hold", 2, 0.1, 0.2), Kind("request.unhold", 1, 0.1, 0.2),
+         Kind("cluster.kill", 1, 1, 4, cluster_wide=True), Kind("cluster.split", 2, 2, 10, cluster_wide=True),
          )
 
 # A stall begins its round, and outlasts the ttl. The other faults come at any time during it.
@@ -88,7 +88,7 @@ STALL_SHARE = 0.4  # of the rounds
 # These two are prepared before the stall: a node has left, or a member already runs the released build.
 JOIN = Kind("database.join", 20, 0.5, 3)
 DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
-LOCAL = {"guardian", "promote", "demote", "check", "sidecar"}
+LOCAL_OBJECTS = {"guardian", "promote", "demote", "check", "sidecar"}
 
 # With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no
 # row of it is committed.
@@ -96,7 +96,7 @@ BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
 
 # Cases outside the promise: the controller may outlive its lease, and only guarded rows are safe. The
 # simulator uses them as controls, and this suite's self-test as sabotage.
-NEVER = {
+UNSUPPORTED = {
     "host.abandon":
     "sidecar and guardian killed: nobody is left who stops the controller", "host.freeze":
     "a host that stands still as a whole has no clock that runs: its controller acts on until somebody "
@@ -111,15 +111,15 @@ NEVER = {
     "a cluster bootstrapped from a node that lags has lost commits that nobody can observe",}
 
 
-def _hit(faults, host, *names):
-    return any(f.host == host and not f.kind.wide and f.kind.name in names for f in faults)
+def _has_fault(faults, host, *names):
+    return any(f.host == host and not f.kind.cluster_wide and f.kind.name in names for f in faults)
 
 
 def _on_one_host(first, second):
-    return lambda faults: any(_hit(faults, h, *first) and _hit(faults, h, *second) for h in HOSTS)
+    return lambda faults: any(_has_fault(faults, h, *first) and _has_fault(faults, h, *second) for h in HOSTS)
 
 
-NOT_TOGETHER = {
+UNSUPPORTED_COMBINATIONS = {
     "sidecar and guardian of one host both killed or frozen: nobody is left who stops the controller in time":
     _on_one_host(("sidecar.kill", "sidecar.freeze"),
                  ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
@@ -130,38 +130,38 @@ NOT_TOGETHER = {
 
 
 HOOKS = {"promote", "demote", "check"}
-REASONS_TO_STOP = tuple(k for k in KINDS
-                        if k.name in ("ask.step-down", "ask.switchover", "sidecar.stop", "controller.kill"))
+STOP_TRIGGERS = tuple(k for k in KINDS
+                        if k.name in ("request.step-down", "request.switchover", "sidecar.stop", "controller.kill"))
 
 
 def _draw(rng, kinds=KINDS):
     kind = rng.choices(kinds, [k.weight for k in kinds])[0]
-    on_leader = kind.object == "controller" or kinds in (BEYOND, REASONS_TO_STOP)
+    on_leader = kind.object == "controller" or kinds in (BEYOND, STOP_TRIGGERS)
     host = "leader" if on_leader else rng.choices(HOSTS, (6, 2, 2))[0]
-    return Fault(kind, host, rng.uniform(0, 2.5), rng.uniform(kind.shortest_s, kind.longest_s))
+    return Fault(kind, host, rng.uniform(0, 2.5), rng.uniform(kind.min_s, kind.max_s))
 
 
-def _fits(faults, new):
+def _is_compatible(faults, new):
     """Two faults of one object would undo each other's healing."""
     for f in faults:
-        wide = (f.kind.wide or new.kind.wide) and {f.kind.object, new.kind.object} & {"cluster"}
-        if wide and {f.kind.object, new.kind.object
+        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.object, new.kind.object} & {"cluster"}
+        if cluster_wide and {f.kind.object, new.kind.object
                      } & {"database", "net", "applier", "ddl", "cluster"} - {"cluster"}:
             return False
         if {f.kind.object, new.kind.object} - {"sidecar", "guardian", "controller"} == {
                 "host"} and f.host == new.host:
             return False
-        if f.kind.object == new.kind.object and (f.host == new.host or f.kind.wide
-                                                 or f.kind.object in ("applier", "ddl", "ask")):
+        if f.kind.object == new.kind.object and (f.host == new.host or f.kind.cluster_wide
+                                                 or f.kind.object in ("applier", "ddl", "request")):
             return False
         if new.kind is JOIN and (f.kind is JOIN or (f.kind in STALLS and f.host == new.host)):
             return False  # a stall needs its own node, and one more
     return True
 
 
-def not_promised(faults):
+def exclusion_reason(faults):
     """Why this set of faults is left out; None: it is promised."""
-    return next((why for why, applies in NOT_TOGETHER.items() if applies(faults)), None)
+    return next((reason for reason, applies in UNSUPPORTED_COMBINATIONS.items() if applies(faults)), None)
 
 
 def rounds(seed, count, beyond=False):
@@ -170,8 +170,8 @@ def rounds(seed, count, beyond=False):
     first. With @beyond each round has one of the worlds in which a controller outlives its lease.
     """
     rng = random.Random(seed)
-    found, left_out, made = [], {}, 0
-    while made < count:
+    planned, excluded, total = [], {}, 0
+    while total < count:
         wanted = rng.choices((1, 2, 3, 4), (20, 35, 30, 15))[0]
         faults = [_draw(rng, BEYOND)] if beyond else []
         stall = _draw(rng, STALLS) if rng.random() < STALL_SHARE else None
@@ -181,16 +181,16 @@ def rounds(seed, count, beyond=False):
             new = _draw(rng, DURING_STALL if stall else KINDS)
             if stall:
                 new = replace(new, after_s=rng.uniform(0, stall.lasts_s))
-            if not _fits(faults, new):
+            if not _is_compatible(faults, new):
                 continue
-            why = not_promised([*faults, new])
-            if why:
-                left_out[why] = left_out.get(why, 0) + 1
+            reason = exclusion_reason([*faults, new])
+            if reason:
+                excluded[reason] = excluded.get(reason, 0) + 1
                 continue
             faults.append(new)
         if {f.kind.object for f in faults} <= HOOKS:  # a hook fault has no effect unless the hook runs
-            faults.append(_draw(rng, REASONS_TO_STOP))
+            faults.append(_draw(rng, STOP_TRIGGERS))
         pause = rng.uniform(0.2, 2)
-        found.append(Round(len(found) + 1, tuple(faults), pause))
-        made += len(faults)
-    return found, left_out
+        planned.append(Round(len(planned) + 1, tuple(faults), pause))
+        total += len(faults)
+    return planned, excluded

@@ -18,9 +18,9 @@ from sidecars import BUILD, wait_for
 from walltime import WallTime
 from world import World, new_lab
 
-LIE = "#!/bin/sh\nexit 3\n"
+LYING_CHECK_HOOK = "#!/bin/sh\nexit 3\n"
 # The hook itself starts only an idle process, because an empty process tree would trigger a check.
-ORDER = """#!/bin/sh
+PROMOTE_HOOK = """#!/bin/sh
 cd {dir} || exit 1
 echo "$GALERA_LEASE_EPOCH" >>promotes
 env -0 >order.tmp && mv order.tmp order
@@ -33,11 +33,11 @@ class Daemon(threading.Thread):
 
     def __init__(self, members):
         super().__init__(daemon=True)
-        self.members, self.over, self.started = members, threading.Event(), []
+        self.members, self.stopping, self.started = members, threading.Event(), []
         self.start()
 
     def run(self):
-        while not self.over.wait(0.02):
+        while not self.stopping.wait(0.02):
             for m in self.members:
                 with contextlib.suppress(FileNotFoundError):
                     environment = (m.dir / "order").read_bytes()
@@ -49,7 +49,7 @@ class Daemon(threading.Thread):
                             env=dict(os.fsdecode(e).split("=", 1) for e in environment.split(b"\0") if e)))
 
     def end(self):
-        self.over.set()
+        self.stopping.set()
         self.join()
         for process in self.started:
             process.kill()
@@ -60,22 +60,22 @@ class Results:
     def __init__(self):
         self.passed, self.failed = 0, 0
 
-    def expect(self, what, true, evidence=""):
-        self.passed += bool(true)
-        self.failed += not true
-        print(f"{'ok  ' if true else 'FAIL'} {what}" + ("" if true else f": {evidence}"), flush=True)
+    def expect(self, what, condition, evidence=""):
+        self.passed += bool(condition)
+        self.failed += not condition
+        print(f"{'ok  ' if condition else 'FAIL'} {what}" + ("" if condition else f": {evidence}"), flush=True)
 
 
-def sabotaged(directory, lab, name, options=""):
+def start_sabotaged(directory, lab, name, options=""):
     world = World(directory / name, lab, f"{name}.{lab.tag}", options, check_interval="1h")
     for m in world.group.members:
-        lie = m.dir / "lie"
-        lie.write_text(LIE)
-        lie.chmod(0o755)
-        order = m.dir / "order-it"
-        order.write_text(ORDER.format(dir=m.dir))
-        order.chmod(0o755)
-        m.hook |= {"promote": str(order), "demote": "/bin/true", "fence": "/bin/true", "check": str(lie)}
+        check_hook = m.dir / "lie"
+        check_hook.write_text(LYING_CHECK_HOOK)
+        check_hook.chmod(0o755)
+        promote_hook = m.dir / "order-it"
+        promote_hook.write_text(PROMOTE_HOOK.format(dir=m.dir))
+        promote_hook.chmod(0o755)
+        m.hook |= {"promote": str(promote_hook), "demote": "/bin/true", "fence": "/bin/true", "check": str(check_hook)}
     world.daemon = Daemon(world.group.members)
     run = chaos.Run(0, world)
     run.begin()
@@ -93,41 +93,41 @@ def fired(problems, rule):
     return any(p.startswith(rule) for p in problems)
 
 
-def two_act(world, epoch):
+def wait_two_controllers(world, epoch):
     """The controller of that epoch and one of a later are both alive."""
     wait_for("two controllers", lambda: {epoch} < {key[2] for key in list(world.observer.watched)}, 25)
 
 
-def work_of(run, epoch):
+def wait_commit(run, epoch):
     def seen():
         run.checker.jobs.read()
-        return any(key[0] == epoch and what == "ok" for key, what in run.checker.jobs.answers.items())
+        return any(key[0] == epoch and what == "ok" for key, what in run.checker.jobs.outcomes.items())
     wait_for(f"work of epoch {epoch}", seen, 15)
 
 
-def unguarded(directory, lab, results):
-    world, run = sabotaged(directory, lab, "unguarded", "--unguarded")
+def check_unguarded(directory, lab, results):
+    world, run = start_sabotaged(directory, lab, "unguarded", "--unguarded")
     try:
-        first = wait_for("a leader", world.leads, 10)
-        work_of(run, 1)
+        first = wait_for("a leader", world.active_leader, 10)
+        wait_commit(run, 1)
         results.expect("nothing is found where nothing has happened", (p := run.checker.problems()) == [], p)
         first.cli("step-down", "--no-wait")
-        two_act(world, 1)
-        work_of(run, 2)
-        mark = len(run.checker.jobs.answers)
-        wait_for("more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.answers) > mark + 20, 15)
+        wait_two_controllers(world, 1)
+        wait_commit(run, 2)
+        mark = len(run.checker.jobs.outcomes)
+        wait_for("more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > mark + 20, 15)
         problems = run.checker.problems()
         results.expect("S1: two controllers act", fired(problems, "S1"), problems)
         results.expect("S3: unguarded rows of the old epoch behind the takeover",
                        fired(problems, "S3: a guarded row"), problems)
         results.expect("S4: a release before the end", fired(problems, "S4: m"), problems)
-        forged(world, run, results)
+        check_forged_evidence(world, run, results)
     finally:
         end(world)
 
 
-def forged(world, run, results):
-    epoch, pid, writer, seq = next(k for k, w in run.checker.jobs.answers.items() if w == "ok")
+def check_forged_evidence(world, run, results):
+    epoch, pid, writer, seq = next(k for k, w in run.checker.jobs.outcomes.items() if w == "ok")
     world.lab.nodes[0].query(
         "DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
         (world.group.lease, epoch, pid, writer, seq))
@@ -145,30 +145,30 @@ def forged(world, run, results):
     results.expect("S5: promote twice for one epoch", fired(problems, "S5"), problems)
 
 
-def guarded(directory, lab, results):
-    world, run = sabotaged(directory, lab, "guarded")
+def check_guarded(directory, lab, results):
+    world, run = start_sabotaged(directory, lab, "guarded")
     try:
-        first = wait_for("a leader", world.leads, 10)
-        work_of(run, 1)
+        first = wait_for("a leader", world.active_leader, 10)
+        wait_commit(run, 1)
         for pid in (first.guardian(), first.process.pid):  # in this order, neither process has time to fence
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         first.process.wait()
-        two_act(world, 1)
-        work_of(run, 2)
+        wait_two_controllers(world, 1)
+        wait_commit(run, 2)
         problems = run.checker.problems()
         results.expect("S1: sidecar and guardian killed, and the controller acts on", fired(problems, "S1"),
                        problems)
         results.expect("S3: and yet no row of it behind the takeover", not fired(problems, "S3"), problems)
         world.group.end()
         chaos.LEAD_LIMIT_S = 1
-        problems = run._live(Round(1, (), 0))
+        problems = run._check_liveness(Round(1, (), 0))
         results.expect("L1: nobody leads", fired(problems, "L1"), problems)
     finally:
         end(world)
 
 
-def without_pulses(directory, lab, results):
+def check_stall_without_pulses(directory, lab, results):
     world = World(directory / "stall", lab, f"stall.{lab.tag}", stall_timeout="0s")
     try:
         run = chaos.Run(0, world)
@@ -179,7 +179,7 @@ def without_pulses(directory, lab, results):
         world.end()
 
 
-def wall_clock(results):
+def check_wall_clock(results):
     """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and
     forth at 1 s and at 2 s."""
     wall, ms = WallTime(), 1_000_000
@@ -193,13 +193,13 @@ def wall_clock(results):
 
 def run():
     results, directory = Results(), BUILD / "chaos-self-test"
-    wall_clock(results)
+    check_wall_clock(results)
     shutil.rmtree(directory, ignore_errors=True)
     lab = new_lab()
     try:
-        unguarded(directory, lab, results)
-        guarded(directory, lab, results)
-        without_pulses(directory, lab, results)
+        check_unguarded(directory, lab, results)
+        check_guarded(directory, lab, results)
+        check_stall_without_pulses(directory, lab, results)
     finally:
         lab.down()
     if not results.failed:

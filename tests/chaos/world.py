@@ -4,14 +4,14 @@ import time
 import pymysql
 from lab import Lab
 from observer import Observer
-from order import Order
+from order import CommitOrder
 from released import LATEST
 from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, Group, wait_for
 
 TTL_S = 6.0
 PROMOTE_S = 6.0
 STOP_S = 3.0
-WHOLE_S = 180  # state transfers included
+RECOVERY_LIMIT_S = 180  # state transfers included
 SETUP = """
 CREATE DATABASE chaos
 CREATE TABLE chaos.job (lease VARCHAR(63) NOT NULL, epoch BIGINT NOT NULL, pid INT NOT NULL, writer INT NOT NULL, seq BIGINT NOT NULL, PRIMARY KEY (lease, epoch, pid, writer, seq)) ENGINE=InnoDB
@@ -37,15 +37,15 @@ class World:
         directory.chmod(0o755)
         self.group = Group(lab, directory, lease)
         for index in (1, 2, 3):
-            self._equip(
+            self._configure(
                 self.group.add(index, log_level="debug", restarts=2, promote_budget=f"{PROMOTE_S:.0f}s",
                                stop_timeout=f"{STOP_S:.0f}s", **sidecar_options), options)
         self.group.init()
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobber@localhost")
-        self.order = Order(lease)
+        self.order = CommitOrder(lease)
         self.observer = Observer(self.group)
 
-    def _equip(self, member, options):
+    def _configure(self, member, options):
         hook = member.dir / "hook"
         hook.write_text(HOOK.format(dir=member.dir))
         (member.dir / "hooks").symlink_to(HOOK_DIR)
@@ -86,36 +86,36 @@ class World:
         for node in nodes:
             if not _alive(node):
                 self.order.collect(node, running=False)  # before a state transfer takes it away
-        living = [n for n in nodes if _alive(n)]
-        if not living:
+        running_nodes = [n for n in nodes if _alive(n)]
+        if not running_nodes:
             self.lab.start_cluster()
         else:
-            self._wait_primary(living)
+            self._wait_primary(running_nodes)
             for node in nodes:
-                if node not in living:
+                if node not in running_nodes:
                     node.start()
                     self._wait_synced(node)
-        self._wait_whole()
+        self._wait_complete()
 
-    def _wait_primary(self, living):
+    def _wait_primary(self, running_nodes):
         """After a loss of quorum, the surviving nodes have all acknowledged commits. Bootstraps them, as an
         operator would."""
         waited = 0
-        while not any(n.synced() for n in living):
+        while not any(n.synced() for n in running_nodes):
             time.sleep(0.5)
             waited += 0.5
-            if waited >= (10 if len(living) < len(self.lab.nodes) else 40):
-                best = max(living, key=_committed)
+            if waited >= (10 if len(running_nodes) < len(self.lab.nodes) else 40):
+                best = max(running_nodes, key=_last_committed)
                 wait_for("a Primary component", lambda: best.synced() or _bootstrap(best), 60)
 
-    def _wait_whole(self):
+    def _wait_complete(self):
         """A node that was cut off still reports "synced" when its link returns, and becomes non-Primary a
         moment later."""
-        end = time.monotonic() + WHOLE_S
+        end = time.monotonic() + RECOVERY_LIMIT_S
         while not self.lab.is_complete():
             if time.monotonic() > end:
                 raise TimeoutError(
-                    f"the cluster is not whole within {WHOLE_S} s: "
+                    f"the cluster is not whole within {RECOVERY_LIMIT_S} s: "
                     f"{[n.cluster_size() for n in self.lab.nodes]}"
                 )
             for node in self.lab.nodes:
@@ -142,7 +142,7 @@ class World:
     def causal(self, sql, args):
         return self.lab.nodes[0].causal(sql, args)
 
-    def leads(self):
+    def active_leader(self):
         """The leader whose controller acts now, or None."""
         m = self.group.leader()
         if not m:
@@ -169,7 +169,7 @@ def _bootstrap(node):
     return node.synced()
 
 
-def _committed(node):
+def _last_committed(node):
     try:
         return int(node.query("SHOW STATUS LIKE 'wsrep_last_committed'")[0][1])
     except pymysql.MySQLError:

@@ -32,7 +32,7 @@ def check(directory, text):
     return code, err.replace(str(path), "CONF").replace(str(directory), "DIR").splitlines()
 
 
-def give(path, owner):
+def set_owner(path, owner):
     """Skips the test if it cannot give a file to another user."""
     if owner is None:
         return
@@ -44,12 +44,12 @@ def give(path, owner):
 def write(path, mode, owner=None, text="#!/bin/sh\n"):
     path.write_text(text)
     path.chmod(mode)
-    give(path, owner)
+    set_owner(path, owner)
     return path
 
 
 def mkdir(path, mode, owner=None):
     path.mkdir()
     path.chmod(mode)
-    give(path, owner)
+    set_owner(path, owner)
     return path

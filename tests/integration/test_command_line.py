@@ -25,36 +25,36 @@ def test_table_lists_every_verb():
 def test_verb_rejects_bad_arguments(directory, verb):
     path = directory / "x.conf"
     path.write_text(VALID_CONFIG)
-    words = verb.split()
-    whole = [*words, "--config", str(path), *VERBS[verb]] if VERBS[verb] is not None else [
-        *words, *ARGUMENTS.get(verb, ())]
-    see = f"see galera-lease {verb} --help\n"
+    args = verb.split()
+    valid_args = [*args, "--config", str(path), *VERBS[verb]] if VERBS[verb] is not None else [
+        *args, *ARGUMENTS.get(verb, ())]
+    help_hint = f"see galera-lease {verb} --help\n"
     bad = {
         ("--nonsense",): f"galera-lease {verb}: unrecognized option '--nonsense'\n",
         ("-z",): f"galera-lease {verb}: invalid option -- 'z'\n",
-        ("surplus",): f'galera-lease {verb}: "surplus" is one argument too many; {see}',
-        ("",): f'galera-lease {verb}: "" is one argument too many; {see}',
+        ("surplus",): f'galera-lease {verb}: "surplus" is one argument too many; {help_hint}',
+        ("",): f'galera-lease {verb}: "" is one argument too many; {help_hint}',
         ("--help=x",): f"galera-lease {verb}: option '--help' doesn't allow an argument\n",
     }
     if VERBS[verb] is not None:
         bad |= {
             ("--config",):
             f"galera-lease {verb}: option '--config' requires an argument\n", ("--config", "y"):
-            f'galera-lease {verb}: "y" is a second configuration: give one --config or --lease; {see}',
+            f'galera-lease {verb}: "y" is a second configuration: give one --config or --lease; {help_hint}',
             ("--lease", "a"):
-            f'galera-lease {verb}: "a" is a second configuration: give one --config or --lease; {see}',}
+            f'galera-lease {verb}: "a" is a second configuration: give one --config or --lease; {help_hint}',}
         if verb == "enable":
-            assert "galera-lease enable --unit NAME.service" in run(*words, *VERBS[verb])[2]
+            assert "galera-lease enable --unit NAME.service" in run(*args, *VERBS[verb])[2]
         elif verb not in ("hold", "alarm ack", "release", "status"):
-            alone = run(*words, *VERBS[verb])
-            assert alone == (2, "", "galera-lease: which lease? give --config FILE or --lease NAME\n")
-        none = run(*words, "--config", str(directory / "none"), *VERBS[verb])
-        assert none == (2, "", f"{directory}/none: cannot be read\n")
-        odd = run(*words, "--lease", "../x", *VERBS[verb])
-        assert odd == (2, "", f'galera-lease {verb}: --lease "../x" is not a valid lease name; {see}')
+            without_config = run(*args, *VERBS[verb])
+            assert without_config == (2, "", "galera-lease: which lease? give --config FILE or --lease NAME\n")
+        missing_config = run(*args, "--config", str(directory / "none"), *VERBS[verb])
+        assert missing_config == (2, "", f"{directory}/none: cannot be read\n")
+        bad_lease = run(*args, "--lease", "../x", *VERBS[verb])
+        assert bad_lease == (2, "", f'galera-lease {verb}: --lease "../x" is not a valid lease name; {help_hint}')
     for extra, message in bad.items():
-        assert run(*whole, *extra) == (2, "", message)
-    code, out, err = run(*words, "--help")
+        assert run(*valid_args, *extra) == (2, "", message)
+    code, out, err = run(*args, "--help")
     assert code == 0 and out.startswith(f"usage: galera-lease {verb}") and err == ""
 
 
@@ -95,11 +95,11 @@ UNKNOWN_UNITS = [("hold", "--for", "90", '"90s" or "90m"'), ("hold", "--for", "1
          ("list", "--interval", "2 sec", '"2s"')]
 
 
-@pytest.mark.parametrize("verb, option, time, right", UNKNOWN_UNITS)
-def test_unknown_time_unit_gets_a_suggestion(verb, option, time, right):
+@pytest.mark.parametrize("verb, option, time, suggestion", UNKNOWN_UNITS)
+def test_unknown_time_unit_gets_a_suggestion(verb, option, time, suggestion):
     assert (run(verb, "--lease", "a", option, time) == (
         2, "",
-        f'galera-lease {verb}: {option} "{time}" is not a valid time: write {right}; see galera-lease '
+        f'galera-lease {verb}: {option} "{time}" is not a valid time: write {suggestion}; see galera-lease '
         f'{verb} --help\n'
     ))
 
@@ -123,8 +123,8 @@ SUGGESTIONS = {
 
 @pytest.mark.parametrize("word", SUGGESTIONS)
 def test_misspelt_verb_gets_a_suggestion(word):
-    meant = f": do you mean {SUGGESTIONS[word]}? See" if SUGGESTIONS[word] else "; see"
-    assert run(word) == (2, "", f'galera-lease: "{word}" is not a verb{meant} galera-lease --help\n')
+    suggestion = f": do you mean {SUGGESTIONS[word]}? See" if SUGGESTIONS[word] else "; see"
+    assert run(word) == (2, "", f'galera-lease: "{word}" is not a verb{suggestion} galera-lease --help\n')
 
 
 def test_help_fits_a_screen():
@@ -174,9 +174,9 @@ BAD_COMMAND_LINES = [
     (("init", "--lease", "a", "--socket"), "galera-lease init: option '--socket' requires an argument\n")]
 
 
-@pytest.mark.parametrize("words, message", BAD_COMMAND_LINES, ids=[" ".join(line[0]) for line in BAD_COMMAND_LINES])
-def test_bad_command_line_gets_its_message(words, message):
-    assert run(*words) == (2, "", message)
+@pytest.mark.parametrize("args, message", BAD_COMMAND_LINES, ids=[" ".join(line[0]) for line in BAD_COMMAND_LINES])
+def test_bad_command_line_gets_its_message(args, message):
+    assert run(*args) == (2, "", message)
 
 
 def test_no_arguments_print_the_usage():

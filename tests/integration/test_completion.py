@@ -67,14 +67,14 @@ def test_lease_names_are_completed(tmp_path):
     """The script as it is, but for the folder that it looks into."""
     script = SCRIPT.read_text()
     assert script.count("/etc/galera-lease") == 1
-    elsewhere, directory = tmp_path / "script", tmp_path / "etc"
-    elsewhere.write_text(script.replace("/etc/galera-lease", str(directory)))
-    assert complete("list", "--lease", "", script=elsewhere) == []
+    copy, directory = tmp_path / "script", tmp_path / "etc"
+    copy.write_text(script.replace("/etc/galera-lease", str(directory)))
+    assert complete("list", "--lease", "", script=copy) == []
     directory.mkdir()
-    assert complete("list", "--lease", "", script=elsewhere) == []
+    assert complete("list", "--lease", "", script=copy) == []
     for name in ("cmon", "ci"):
         (directory / f"{name}.conf").touch()
-    assert complete("list", "--lease", "", script=elsewhere) == ["ci", "cmon"]
-    assert complete("list", "--lease", "cm", script=elsewhere) == ["cmon"]
-    assert complete("list", "--lease", "=", "ci", script=elsewhere) == ["ci"]
-    assert complete("list", "--lease", "=", script=elsewhere) == ["ci", "cmon"]
+    assert complete("list", "--lease", "", script=copy) == ["ci", "cmon"]
+    assert complete("list", "--lease", "cm", script=copy) == ["cmon"]
+    assert complete("list", "--lease", "=", "ci", script=copy) == ["ci"]
+    assert complete("list", "--lease", "=", script=copy) == ["ci", "cmon"]

@@ -3,7 +3,7 @@ message."""
 import os
 
 import pytest
-from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, give, mkdir, write
+from inputs import OWNER_RULE, NOBODY, PRIVATE_RULE, check, config_text, set_owner, mkdir, write
 from program import VALID_CONFIG, needs_root, run
 
 
@@ -23,44 +23,44 @@ def hook_not_executable(d):
     write(d / "hook", 0o644)
 
 
-def hook_open_directory(d):
+def hook_in_writable_directory(d):
     write(mkdir(d / "open", 0o777) / "hook", 0o755)
 
 
-def hook_directory_of_another(d):
+def hook_in_directory_of_another_user(d):
     write(mkdir(d / "open", 0o755, NOBODY) / "hook", 0o755)
 
 
-def hook_open_parent(d):
+def hook_below_writable_directory(d):
     write(mkdir(mkdir(d / "open", 0o775) / "safe", 0o755) / "hook", 0o755)
 
 
-def hook_link_to_bad(d):
+def hook_link_to_writable_file(d):
     write(d / "bad", 0o775)
     (d / "hook").symlink_to(d / "bad")
 
 
-def hook_link_in_open_directory(d):
+def hook_link_in_writable_directory(d):
     write(d / "safe", 0o755)
     (mkdir(d / "open", 0o777) / "hook").symlink_to(d / "safe")
 
 
-def hook_link_through_open_directory(d):
+def hook_link_through_writable_directory(d):
     write(d / "safe", 0o755)
     (mkdir(d / "open", 0o777) / "second").symlink_to(d / "safe")
     (d / "hook").symlink_to(d / "open/second")
 
 
-def hook_directory_link_in_open_directory(d):
+def hook_directory_link_in_writable_directory(d):
     write(mkdir(d / "safe", 0o755) / "hook", 0o755)
     (mkdir(d / "open", 0o777) / "way").symlink_to(d / "safe")
 
 
-def hook_link_of_another_in_sticky_directory(d):
+def hook_foreign_link_in_sticky_directory(d):
     write(d / "safe", 0o755)
     mkdir(d / "sticky", 0o1777)
     (d / "sticky/hook").symlink_to(d / "safe")
-    give(d / "sticky/hook", NOBODY)
+    set_owner(d / "sticky/hook", NOBODY)
 
 
 def hook_dangling(d):
@@ -79,22 +79,22 @@ def hook_empty_directory(d):
     mkdir(d / "hook", 0o755)
 
 
-def hook_directory_with_a_bad_one(d):
+def hook_directory_with_writable_file(d):
     mkdir(d / "hook", 0o755)
     write(d / "hook/10-good", 0o755)
     write(d / "hook/20-bad", 0o777)
 
 
-def hook_directory_with_a_backup_and_a_bad_one(d):
-    hook_directory(d, "10-hook", "10-hook~")
+def hook_directory_with_backup_and_writable_file(d):
+    make_hook_directory(d, "10-hook", "10-hook~")
     write(d / "hook/20-bad", 0o777)
 
 
-def hook_directory_with_a_copy_only(d):
-    hook_directory(d, "10-hook (copy)")
+def hook_directory_with_only_a_backup(d):
+    make_hook_directory(d, "10-hook (copy)")
 
 
-def hook_directory(d, *names):
+def make_hook_directory(d, *names):
     mkdir(d / "hook", 0o755)
     for name in names:
         write(d / "hook" / name, 0o755)
@@ -110,22 +110,22 @@ HOOKS = [
     (hook_world_writable, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_of_another_user, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_not_executable, "DIR/hook", "DIR/hook is not an executable file"),
-    (hook_open_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_directory_of_another, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_open_parent, "DIR/open/safe/hook", "the folder DIR/open can be written by others"),
-    (hook_link_to_bad, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
-    (hook_link_in_open_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_link_through_open_directory, "DIR/hook", "the folder DIR/open can be written by others"),
-    (hook_directory_link_in_open_directory, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
-    (hook_link_of_another_in_sticky_directory, "DIR/sticky/hook",
+    (hook_in_writable_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_in_directory_of_another_user, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_below_writable_directory, "DIR/open/safe/hook", "the folder DIR/open can be written by others"),
+    (hook_link_to_writable_file, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
+    (hook_link_in_writable_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
+    (hook_link_through_writable_directory, "DIR/hook", "the folder DIR/open can be written by others"),
+    (hook_directory_link_in_writable_directory, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
+    (hook_foreign_link_in_sticky_directory, "DIR/sticky/hook",
      "the link DIR/sticky/hook belongs to another user"),
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
     (hook_empty_directory, "DIR/hook", "the folder DIR/hook holds no hook"),
-    (hook_directory_with_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
-    (hook_directory_with_a_backup_and_a_bad_one, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
-    (hook_directory_with_a_copy_only, "DIR/hook",
+    (hook_directory_with_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
+    (hook_directory_with_backup_and_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
+    (hook_directory_with_only_a_backup, "DIR/hook",
      "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
      "rename it if it is the hook, else move it out of the folder")]
 
@@ -165,7 +165,7 @@ BACKUPS = [
 def test_backup_in_hook_directory_is_reported(directory, name):
     """--check-config refuses them, by name. A sidecar starts all the same: they do not run
     (unit/hook/backup.c)."""
-    hook_directory(directory, "10-hook", name, "20-other")
+    make_hook_directory(directory, "10-hook", name, "20-other")
     message = f"CONF:1: demote: DIR/hook/{name} is named like a backup of 10-hook, {SKIPPED_ADVICE}"
     assert check(directory, config_text(demote='"DIR/hook"')) == (2, [message])
     check(directory, config_text(demote='"DIR/hook"', libexec_dir='"/nowhere"'))
@@ -178,11 +178,11 @@ def password_missing(d):
     pass
 
 
-def password_read_by_group(d):
+def password_group_readable(d):
     write(d / "password", 0o640, text="secret\n")
 
 
-def password_read_by_others(d):
+def password_world_readable(d):
     write(d / "password", 0o604, text="secret\n")
 
 
@@ -190,7 +190,7 @@ def password_of_another_user(d):
     write(d / "password", 0o600, NOBODY, text="secret\n")
 
 
-def password_link_to_open(d):
+def password_link_to_readable_file(d):
     write(d / "open", 0o644, text="secret\n")
     (d / "password").symlink_to("open")
 
@@ -217,8 +217,8 @@ def password_with_tab(d):
 
 UNUSABLE = "contains no usable password: one line of at most 255 printable characters"
 PASSWORDS = [(password_missing, "cannot be read: does it exist, and may this user read it?"),
-             (password_read_by_group, PRIVATE_RULE), (password_read_by_others, PRIVATE_RULE),
-             (password_of_another_user, PRIVATE_RULE), (password_link_to_open, PRIVATE_RULE),
+             (password_group_readable, PRIVATE_RULE), (password_world_readable, PRIVATE_RULE),
+             (password_of_another_user, PRIVATE_RULE), (password_link_to_readable_file, PRIVATE_RULE),
              (password_directory, PRIVATE_RULE), (password_fifo, PRIVATE_RULE), (password_empty, UNUSABLE),
              (password_too_long, UNUSABLE), (password_with_tab, UNUSABLE)]
 

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/http/dashboard.js").read_text()
-LEADS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2026-01-02 03:09:05"}
+LEADER_STATUS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2026-01-02 03:09:05"}
 
 
 def call(function, argument):
@@ -19,15 +19,15 @@ def call(function, argument):
     (None, "Epoch 10 is the current one."),
     ("2026-01-02 03:04:05", "Epoch 10 began at 03:04:05 UTC (5 min ago)."),
 ])
-def test_the_epoch_is_in_a_sentence(since, expected):
-    assert "".join(filter(None, call("verdict", LEADS | {"since": since})[2])) == expected
+def test_verdict_names_the_epoch(since, expected):
+    assert "".join(filter(None, call("verdict", LEADER_STATUS | {"since": since})[2])) == expected
 
 
 @pytest.mark.parametrize("explanation, expected", [
     ("it took the free lease", "leader (it took the free lease)"),
     ("", "leader"),
 ])
-def test_the_reason_of_a_role_is_explained(explanation, expected):
+def test_role_text_explains_the_reason(explanation, expected):
     assert call("roleText", {"status": {"role": "leader"}, "role_explanation": explanation}) == expected
 
 
@@ -36,16 +36,16 @@ def test_the_reason_of_a_role_is_explained(explanation, expected):
     ("none", "", "", ""),
     ("new disk", "", "ops@x", "new disk, asked by ops@x"),
 ])
-def test_the_reason_of_an_event_is_explained(reason, explanation, who, expected):
+def test_event_text_explains_the_reason(reason, explanation, who, expected):
     assert call("reasonText", {"reason": reason, "explanation": explanation, "who": who}) == expected
 
 
 def test_unknown_alarms_are_not_shown_as_none():
-    shown = LEADS | {"alarms": [], "history_read_s": None}
-    assert "Open alarms are unknown." in json.dumps(call("notices", shown))
-    assert call("notices", shown | {"history_read_s": 0}) == []
+    status = LEADER_STATUS | {"alarms": [], "history_read_s": None}
+    assert "Open alarms are unknown." in json.dumps(call("notices", status))
+    assert call("notices", status | {"history_read_s": 0}) == []
 
 
-def test_the_name_of_an_alarm_is_only_text():
-    alarm = {"what": "constructor", "member": "m1", "at": LEADS["now"], "reason": "none"}
-    assert "function" not in json.dumps(call("notices", LEADS | {"alarms": [alarm], "history_read_s": 0}))
+def test_alarm_name_is_not_looked_up_in_the_prototype():
+    alarm = {"what": "constructor", "member": "m1", "at": LEADER_STATUS["now"], "reason": "none"}
+    assert "function" not in json.dumps(call("notices", LEADER_STATUS | {"alarms": [alarm], "history_read_s": 0}))

@@ -17,13 +17,13 @@ def warnings(directory, option, *certificates):
         for name, days in certificates:
             authority.issue(cert, key, name, days=days)
             file.write(cert.read_text())
-    (directory / "x.conf").write_text(f'{VALID_CONFIG}{option} = "{directory}/all.pem";\n{OTHER[option].format(key)}\n')
+    (directory / "x.conf").write_text(f'{VALID_CONFIG}{option} = "{directory}/all.pem";\n{REQUIRED_OPTIONS[option].format(key)}\n')
     findings = json.loads(run("check", "--json", "--config", str(directory / "x.conf"))[1])["findings"]
     assert any(f["topic"] == "endpoint" for f in findings), findings  # the configuration was read
     return [f["text"].split(" on 20")[0] for f in findings if f["topic"] == "certificate"]
 
 
-OTHER = {"tls_ca": "", "health_ca": 'health_url = "https://localhost/";',
+REQUIRED_OPTIONS = {"tls_ca": "", "health_ca": 'health_url = "https://localhost/";',
          "http_tls_cert": 'http_tls_key = "{}"; http_listen = "127.0.0.1:8008";'}
 
 

@@ -83,14 +83,14 @@ class Host:
                               stderr=subprocess.STDOUT, text=True, check=False)
         return done.returncode, done.stdout.replace(str(self.conf), "CONF").replace(str(self.dir), "DIR")
 
-    def runs(self):
+    def is_running(self):
         """Whether the resource that promote starts is up."""
         if self.name == "process":
-            return self.controller_runs()
+            return self.controller_is_running()
         return "10.0.0.100/24" in self.addresses.read_text(
         ) if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
 
-    def controller_runs(self):
+    def controller_is_running(self):
         """Whether the process that promote wrote down lives; then it must have been called as the clean file
         says."""
         record = self.dir / "process.started"
@@ -125,7 +125,7 @@ def make_host(directory, hook):
             assert host.run("fence")[0] == 0
 
 
-def each(fixture, cases):
+def parametrize_fixture(fixture, cases):
     return pytest.mark.parametrize(fixture, cases, indirect=True, ids=["-".join(case) for case in cases])
 
 
@@ -136,29 +136,29 @@ def cases_of(forms, for_each_hook):
 
 
 @pytest.fixture
-def plain(request, tmp_path):
+def equivalent_host(request, tmp_path):
     hook, form = request.param
     for host in make_host(tmp_path, hook):
-        broken(host, PLAIN[form])
+        write_variant(host, EQUIVALENT[form])
         yield host
 
 
-def broken(host, how):
+def write_variant(host, variant):
     """Puts a spoilt file in place of the good one."""
     if host.conf.is_dir():
         host.conf.rmdir()
     host.conf.unlink(missing_ok=True)
-    if how == "a folder":
+    if variant == "a folder":
         host.conf.mkdir()
-    elif isinstance(how, bytes):
-        host.conf.write_bytes(how.replace(b"GOOD", host.config_text.encode()))
-    elif how is not None:
-        host.conf.write_bytes(how(host.config_text))
+    elif isinstance(variant, bytes):
+        host.conf.write_bytes(variant.replace(b"GOOD", host.config_text.encode()))
+    elif variant is not None:
+        host.conf.write_bytes(variant(host.config_text))
 
 
 # ---- what is plain is taken
 
-PLAIN = {
+EQUIVALENT = {
     "crlf": lambda t: t.replace("\n", "\r\n").encode(),
     "byte_order_mark": lambda t: t.encode("utf-8-sig"),
     "both": lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"),
@@ -177,16 +177,16 @@ PLAIN = {
 }
 
 
-@each("plain", cases_of(PLAIN, ["crlf", "no_quotes", "another_file"]))
-def test_equivalent_spelling_is_accepted(plain):
-    host = plain
+@parametrize_fixture("equivalent_host", cases_of(EQUIVALENT, ["crlf", "no_quotes", "another_file"]))
+def test_equivalent_spelling_is_accepted(equivalent_host):
+    host = equivalent_host
     assert host.run("check-config") == (0, "")
     assert host.run("check") == (STOPPED, "")
     assert host.run("promote", BASH) == (0, "")
-    assert host.runs()
+    assert host.is_running()
     assert host.run("check") == (RUNNING, "")
     assert host.run("demote") == (0, "")
-    assert not host.runs()
+    assert not host.is_running()
     assert host.run("check", BASH) == (STOPPED, "")
 
 
@@ -208,7 +208,7 @@ UNREADABLE = {  # how it is spoilt, and what is said of it in the last line
 }
 NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
 NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
-UNCLEAR = {
+INVALID = {
     "floating-ip": {
         "missing": (None, "CONF cannot be read: No such file or directory"), "empty": (b"", NO_ADDRESS),
         "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "blanks":
@@ -254,53 +254,53 @@ UNCLEAR = {
          "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "
          ),}}
 BROKEN_FILES = cases_of(UNREADABLE, ["a_folder", "exits"]) + [
-    (hook, form) for hook in VALID_CONFIG for form in UNCLEAR[hook]]
+    (hook, form) for hook in VALID_CONFIG for form in INVALID[hook]]
 
 
 @pytest.fixture
-def spoilt(request, tmp_path):
+def broken_host(request, tmp_path):
     hook, form = request.param
     for host in make_host(tmp_path, hook):
-        host.spoilt, host.words = (UNREADABLE | UNCLEAR[hook])[form]
+        host.variant, host.expected = (UNREADABLE | INVALID[hook])[form]
         yield host
 
 
-@each("spoilt", BROKEN_FILES)
-def test_broken_file_starts_nothing_and_never_reports_stopped(spoilt):
-    broken(spoilt, spoilt.spoilt)
-    code, message = spoilt.run("check-config")
-    assert code == 1 and spoilt.words.removesuffix(". ") in message.splitlines()[-1], message
+@parametrize_fixture("broken_host", BROKEN_FILES)
+def test_broken_file_starts_nothing_and_never_reports_stopped(broken_host):
+    write_variant(broken_host, broken_host.variant)
+    code, message = broken_host.run("check-config")
+    assert code == 1 and broken_host.expected.removesuffix(". ") in message.splitlines()[-1], message
     for kind, shell in (("check", DASH), ("demote", BASH), ("promote", DASH), ("promote", BASH)):
-        code, message = spoilt.run(kind, shell)
-        if spoilt.name == "process" and kind != "promote":  # it knows without a configuration
+        code, message = broken_host.run(kind, shell)
+        if broken_host.name == "process" and kind != "promote":  # it knows without a configuration
             assert (code, message) == (STOPPED if kind == "check" else 0, "")
             continue
         assert code == 1, kind
         last = message.splitlines()[-1]
-        assert spoilt.words in last and last.startswith("CONF"), message
+        assert broken_host.expected in last and last.startswith("CONF"), message
         assert (STARTS_NOTHING if kind == "promote" else STATE_UNKNOWN) in last
-    assert not spoilt.runs() and spoilt.addresses.read_text() == ""
+    assert not broken_host.is_running() and broken_host.addresses.read_text() == ""
 
 
-@each("spoilt", [
+@parametrize_fixture("broken_host", [
     case for case in BROKEN_FILES
     if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
-def test_controller_is_stopped_although_its_file_broke(spoilt):
+def test_controller_is_stopped_although_its_file_broke(broken_host):
     """The state that promote stored is enough to find and stop the controller. Then the lease can be
     released."""
-    stop, shell = ("fence", BASH) if spoilt.name == "event-scheduler" else ("demote", DASH)
-    words = spoilt.words if spoilt.name != "process" else ""  # it needs no configuration for that
-    spoilt.conf.write_text(spoilt.config_text)
-    assert spoilt.run("promote") == (0, "")
-    broken(spoilt, spoilt.spoilt)
-    code, message = spoilt.run("check", shell)
-    assert code == RUNNING and words in (message.splitlines() or [""])[-1], message
-    code, message = spoilt.run(stop, shell)
-    assert code == 0 and words in message, message
-    assert not spoilt.runs()
-    assert spoilt.run("check", shell)[0] == STOPPED
-    code, message = spoilt.run("promote", shell)
-    assert code == 1 and STARTS_NOTHING in message and not spoilt.runs()
+    stop, shell = ("fence", BASH) if broken_host.name == "event-scheduler" else ("demote", DASH)
+    expected = broken_host.expected if broken_host.name != "process" else ""  # it needs no configuration for that
+    broken_host.conf.write_text(broken_host.config_text)
+    assert broken_host.run("promote") == (0, "")
+    write_variant(broken_host, broken_host.variant)
+    code, message = broken_host.run("check", shell)
+    assert code == RUNNING and expected in (message.splitlines() or [""])[-1], message
+    code, message = broken_host.run(stop, shell)
+    assert code == 0 and expected in message, message
+    assert not broken_host.is_running()
+    assert broken_host.run("check", shell)[0] == STOPPED
+    code, message = broken_host.run("promote", shell)
+    assert code == 1 and STARTS_NOTHING in message and not broken_host.is_running()
 
 
 QUOTES = 'the value has the quotes of a word processor: write "..."'
@@ -324,12 +324,12 @@ MISREAD = {  # the hook, a line behind its good file, what check-config says of 
 
 @pytest.mark.parametrize("form", MISREAD)
 def test_line_that_the_shell_misreads_is_refused(tmp_path, form):
-    hook, line, words = MISREAD[form]
+    hook, line, expected = MISREAD[form]
     for host in make_host(tmp_path, hook):
         host.conf.write_bytes((host.config_text + line.replace("DIR", str(tmp_path))).encode())
         code, message = host.run("check-config")
         number = len(host.config_text.splitlines()) + 1
-        assert (code, message.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {words}"]) if words else
+        assert (code, message.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {expected}"]) if expected else
                                                   (0, []))
 
 
@@ -354,7 +354,7 @@ def test_command_forms_are_started(tmp_path, form):
     for host in make_host(tmp_path, "process"):
         host.conf.write_bytes(COMMANDS[form].replace(b"DIR", str(tmp_path).encode()))
         assert host.run("promote") == (0, "")
-        assert host.runs()
+        assert host.is_running()
 
 
 def test_promote_fails_without_command(tmp_path):
@@ -371,8 +371,8 @@ def test_program_is_found_through_link(tmp_path):
     hooks.mkdir(parents=True)
     shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", hooks.parent)
     (tmp_path / "link").symlink_to(shutil.copy(HOOK_DIR / "process", hooks))
-    facts = {"HOOK": "check", "NAME": "cmon", "MEMBER": "node1", "RUNDIR": tmp_path, "STATEDIR": tmp_path}
-    environment = {f"GALERA_LEASE_{name}": value for name, value in facts.items()}
+    variables = {"HOOK": "check", "NAME": "cmon", "MEMBER": "node1", "RUNDIR": tmp_path, "STATEDIR": tmp_path}
+    environment = {f"GALERA_LEASE_{name}": value for name, value in variables.items()}
     assert subprocess.run([tmp_path / "link"], env=environment, check=False).returncode == STOPPED
 
 
@@ -383,14 +383,14 @@ def test_last_output_of_dead_controller_is_logged_once(tmp_path):
         host.conf.write_text("COMMAND=\"sh -c 'echo one; echo the password is wrong; exit 1'\"\n")
         assert host.run("promote") == (0, "")
         until = time.monotonic() + 20
-        while (told := host.run("check")) == (RUNNING, ""):
+        while (result := host.run("check")) == (RUNNING, ""):
             assert time.monotonic() < until
-        assert told == (
+        assert result == (
             STOPPED, "the controller has ended. The last line in DIR/controller.log: the password is wrong\n")
         assert host.run("check") == (STOPPED, "")
         for stop in ("demote", "fence"):
             host.conf.write_text(host.config_text)
-            assert host.run("promote") == (0, "") and host.runs()
+            assert host.run("promote") == (0, "") and host.is_running()
             assert host.run(stop) == (0, "")
             assert host.run("check") == (STOPPED, "")
             host.called.unlink()
@@ -423,55 +423,55 @@ def test_valid_address_is_accepted(tmp_path, address):
 # ---- a server that is down, and one that is not the right one
 
 @pytest.fixture
-def events(tmp_path):
+def scheduler_host(tmp_path):
     host = Host(tmp_path, "event-scheduler")
     host.server.write_text("OFF 0\n")
     host.conf.write_text(f'SOCKET="{host.server}"\n')
     return host
 
 
-def test_vanished_server_counts_as_stopped(events):
-    assert events.run("check") == (STOPPED, "")
-    events.server.unlink()
-    assert events.run("check") == (STOPPED, "")
-    assert events.run("demote") == (0, "")
-    code, message = events.run("promote")
+def test_vanished_server_counts_as_stopped(scheduler_host):
+    assert scheduler_host.run("check") == (STOPPED, "")
+    scheduler_host.server.unlink()
+    assert scheduler_host.run("check") == (STOPPED, "")
+    assert scheduler_host.run("demote") == (0, "")
+    code, message = scheduler_host.run("promote")
     assert code == 1 and "2002" in message
 
 
-def test_scheduler_is_stopped_although_new_login_fails(events):
-    assert events.run("promote") == (0, "")
-    events.conf.write_text(f'SOCKET="{events.server}"\nDEFAULTS_FILE=/nowhere\n')
-    code, message = events.run("check")
+def test_scheduler_is_stopped_although_new_login_fails(scheduler_host):
+    assert scheduler_host.run("promote") == (0, "")
+    scheduler_host.conf.write_text(f'SOCKET="{scheduler_host.server}"\nDEFAULTS_FILE=/nowhere\n')
+    code, message = scheduler_host.run("check")
     assert (code == RUNNING
             and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in message)
-    assert events.run("demote")[0] == 0 and events.server.read_text() == "OFF 0\n"
-    assert events.run("check")[0] == STOPPED
-    assert events.run("promote")[0] == 1 and events.server.read_text() == "OFF 0\n"
+    assert scheduler_host.run("demote")[0] == 0 and scheduler_host.server.read_text() == "OFF 0\n"
+    assert scheduler_host.run("check")[0] == STOPPED
+    assert scheduler_host.run("promote")[0] == 1 and scheduler_host.server.read_text() == "OFF 0\n"
 
 
-def test_both_servers_are_checked_after_a_change(events):
+def test_both_servers_are_checked_after_a_change(scheduler_host):
     """Both servers count until the scheduler has stopped on the first."""
-    second = events.dir / "second.sock"
+    second = scheduler_host.dir / "second.sock"
     second.write_text("OFF 0\n")
-    assert events.run("promote") == (0, "")
-    events.conf.write_text(f'SOCKET="{second}"\n')
-    assert events.run("check") == (RUNNING, "")
-    code, message = events.run("promote")
+    assert scheduler_host.run("promote") == (0, "")
+    scheduler_host.conf.write_text(f'SOCKET="{second}"\n')
+    assert scheduler_host.run("check") == (RUNNING, "")
+    code, message = scheduler_host.run("promote")
     assert code == 1 and "events still run at DIR/mysqld.sock" in message and second.read_text() == "OFF 0\n"
-    assert events.run("demote") == (0, "")
-    assert events.run("check") == (STOPPED, "")
-    assert events.run("promote") == (0, "") and second.read_text() == "ON 0\n"
-    assert events.run("fence") == (0, "") and second.read_text() == "OFF 0\n"
-    events.server.write_text("ON 0\n")  # this server is no longer ours
+    assert scheduler_host.run("demote") == (0, "")
+    assert scheduler_host.run("check") == (STOPPED, "")
+    assert scheduler_host.run("promote") == (0, "") and second.read_text() == "ON 0\n"
+    assert scheduler_host.run("fence") == (0, "") and second.read_text() == "OFF 0\n"
+    scheduler_host.server.write_text("ON 0\n")  # this server is no longer ours
     second.unlink()
-    assert events.run("check") == (STOPPED, "")
+    assert scheduler_host.run("check") == (STOPPED, "")
 
 
-def test_refused_login_at_new_server_is_not_stopped(events):
-    assert events.run("check") == (STOPPED, "")
-    (events.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
-    events.conf.write_text(f'SOCKET="{events.dir}/second.sock"\n')
-    assert events.run("check") == (1,
+def test_refused_login_at_new_server_is_not_stopped(scheduler_host):
+    assert scheduler_host.run("check") == (STOPPED, "")
+    (scheduler_host.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
+    scheduler_host.conf.write_text(f'SOCKET="{scheduler_host.dir}/second.sock"\n')
+    assert scheduler_host.run("check") == (1,
                                    "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
                                    "So the hook cannot tell whether events run here (CONF)\n")

@@ -50,9 +50,9 @@ class Sidecar:
         (directory / "password").write_text(SECRET)
         (directory / "password").chmod(0o600)
 
-    def start(self, *prefix, more="", user=0):
+    def start(self, *prefix, extra_config="", user=0):
         (self.dir / "conf").write_text(
-            VALID_CONFIG.replace(str(HOOK_DIR), str(self.dir)) + more +
+            VALID_CONFIG.replace(str(HOOK_DIR), str(self.dir)) + extra_config +
             f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
             f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n')
         for path in (self.dir, *self.dir.iterdir()):
@@ -64,9 +64,9 @@ class Sidecar:
         return self
 
     def issue(self, name):
-        words = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} "
-        words += f"-keyout {name}.key -out {name}.pem"
-        subprocess.run(words.split(), cwd=self.dir, check=True, capture_output=True)
+        command = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} "
+        command += f"-keyout {name}.key -out {name}.pem"
+        subprocess.run(command.split(), cwd=self.dir, check=True, capture_output=True)
         return (self.dir / f"{name}.pem").read_text(), (self.dir / f"{name}.key").read_text()
 
     def log(self):
@@ -86,11 +86,11 @@ class Sidecar:
 
     def child(self, other_than=None):
         """The pid of the HTTP process, once it answers."""
-        def look():
-            message = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
+        def find_pid():
+            output = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
                                   capture_output=True, text=True).stdout.split()
-            return message and int(message[0]) != other_than and self.get("/leader") and int(message[0])
-        return wait_for("the HTTP process", look)
+            return output and int(output[0]) != other_than and self.get("/leader") and int(output[0])
+        return wait_for("the HTTP process", find_pid)
 
     def end(self):
         if self.process and self.process.poll() is None:
@@ -105,9 +105,9 @@ def sidecar():
     assert libc.unshare(0x40000000) == 0  # CLONE_NEWNET
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     with tempfile.TemporaryDirectory() as directory:
-        made = Sidecar(pathlib.Path(directory))
-        yield made
-        made.end()
+        instance = Sidecar(pathlib.Path(directory))
+        yield instance
+        instance.end()
 
 
 def status(pid):
@@ -116,11 +116,11 @@ def status(pid):
 
 
 def assert_confined(pid, uid):
-    message = status(pid)
-    assert message["Uid"] == message["Gid"] == [str(uid)] * 4
-    assert {int(message[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
-    assert message["NoNewPrivs"] == ["1"]
-    assert int(message["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
+    output = status(pid)
+    assert output["Uid"] == output["Gid"] == [str(uid)] * 4
+    assert {int(output[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
+    assert output["NoNewPrivs"] == ["1"]
+    assert int(output["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
     assert os.stat(f"/proc/{pid}/mem").st_uid == 0  # the kernel's mark of a process that is not dumpable
     assert os.getsid(pid) == pid
 
@@ -157,8 +157,8 @@ def test_http_process_inherits_nothing(sidecar):
     pid = sidecar.start().child()
     os.kill(pid, signal.SIGSTOP)  # or it closes a connection while we look
     wait_for("its stop", lambda: status(pid)["State"][0] == "T")
-    held = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
-    assert {name for name in held if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
+    open_files = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
+    assert {name for name in open_files if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
     assert SECRET.encode() not in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
     # "mw": it could make the mapping writable.
     shared = re.findall(r"memfd:galera-lease-(\w+).*?VmFlags:([^\n]*)",
@@ -199,11 +199,11 @@ def test_stopped_sidecar_is_reported(sidecar):
 def test_malformed_report_ends_only_the_http_process(sidecar, reports):
     pid = sidecar.start().child()
     pidfd = os.pidfd_open(pid)
-    with socket.socket(fileno=libc.syscall(PIDFD_GETFD, pidfd, 5, 0)) as its:
+    with socket.socket(fileno=libc.syscall(PIDFD_GETFD, pidfd, 5, 0)) as channel:
         os.close(pidfd)
         try:
             for report in reports:
-                its.send(report)
+                channel.send(report)
         except OSError:
             pass  # the sidecar has closed it already
     sidecar.child(other_than=pid)
@@ -227,7 +227,7 @@ def test_root_only_key_is_reloaded(sidecar):
     cert.write_text(old_cert)
     key.write_text(old_key)
     key.chmod(0o600)
-    sidecar.start(more=f'http_tls_cert = "{cert}"; http_tls_key = "{key}";')
+    sidecar.start(extra_config=f'http_tls_cert = "{cert}"; http_tls_key = "{key}";')
     assert wait_for("TLS", served_name) == "old"
     key.write_text("x" * len(new_key))
     cert.write_text(new_cert)

@@ -49,14 +49,14 @@ def test_patch_follows_the_code(tmp_path, name, old, new, options):
     assert (tmp_path / name).read_text() == MUTATED.replace(old, new)
 
 
-@pytest.mark.parametrize("files, why", [
+@pytest.mark.parametrize("files, reason", [
     ({"a.c": CODE.replace("<", "<=")}, "has changed"),
     ({"a.c": CODE.replace("deadline", "start") + "int deadline;\n"}, "has changed"),
     ({"b.c": CODE, "c.c": CODE}, "b.c:4 and c.c:4"),
 ])
-def test_uncertain_patch_is_named_and_kept(tmp_path, files, why):
+def test_uncertain_patch_is_named_and_kept(tmp_path, files, reason):
     done, patch = refresh(tmp_path, files)
-    assert done.returncode == 1 and "FAIL m: " in done.stdout and why in done.stdout, done
+    assert done.returncode == 1 and "FAIL m: " in done.stdout and reason in done.stdout, done
     assert patch == PATCH
 
 

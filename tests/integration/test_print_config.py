@@ -90,17 +90,17 @@ def test_printed_formulas_give_printed_values(config):
     """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule
     makes the configuration invalid."""
     seed = 20
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     refused = allowed = 0
-    for turn in range(150):
-        times = {"ttl": dice.choice([700, 1000, 2345, 6000, 20000, 3600000, 4000000])}
+    for iteration in range(150):
+        times = {"ttl": rng.choice([700, 1000, 2345, 6000, 20000, 3600000, 4000000])}
         for name, part in (("renew", 10), ("demote_budget", 4), ("kill_budget", 10), ("margin", 20),
                            ("poll", 40), ("check_budget", 10)):
-            if dice.random() < 0.4:
-                times[name] = max(0, int(times["ttl"] / part * dice.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
+            if rng.random() < 0.4:
+                times[name] = max(0, int(times["ttl"] / part * rng.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
         path = config(VALID_CONFIG + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
         code, found, err = printed(path)
-        where = f"seed {seed} turn {turn}: {times}"
+        where = f"seed {seed} turn {iteration}: {times}"
         for row in found["times"]:
             assert max(0, exact(row["with_values"])) == row["ns"] == exact(row["value"]), (where, row)
         rules = [r for r in found["rules"] if "every" not in r["formula"]]

@@ -15,13 +15,13 @@ RELOADABLE = {
     "controller_version": '"2.0"', "controller_port": "9501", "history_days": "30", "log_level": '"debug"'}
 
 
-class Running:
+class Sidecar:
     """A running sidecar. It needs no database."""
 
     def __init__(self, directory):
         self.directory = directory
         self.path = directory / "x.conf"
-        self.fixed = VALID_CONFIG + (f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; cgroup = "off"; '
+        self.base_config = VALID_CONFIG + (f'state_dir = "{directory}/state"; run_dir = "{directory}/run"; cgroup = "off"; '
                              f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
         self.write("")
         self.log = directory / "log"
@@ -29,7 +29,7 @@ class Running:
                                         stdout=subprocess.DEVNULL, stderr=self.log.open("wb"))
 
     def write(self, text):
-        self.path.write_text(self.fixed + text)
+        self.path.write_text(self.base_config + text)
 
     def status(self):
         try:
@@ -46,29 +46,29 @@ class Running:
     def reload(self, text):
         """What the log says of it, without times and constant texts."""
         self.write(text)
-        begun = self.log.stat().st_size
+        offset = self.log.stat().st_size
         self.process.send_signal(signal.SIGHUP)
-        self.wait(lambda: re.search(r"event=reload .*(taken|mistakes)=", self.log.read_text()[begun:]))
+        self.wait(lambda: re.search(r"event=reload .*(taken|mistakes)=", self.log.read_text()[offset:]))
         return [re.sub("^ts=\\S+ | lease=a| msg=.*", "", line).replace(str(self.path), "FILE")
-                for line in self.log.read_text()[begun:].splitlines() if "event=reload" in line]
+                for line in self.log.read_text()[offset:].splitlines() if "event=reload" in line]
 
 
 @pytest.fixture
-def running(tmp_path):
-    sidecar = Running(tmp_path)
+def sidecar(tmp_path):
+    sidecar = Sidecar(tmp_path)
     sidecar.wait(lambda: sidecar.status().get("role") == "follower")
     yield sidecar
     sidecar.process.terminate()
     assert sidecar.process.wait(10) == 0
 
 
-def reload_lines(running):
-    return run("status", "--config", str(running.path))[1].splitlines()
+def status_lines(sidecar):
+    return run("status", "--config", str(sidecar.path))[1].splitlines()
 
 
-def test_reloadable_options_are_applied(running):
-    assert "reloaded:" not in "\n".join(reload_lines(running))
-    lines = running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items()))
+def test_reloadable_options_are_applied(sidecar):
+    assert "reloaded:" not in "\n".join(status_lines(sidecar))
+    lines = sidecar.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items()))
     assert (sorted(lines[:-1]) == sorted(
         f"level=info event=reload option={name} from={before} "
         f"to={RELOADABLE[name].strip(chr(34)) if name in times else RELOADABLE[name]}"
@@ -79,49 +79,49 @@ def test_reloadable_options_are_applied(running):
             "controller_version": '""', "controller_port": 0, "history_days": 90, "log_level": '"info"'
         }.items()))
     assert lines[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
-    running.wait(lambda: running.status()["reload"]["at"] > 0)
-    assert any(line.startswith("reloaded:   20") for line in reload_lines(running))
+    sidecar.wait(lambda: sidecar.status()["reload"]["at"] > 0)
+    assert any(line.startswith("reloaded:   20") for line in status_lines(sidecar))
     # The same values change nothing. The debug line shows that the new log level applies.
-    assert running.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
+    assert sidecar.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
         "level=info event=reload file=FILE taken=0 waiting=0"]
     # What is taken out of the file goes back to its default.
-    assert running.reload("")[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
+    assert sidecar.reload("")[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
 
 
-def test_priority_reaches_the_core(running):
-    running.reload("priority = 0;\n")
-    running.wait(lambda: running.status()["why_not_leader"] == "Its priority is 0: it never leads.")
-    running.reload("")
-    running.wait(lambda: "priority" not in running.status()["why_not_leader"])
+def test_priority_reaches_the_core(sidecar):
+    sidecar.reload("priority = 0;\n")
+    sidecar.wait(lambda: sidecar.status()["why_not_leader"] == "Its priority is 0: it never leads.")
+    sidecar.reload("")
+    sidecar.wait(lambda: "priority" not in sidecar.status()["why_not_leader"])
 
 
-def test_invalid_file_changes_nothing(running):
-    lines = running.reload('priority = 7;\nttl = "20";\nnonsense = 1;\nhistory_days = 0;\n')
+def test_invalid_file_changes_nothing(sidecar):
+    lines = sidecar.reload('priority = 7;\nttl = "20";\nnonsense = 1;\nhistory_days = 0;\n')
     assert (lines == [
         'level=error event=reload mistake="FILE:4: ttl: \\"20\\" is not a duration: write \\"20s\\" or '
         '\\"20m\\""',
         'level=error event=reload mistake="FILE:5: nonsense: there is no such option"',
         'level=error event=reload mistake="FILE:6: history_days: 0 is not between 1 and 36500"',
         'level=error event=reload file=FILE mistakes=3'])
-    running.wait(lambda: running.status()["reload"]["mistake"].startswith(f"{running.path}:4: ttl: "))
-    running.write("")
-    assert any("REFUSED, nothing changed: " in line for line in reload_lines(running))
-    running.fixed, config_text = "name = ", running.fixed
-    assert running.reload("")[0] == 'level=error event=reload mistake="FILE:1: name: its value is missing"'
-    running.fixed = config_text
+    sidecar.wait(lambda: sidecar.status()["reload"]["mistake"].startswith(f"{sidecar.path}:4: ttl: "))
+    sidecar.write("")
+    assert any("REFUSED, nothing changed: " in line for line in status_lines(sidecar))
+    sidecar.base_config, config_text = "name = ", sidecar.base_config
+    assert sidecar.reload("")[0] == 'level=error event=reload mistake="FILE:1: name: its value is missing"'
+    sidecar.base_config = config_text
     # Had the priority been taken, this would change it back.
-    assert running.reload("") == ["level=info event=reload file=FILE taken=0 waiting=0"]
-    running.wait(lambda: running.status()["reload"]["mistake"] == "")
+    assert sidecar.reload("") == ["level=info event=reload file=FILE taken=0 waiting=0"]
+    sidecar.wait(lambda: sidecar.status()["reload"]["mistake"] == "")
 
 
-def test_new_backup_beside_a_hook_is_reported(running):
+def test_new_backup_beside_a_hook_is_reported(sidecar):
     """The folder was valid when the sidecar started, and a hook was edited later."""
-    hooks = running.directory / "hooks"
+    hooks = sidecar.directory / "hooks"
     hooks.mkdir()
     for name in ("10-hook", "10-hook~"):
         (hooks / name).write_text("#!/bin/sh\n")
         (hooks / name).chmod(0o755)
-    assert (running.reload(f'priority = 7;\nnotify = "{hooks}";\n') == [
+    assert (sidecar.reload(f'priority = 7;\nnotify = "{hooks}";\n') == [
         f'level=warning event=reload mistake="FILE:4: notify: {hooks}/10-hook~ is named like a backup of '
         '10-hook, '
         'so it does not run: delete it or move it out of the folder"',
@@ -130,40 +130,40 @@ def test_new_backup_beside_a_hook_is_reported(running):
         "level=info event=reload file=FILE taken=1 waiting=1"])
 
 
-def test_other_options_wait_for_a_restart(running):
-    lines = running.reload('priority = 7;\nttl = "30s";\nprecheck = "";\ncontroller_endpoint = "unix:/s";\n')
+def test_other_options_wait_for_a_restart(sidecar):
+    lines = sidecar.reload('priority = 7;\nttl = "30s";\nprecheck = "";\ncontroller_endpoint = "unix:/s";\n')
     assert lines == ["level=warning event=reload option=controller_endpoint file=FILE line=6",
                      "level=warning event=reload option=ttl file=FILE line=4",
                      "level=info event=reload option=priority from=100 to=7",
                      "level=info event=reload file=FILE taken=1 waiting=2"]
-    assert 'hint="Restart the sidecar to apply it"' in running.log.read_text()
-    running.wait(lambda: running.status()["reload"]["waits_for_restart"] == ["controller_endpoint", "ttl"])
-    assert "waits for:  a restart, to change controller_endpoint, ttl" in reload_lines(running)
-    running.reload("")
-    running.wait(lambda: running.status()["reload"]["waits_for_restart"] == [])
+    assert 'hint="Restart the sidecar to apply it"' in sidecar.log.read_text()
+    sidecar.wait(lambda: sidecar.status()["reload"]["waits_for_restart"] == ["controller_endpoint", "ttl"])
+    assert "waits for:  a restart, to change controller_endpoint, ttl" in status_lines(sidecar)
+    sidecar.reload("")
+    sidecar.wait(lambda: sidecar.status()["reload"]["waits_for_restart"] == [])
 
 
-def test_sighup_during_slow_reload_reloads_again(running):
+def test_sighup_during_slow_reload_reloads_again(sidecar):
     """Only one reload runs at a time. A SIGHUP during a reload causes another one, because the file may have
     changed meanwhile."""
-    slow = running.directory / "slow"
+    slow = sidecar.directory / "slow"
     os.mkfifo(slow)
-    running.write(f'priority = 7;\n@include "{slow}"\n')
-    running.process.send_signal(signal.SIGHUP)
+    sidecar.write(f'priority = 7;\n@include "{slow}"\n')
+    sidecar.process.send_signal(signal.SIGHUP)
     time.sleep(0.3)  # the reader waits for a writer
-    running.write("priority = 8;\n")
-    running.process.send_signal(signal.SIGHUP)
+    sidecar.write("priority = 8;\n")
+    sidecar.process.send_signal(signal.SIGHUP)
     time.sleep(0.1)
     slow.write_text("")
-    running.wait(lambda: "from=100 to=7 " in running.log.read_text())
-    running.wait(lambda: "from=7 to=8 " in running.log.read_text())
+    sidecar.wait(lambda: "from=100 to=7 " in sidecar.log.read_text())
+    sidecar.wait(lambda: "from=7 to=8 " in sidecar.log.read_text())
 
 
 def test_sighup_before_the_lock_is_kept(tmp_path):
     """While it waits for another sidecar's lock, SIGHUP is kept."""
-    first = Running(tmp_path)
+    first = Sidecar(tmp_path)
     first.wait(lambda: first.status().get("role") == "follower")
-    second = Running(tmp_path)
+    second = Sidecar(tmp_path)
     second.wait(lambda: "event=lock" in second.log.read_text())
     second.process.send_signal(signal.SIGHUP)
     time.sleep(0.2)

@@ -69,9 +69,9 @@ def test_unchanged_trace_replays(recording):
     code, out, err = run("replay", str(path))
     assert (code, err) == (0, "") and re.fullmatch(
         rf"{path}: \d+ steps, 1 segment, 0 gaps: all as recorded\n", out)
-    message = json.loads(run("replay", "--json", str(path))[1])
-    assert message["result"] == "as-recorded" and message["runs"] == 1 and message["runs_cut_short"] == 0
-    assert {"from": "boot", "to": "follower", "count": 1} in message["edges"] and message["reasons"] == {"start": 1}
+    result = json.loads(run("replay", "--json", str(path))[1])
+    assert result["result"] == "as-recorded" and result["runs"] == 1 and result["runs_cut_short"] == 0
+    assert {"from": "boot", "to": "follower", "count": 1} in result["edges"] and result["reasons"] == {"start": 1}
     assert os.stat(path).st_mode & 0o777 == 0o600
 
 

@@ -129,7 +129,7 @@ def test_two_endpoints_in_one_string_are_refused(directory):
         ]))
 
 
-FOUR = "write four numbers without leading zeros"
+OCTETS_ADVICE = "write four numbers without leading zeros"
 BLANK = "begins or ends with a blank: it is taken as a part of the value"
 
 
@@ -139,7 +139,7 @@ def test_octal_endpoint_gets_a_warning(directory):
         directory,
         config_text(endpoints='("[2001:db8::1]:3306", "1.db", "10.0.0.070:3306")', password_file='"DIR/p"',
              tls="false"))
-    assert (code, message[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {FOUR}"])
+    assert (code, message[:-1]) == (0, [f"CONF:1: warning: endpoints: 10.0.0.070 is read as 10.0.0.56: {OCTETS_ADVICE}"])
 
 
 def test_valid_address_is_accepted(directory):
@@ -149,9 +149,9 @@ def test_valid_address_is_accepted(directory):
 
 WARNINGS = {
     "three_numbers": ('address = "10.0.2";\n',
-                      f"CONF:2: warning: address: 10.0.2 is read as 10.0.0.2: {FOUR}"), "leading_zero":
+                      f"CONF:2: warning: address: 10.0.2 is read as 10.0.0.2: {OCTETS_ADVICE}"), "leading_zero":
     ('health_url = "http://010.0.0.1/";\n',
-     f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {FOUR}"), "two_addresses":
+     f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {OCTETS_ADVICE}"), "two_addresses":
     ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
     "blank_behind_a_folder": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
     "blank_before_a_unit": ('controller_unit = " a.service";\n',
@@ -182,27 +182,27 @@ def test_include_is_relative_to_the_including_file(directory):
         return subprocess.run([BINARY, "run", option, "--config", "conf/x.conf"], cwd=directory,
                               capture_output=True, text=True, timeout=20)
 
-    def look():
+    def check_config():
         done = print_or_check("--check-config")
         return done.returncode, done.stderr.splitlines()
 
-    assert look() == (2, ["conf/inner/a.conf:4: address: its value is missing"])
+    assert check_config() == (2, ["conf/inner/a.conf:4: address: its value is missing"])
     (inner / "a.conf").write_bytes(b'ttl = "30s";\n@include "b.conf"\n')
-    assert look() == (2, ["conf/x.conf:3: priority: 2000 is not between 0 and 1000"])
+    assert check_config() == (2, ["conf/x.conf:3: priority: 2000 is not between 0 and 1000"])
     (directory / "conf/x.conf").write_text(VALID_CONFIG + '@include "inner/a.conf"\n')
-    assert look() == (0, [])
+    assert check_config() == (0, [])
     shown = next(line for line in print_or_check("--print-config").stdout.splitlines()
                  if line.startswith("restarts = 7;"))
     assert shown.endswith("# conf/inner/b.conf:1")
     (inner / "b.conf").unlink()
-    assert (look() == (0, [
+    assert (check_config() == (0, [
         'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the '
         'working '
         "folder is read: write its full path"]))
     (directory / "b.conf").unlink()
-    assert look() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
+    assert check_config() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
     (inner / "b.conf").write_text('@include "a.conf"\n')
-    code, message = look()
+    code, message = check_config()
     assert code == 2 and "do the files include each other?" in message[0]
 
 
@@ -281,9 +281,9 @@ def pem(tmp_path_factory):
 
 
 OLD_OPENSSL = subprocess.call(["pkg-config", "--atleast-version=3", "libcrypto"]) != 0
-MARK = "this OpenSSL cannot read a byte-order mark: save the file without one" if OLD_OPENSSL else None
-MARK_FIRST = MARK and f"is damaged at line 1: {MARK}"
-LOCKED = (
+BOM_ERROR = "this OpenSSL cannot read a byte-order mark: save the file without one" if OLD_OPENSSL else None
+BOM_ERROR_AT_LINE_1 = BOM_ERROR and f"is damaged at line 1: {BOM_ERROR}"
+ENCRYPTED = (
     "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in {} -out NEW writes it "
     "without one"
 )
@@ -295,10 +295,10 @@ PEM = [  # tls_cert, tls_key, what is said of each
      "is DER, not PEM: openssl pkey -inform DER -in {} -out NEW converts it"),
     ("both.pfx", "both.pfx", "is PKCS #12, not PEM: openssl pkcs12 -in {} -nokeys -out NEW converts it",
      "is PKCS #12, not PEM: openssl pkcs12 -in {} -nocerts -nodes -out NEW converts it"),
-    ("own.pem", "locked.key", None, LOCKED),
-    ("own.pem", "locked-old.key", None, LOCKED),
+    ("own.pem", "locked.key", None, ENCRYPTED),
+    ("own.pem", "locked-old.key", None, ENCRYPTED),
     ("own.key", "own.pem", "contains a key, and no certificate", "contains a certificate, and no key"),
-    ("marked.pem", "marked.key", MARK_FIRST, MARK_FIRST),
+    ("marked.pem", "marked.key", BOM_ERROR_AT_LINE_1, BOM_ERROR_AT_LINE_1),
     ("utf16.pem", "own.key", "is UTF-16: save it as UTF-8", None),
     ("text.pem", "text.pem", "contains no certificate as PEM (-----BEGIN CERTIFICATE-----)",
      "contains no private key as PEM (-----BEGIN PRIVATE KEY-----)"),
@@ -306,23 +306,23 @@ PEM = [  # tls_cert, tls_key, what is said of each
 ]
 
 
-@pytest.mark.parametrize("cert, key, of_cert, of_key", PEM, ids=[f"{row[0]}-{row[1]}" for row in PEM])
-def test_pem_file_forms_get_their_message(directory, pem, cert, key, of_cert, of_key):
+@pytest.mark.parametrize("cert, key, cert_error, key_error", PEM, ids=[f"{row[0]}-{row[1]}" for row in PEM])
+def test_pem_file_forms_get_their_message(directory, pem, cert, key, cert_error, key_error):
     text = f'tls_ca = "{pem}/own.pem";\ntls_cert = "{pem}/{cert}";\ntls_key = "{pem}/{key}";\n'
     expected = [f"CONF:{line}: {name}: DIR/{file} {message.format(f'DIR/{file}')}" for line, name, file, message in
-                ((3, "tls_cert", cert, of_cert), (4, "tls_key", key, of_key)) if message]
+                ((3, "tls_cert", cert, cert_error), (4, "tls_key", key, key_error)) if message]
     code, message = check(directory, VALID_CONFIG + text)
     assert (code, [line.replace(str(pem), "DIR") for line in message]) == (2 if expected else 0, expected)
 
 
-ALONE = "-----BEGIN ...----- must stand alone on its line, with nothing before it"
+BEGIN_NOT_ALONE = "-----BEGIN ...----- must stand alone on its line, with nothing before it"
 INCOMPLETE = "the block is incomplete, or its -----END ...----- is not alone on its line"
 BUNDLES = {  # what follows a good certificate, and what is said of its first line
     "clean": (lambda t: "\n# the next\n" + t, None),
-    "byte_order_mark": (lambda t: "\ufeff" + t, MARK),
+    "byte_order_mark": (lambda t: "\ufeff" + t, BOM_ERROR),
     "commented_out": (lambda t: "# " + t.replace("\n", "\n# "), None),
-    "indented": (lambda t: "  " + t.replace("\n", "\n  "), ALONE),
-    "in_one_line": (lambda t: t.replace("\n", " "), ALONE),
+    "indented": (lambda t: "  " + t.replace("\n", "\n  "), BEGIN_NOT_ALONE),
+    "in_one_line": (lambda t: t.replace("\n", " "), BEGIN_NOT_ALONE),
     "cut": (lambda t: t[:300], INCOMPLETE),
     "a_line_lost": (lambda t: t.replace(t.splitlines(True)[5], ""), INCOMPLETE),
     "joined_without_a_newline": (lambda t: t.rstrip() + t, INCOMPLETE),
@@ -331,9 +331,9 @@ BUNDLES = {  # what follows a good certificate, and what is said of its first li
 
 @pytest.mark.parametrize("form", BUNDLES)
 def test_ca_bundle_forms_get_their_message(directory, pem, form):
-    spoil, message = BUNDLES[form]
+    transform, message = BUNDLES[form]
     own = (pem / "own.pem").read_text()
-    (directory / "ca").write_bytes((own + spoil(own)).encode())
+    (directory / "ca").write_bytes((own + transform(own)).encode())
     expected = (2, [f"CONF:2: tls_ca: DIR/ca is damaged at line {len(own.splitlines()) + 1}: {message}"
                     ]) if message else (0, [])
     assert check(directory, VALID_CONFIG + 'tls_ca = "DIR/ca";\n') == expected
@@ -341,12 +341,12 @@ def test_ca_bundle_forms_get_their_message(directory, pem, form):
 
 # ---- hooks
 
-WINDOWS = "DIR/hook has Windows line endings, so it cannot be started: sed -i 's/\\r$//' DIR/hook fixes it"
+CRLF_ERROR = "DIR/hook has Windows line endings, so it cannot be started: sed -i 's/\\r$//' DIR/hook fixes it"
 HOOKS = {
     "clean": (b"#!/bin/sh\nexit 0\n", None), "no_last_newline": (b"#!/bin/sh", None), "blanks_and_an_option":
     (b"#! /bin/sh -e \nexit 0\n", None), "crlf": (b"#!/bin/sh\r\nexit 0\r\n",
-                                                  WINDOWS), "crlf_and_env": (b"#!/usr/bin/env python3\r\n",
-                                                                             WINDOWS), "cr_alone":
+                                                  CRLF_ERROR), "crlf_and_env": (b"#!/usr/bin/env python3\r\n",
+                                                                             CRLF_ERROR), "cr_alone":
     (b"#!/bin/sh\rexit 0\r",
      "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it"),
     "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None), "no_first_line":
@@ -411,6 +411,6 @@ def test_hook_configuration_is_checked_once(directory, form):
     hooks = mkdir(directory / "hooks", 0o755)
     write(hooks / "10-own", 0o755, text="#!/bin/sh\necho must not run\nexit 1\n")
     write(hooks / "20-process", 0o755, text=(HOOK_DIR / "process").read_text())
-    every = {name: '"DIR/hooks"' for name in ("promote", "demote", "fence", "check")}
-    more = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
-    assert check(directory, config_text(**every, **more)) == (code, [message] if message else [])
+    hook_options = {name: '"DIR/hooks"' for name in ("promote", "demote", "fence", "check")}
+    directories = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
+    assert check(directory, config_text(**hook_options, **directories)) == (code, [message] if message else [])

@@ -40,7 +40,7 @@ def small_run_dir(sidecar):
     subprocess.run(["umount", "--lazy", str(directory)], check=True)
 
 
-def refused(config):
+def start_errors(config):
     """The log, without times, of a sidecar that refuses to start because of a configuration error."""
     done = subprocess.run([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=20)
@@ -48,7 +48,7 @@ def refused(config):
     return [re.sub(r"^ts=\S+ ", "", line) for line in done.stderr.splitlines() if "level=error" in line]
 
 
-def missing(path, error):
+def missing_program_line(path, error):
     return (f'level=error event=libexec lease=a path={path} error="{error}" '
             'msg="The sidecar cannot start without this program" hint="Install it again, or fix libexec_dir"')
 
@@ -57,21 +57,21 @@ def missing(path, error):
 def test_missing_helper_prevents_the_start(sidecar, name):
     config, libexec = sidecar
     (libexec / name).unlink()
-    assert refused(config) == [missing(libexec / name, "No such file or directory")]
+    assert start_errors(config) == [missing_program_line(libexec / name, "No such file or directory")]
     assert not (libexec.parent / "state").exists()
 
 
 def test_wrong_libexec_dir_prevents_the_start(sidecar):
     config, libexec = sidecar
     libexec.rename(libexec.parent / "elsewhere")
-    assert refused(config) == [
-        missing(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
+    assert start_errors(config) == [
+        missing_program_line(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
 
 
 def test_non_executable_helper_prevents_the_start(sidecar):
     config, libexec = sidecar
     (libexec / GUARDIAN).chmod(0o644)
-    assert refused(config) == [missing(libexec / GUARDIAN, "Permission denied")]
+    assert start_errors(config) == [missing_program_line(libexec / GUARDIAN, "Permission denied")]
 
 
 @pytest.mark.parametrize("text, expected", [
@@ -144,10 +144,10 @@ def test_unwritten_history_is_counted_at_exit(sidecar):
         if "event=stopped " in line:
             break
     time.sleep(0.5)
-    begun = time.monotonic()
+    started = time.monotonic()
     process.terminate()
     lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=history " in line]
-    assert time.monotonic() - begun < 1.5
+    assert time.monotonic() - started < 1.5
     assert len(lines) == 1 and re.search(
         'level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ',
         lines[0]), lines

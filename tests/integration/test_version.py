@@ -14,15 +14,15 @@ from sidecars import BINARY, ROOT  # noqa: E402
 DEBIAN_12 = 'ID=debian\nVERSION_ID="12"\n'
 
 
-def output(*words):
-    return subprocess.run(words, capture_output=True, text=True, check=True).stdout.strip()
+def output(*args):
+    return subprocess.run(args, capture_output=True, text=True, check=True).stdout.strip()
 
 
-def git(tree, *words):
-    return output("git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *words)
+def git(tree, *args):
+    return output("git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *args)
 
 
-def sources(tree):
+def make_source_tree(tree):
     (tree / "packaging").mkdir(parents=True)
     shutil.copy(ROOT / "packaging/version", tree / "packaging")
     (tree / "meson.build").write_text("project('x',\n  version: '1.2.3',\n  meson_version: '>= 0.56')\n")
@@ -41,7 +41,7 @@ def assert_rising(versions):
 
 @pytest.fixture
 def clone(tmp_path):
-    tree = sources(tmp_path / "clone")
+    tree = make_source_tree(tmp_path / "clone")
     git(tree, "init")
     git(tree, "add", ".")
     git(tree, "commit", "--message=first")
@@ -66,7 +66,7 @@ def test_each_commit_is_an_upgrade(clone):
 
 
 def test_sources_without_git_ignore_a_repository_above(clone):
-    assert output(sources(clone / "unpacked") / "packaging/version") == "1.2.3"
+    assert output(make_source_tree(clone / "unpacked") / "packaging/version") == "1.2.3"
 
 
 def test_shallow_clone_warns(clone, tmp_path):
@@ -81,7 +81,7 @@ def test_shallow_clone_warns(clone, tmp_path):
     ("ubuntu", ["22.04", "24.04"], ["ubuntu22.04.1", "ubuntu24.04.1"]),
 ])
 def test_package_names_its_distribution(tmp_path, name, releases, suffixes):
-    tree = sources(tmp_path)
+    tree = make_source_tree(tmp_path)
     versions = [package_version(tree, f'ID={name}\nVERSION_ID="{release}"\n') for release in releases]
     assert versions == [f"1.2.3~{suffix}" for suffix in suffixes]
     assert_rising(versions)
