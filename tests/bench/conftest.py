@@ -15,6 +15,7 @@ _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a bench measures
 
 import pytest
 import table
+from default_config import members  # noqa: F401
 from sidecars import BINARY
 
 if not table.SHORT:  # the numbers of a short run do not matter

@@ -6,13 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-import test_times
 import write_stall
+from default_config import TTL_S, wait_settled
 from lease_row import alarms, wait_marked, wait_renewals
 from table import RUNS, SHORT, aim, sleep_random_phase
-from test_times import TTL_S, wait_settled
 
-members = test_times.members
 KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "apart")
 STALL_S = 12 if SHORT else 30
 LONG_STALL_S = 15 if SHORT else 30 * RUNS

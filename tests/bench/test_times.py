@@ -4,39 +4,19 @@ import signal
 import time
 
 import pytest
+from default_config import TTL_S, TUNED_TTL_S, wait_settled
 from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from lease_row import wait_marked
 from sidecars import boottime_ns, wait_for
 from table import RUNS, SHORT, aim, sleep_random_phase
 
-TTL_S = 10
-TUNED_TTL_S = 4
 STOP_S = 3 if SHORT else 30
-
-
-@pytest.fixture
-def members(group, request):
-    """Three members whose configuration sets only the ttl."""
-    ttl_s = TUNED_TTL_S if "tuned" in request.node.name else TTL_S
-    for index in (1, 2, 3):
-        member = group.add(index, ttl=f"{ttl_s}s", restarts=3, stop_timeout="60s")
-        member.options.pop("check_interval")
-        member.derived_times = True
-        member.trace = None
-    group.init()
-    return group
 
 
 def next_span(group, before):
     return wait_for("the next start",
                     lambda: len(group.observer.spans()) > len(before) and group.observer.spans(),
                     4 * TTL_S)[len(before)]
-
-
-def wait_settled(group):
-    wait_for("a leader and its followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 60)
-    wait_for("the controller", lambda: group.observer.watched, 10)
 
 
 @pytest.mark.parametrize("times, ttl_s, median, worst", [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5),
