@@ -11,7 +11,7 @@ _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
 lab, group, three, pytest_runtest_makereport = (_module.lab, _module.group, _module.three,
                                                 _module.pytest_runtest_makereport)
-_module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # a bench measures speed, and asserts none
+_module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # benches do not assert on loop stalls
 
 import pytest
 import table
@@ -23,9 +23,18 @@ if not table.SHORT:  # the numbers of a short run do not matter
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.
-FIRST = ("test_server_threads_in_long_stall", "test_leader_in_each_kind_of_stall[apart]", "test_failover_time_after_host_is_cut_off[Galera's own times]",
-         "test_cost_by_member_count[3]", "test_leader_survives_death_of_another_node", "test_cost_by_member_count[10]",
-         "test_failover_time_after_host_is_cut_off[tuned]", "test_failover_time_after_network_cut[etcdctl]", "test_failover_time_after_network_cut[galera-lease]", "test_failover_time_after_kill[galera-lease]")
+FIRST = (
+    "test_server_threads_in_long_stall",
+    "test_leader_in_each_kind_of_stall[apart]",
+    "test_failover_time_after_host_is_cut_off[default]",
+    "test_cost_by_member_count[3]",
+    "test_leader_survives_death_of_another_node",
+    "test_cost_by_member_count[10]",
+    "test_failover_time_after_host_is_cut_off[tuned]",
+    "test_failover_time_after_network_cut[etcdctl]",
+    "test_failover_time_after_network_cut[galera-lease]",
+    "test_failover_time_after_kill[galera-lease]",
+)
 
 
 def pytest_collection_modifyitems(items):
@@ -52,8 +61,8 @@ def pytest_sessionfinish(session):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_testnodedown(node):
-    """What each worker of a parallel run has measured."""
-    table.rows += map(tuple, getattr(node, "workeroutput", {}).get("rows", []))  # none: it died
+    """Collects the rows of a worker in a parallel run."""
+    table.rows += map(tuple, getattr(node, "workeroutput", {}).get("rows", []))  # missing if it crashed
 
 
 def pytest_terminal_summary(terminalreporter):

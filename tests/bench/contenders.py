@@ -1,15 +1,15 @@
 """The compared products. Each has three members, one per lab host, with the same controller and observer.
 Each class offers:
 
-    names                   of its members
-    start()                 all three, until one leads
-    host(name)              the lab's node that it runs on
-    kill(name)              kill -9, and it stays dead
-    revive(name)            after a fault: what is left of the old one is ended, and it competes again
-    hand_over(name)         what an operator would do to move the controller away, politely
-    processes(name)         pids of what a host has to run for one member, without the controller and the store
-    store(node)             pid of the store on that host
-    leads_store(name)       whether its host carries the store's own leader
+    names               the names of its members
+    start()             starts all three, and waits for a leader
+    host(name)          the lab node on which the member runs
+    kill(name)          kill -9, without a restart
+    revive(name)        ends what a fault has left of the member, and starts it again
+    hand_over(name)     moves the controller away gracefully, as an operator would
+    processes(name)     the pids of one member, without the controller and the store
+    store(node)         the pid of the store on that host
+    leads_store(name)   whether the store's own leader runs on the member's host
 """
 import json
 import os
@@ -45,9 +45,8 @@ class GaleraLease:
         self.full_restarts = 0
 
     def start(self):
-        # A lease seen free on a server that has just started is watched for a whole ttl: that is not what is
-        # measured.
-        wait_for("servers that are not fresh", lambda: all(
+        # On a newly started server, members wait a whole ttl for a free lease. Do not measure that.
+        wait_for("enough server uptime", lambda: all(
             int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes), 3 * TTL_S)
         self.group.init().start()
         self.wait_settled()
@@ -92,7 +91,7 @@ class GaleraLease:
 
 
 class LockClient:
-    """`etcdctl lock NAME -- ticker` on one host. It ends with its controller, so each turn is a new one."""
+    """`etcdctl lock NAME -- ticker` on one host. It exits with its controller, and is started again."""
 
     def __init__(self, etcd, node):
         self.etcd = etcd
@@ -104,7 +103,7 @@ class LockClient:
     def start(self):
         nodes = [self.node] + [n for n in self.etcd.lab.nodes if n is not self.node]
         endpoints = ",".join(f"http://{n.address}:2379" for n in nodes)
-        # The revision of its key is what etcd offers as a token.
+        # etcd's fencing token is the revision of the lock's key.
         controller = f"GALERA_LEASE_EPOCH=$ETCD_LOCK_REV exec {TICKER} {self.ticks}"
         self.process = subprocess.Popen([
             *self.node.inside(), "etcdctl", f"--endpoints={endpoints}", "lock", f"--ttl={TTL_S}", "bench",
@@ -114,7 +113,7 @@ class LockClient:
 
 
 class EtcdLock:
-    """Three nodes of etcd with its defaults, beside the database's on the same hosts and disk."""
+    """Three etcd nodes with default settings, on the same hosts and disk as the database."""
     product = "etcdctl lock"
 
     def __init__(self, lab, directory):

@@ -17,7 +17,7 @@ def smaps(pid):
 
 
 def cpu_s(pid, children=False):
-    """User and system time, with children: also of those that ended and were waited for."""
+    """User and system time. `children` adds the time of reaped children."""
     fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
     return sum(map(int, fields[11:15 if children else 13])) / os.sysconf("SC_CLK_TCK")
 
@@ -28,8 +28,8 @@ def exact_cpu_s(pid):
 
 
 def counters(lab):
-    """Statements that clients sent, and bytes that write sets took, over all nodes. The counting itself is
-    three of them."""
+    """Client statements and replicated bytes, summed over all nodes. The statements include this function's
+    own."""
     names = ("Questions", "Wsrep_replicated_bytes")
     found = dict.fromkeys(names, 0)
     for node in lab.nodes:

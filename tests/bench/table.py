@@ -1,4 +1,4 @@
-"""The one table of a bench run, and what fills it: aligned, at the end."""
+"""Collects the results of a bench run, and prints them as one table at the end."""
 import os
 import pathlib
 import random
@@ -7,25 +7,25 @@ import statistics
 import subprocess
 import time
 
-# every bench once, and as quick as it can be: does it still work?
+# Runs each bench once and as fast as possible, only to show that it works.
 SHORT = "GALERA_LEASE_BENCH_SHORT" in os.environ
 RUNS = 1 if SHORT else int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "20"))  # repetitions of a fault
 FEWER_RUNS = min(RUNS, 10)  # repetitions of a fault whose results vary little
-IDLE_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long a quiet system is watched
-TTL_S = 6 if SHORT else 10  # of galera-lease and of what it is compared with
+IDLE_S = 1 if SHORT else 30 if RUNS >= 5 else 5  # how long an idle system is measured
+TTL_S = 6 if SHORT else 10  # for galera-lease and its contenders
 
-NOISE = 1.05  # an aim is missed when a number is this much beyond it
-CPU_NOISE = 1.25  # ... of CPU time, which also depends on what else uses the caches
+NOISE = 1.05  # a result may exceed its aim by this factor
+CPU_NOISE = 1.25  # the same for CPU time, which also depends on what else uses the caches
 
-COLUMNS = ("what", "who", "min", "median", "max", "unit", "runs", "aim or remark")
+COLUMNS = ("what", "product", "min", "median", "max", "unit", "runs", "aim or remark")
 rows = []
-missed = []  # by the test that runs
+missed = []  # the aims that the current test has missed
 
 
 def sleep_random_phase(ttl_s):
     """Waits a random time. A fault at a fixed time after a renewal would show only one extreme of the
     failover time."""
-    time.sleep(random.uniform(0, ttl_s / 3))  # the longest of the contenders' times between two renewals
+    time.sleep(random.uniform(0, ttl_s / 3))  # the contenders' longest renewal interval
 
 
 def _format_number(number):
@@ -39,7 +39,7 @@ def summary(what, low, middle, high, unit, runs, remark="", product="galera-leas
 
 
 def row(what, values, unit, remark="", product="galera-lease"):
-    """No values: it cannot be measured, and the remark says why."""
+    """Adds a row. If there are no values, the remark gives the reason."""
     if not values:
         rows.append((what, product, "-", "-", "-", unit, "0", remark))
         return

@@ -1,10 +1,7 @@
-"""
-The same faults for galera-lease and for `etcdctl lock`, at the same ttl, on the same hosts, seen from
-outside: from the controllers' own ticks (10 ms apart) and their true ends.
+"""Compares galera-lease and `etcdctl lock` under the same faults, with the same ttl and hosts.
 
-What etcdctl does not do is measured as it is: a controller that nobody stopped ran until the bench ended it,
-WATCH_S after the next one began.
-"""
+The times come from the controllers' ticks (10 ms apart) and exits. After a fault, etcdctl may not stop its
+controller. The bench then kills it, WATCH_S after the next one has started."""
 import contextlib
 import statistics
 import time
@@ -16,7 +13,7 @@ from sidecars import boottime_ns, wait_for
 from table import FEWER_RUNS, IDLE_S, SHORT, TTL_S, aim, sleep_random_phase, row
 
 WATCH_S = 5
-# the short run needs nothing that is not installed for other tests
+# The short run does not need etcd.
 CONTENDERS = [GaleraLease] if SHORT else [GaleraLease, EtcdLock]
 
 
@@ -43,7 +40,7 @@ def contender(request, lab, tmp_path_factory):
 
 
 def next_start(contender, before, timeout):
-    """The first controller that started after these."""
+    """Waits for the first controller that starts after those in `before`."""
     spans = wait_for("the next start",
                      lambda: len(contender.observer.spans()) > len(before) and contender.observer.spans(),
                      timeout)
@@ -51,7 +48,7 @@ def next_start(contender, before, timeout):
 
 
 def end_time(contender, span):
-    """When that controller ended; now, if it acts on."""
+    """When that controller ended, or now if it still runs."""
     return next(s[4] for s in contender.observer.spans() if s[:3] == span[:3])
 
 
@@ -84,7 +81,7 @@ def report_failovers(contender, what, inject, heal):
     for _ in range(FEWER_RUNS):
         sleep_random_phase(TTL_S)
         found.append(measure_failover(contender, inject, heal))
-        time.sleep(TTL_S / 2)  # the next fault meets a calm system
+        time.sleep(TTL_S / 2)  # let the system settle before the next fault
     alive, hit_store_leader = sum(not f[3] for f in found), sum(f[4] for f in found)
     remark = f"not stopped in {alive} of {len(found)}: the bench ended it" if alive else ""
     starts, ttl = [f[0] for f in found], f"ttl {TTL_S} s"
@@ -93,19 +90,18 @@ def report_failovers(contender, what, inject, heal):
     else:
         row(
             f"{what}: next controller starts after", starts, "s", ttl +
-            (f"; {hit_store_leader} of {len(found)} hosts carried etcd's own leader" if hit_store_leader and "host" in what else ""),
+            (f"; {hit_store_leader} of {len(found)} hosts ran etcd's own leader" if hit_store_leader and "host" in what else ""),
             contender.product)
-    row(f"{what}: the old one acts on for", [f[1] for f in found], "s", remark, contender.product)
+    row(f"{what}: the old controller keeps acting for", [f[1] for f in found], "s", remark, contender.product)
     row(f"{what}: two act at once for", [f[2] for f in found], "s", remark, contender.product)
     if contender.full_restarts:
-        row(f"{what}: order did not come back by itself", [contender.full_restarts], "",
-            f"of {len(found)}: a lease lost that no fault met, or "
-            "a waiter that gave up", contender.product)
+        row(f"{what}: restarts of all clients", [contender.full_restarts], "",
+            f"of {len(found)}: a healthy holder lost its lease, or a waiter gave up", contender.product)
         contender.full_restarts = 0
 
 
 def test_failover_time_after_kill(contender):
-    report_failovers(contender, "kill -9, for good", contender.kill, contender.revive)
+    report_failovers(contender, "kill -9 without restart", contender.kill, contender.revive)
 
 
 def test_failover_time_after_network_cut(contender):
@@ -118,7 +114,7 @@ def test_failover_time_after_network_cut(contender):
 
 
 def measure_handovers(contender, trigger):
-    """Milliseconds from the last act of the old controller to the first of the next, and who they were."""
+    """Yields the gap between two controllers in milliseconds, and the names of their members."""
     for _ in range(FEWER_RUNS):
         before = contender.observer.spans()
         name = before[-1][0]
@@ -132,7 +128,7 @@ def measure_handovers(contender, trigger):
 @pytest.mark.alone
 def test_hand_over_time(lab, tmp_path_factory):
     """One test measures both, because the aim is relative."""
-    what, gaps = "handed over: from the old one's last act to the next's first", {}
+    what, gaps = "handover: gap between the controllers", {}
     for kind in CONTENDERS:
         with running(kind, lab, tmp_path_factory) as contender:
             gaps[kind] = [gap for gap, _, _ in measure_handovers(contender, contender.hand_over)]
@@ -146,7 +142,7 @@ def test_hand_over_time(lab, tmp_path_factory):
 @pytest.mark.alone
 def test_switchover_time(contender):
     if contender.product != "galera-lease":
-        row("switchover --to M", [], "ms", "there is no such thing", contender.product)
+        row("switchover --to M", [], "ms", "not supported", contender.product)
         return
     members, gaps, hooks = contender.members, [], []
 
@@ -160,7 +156,7 @@ def test_switchover_time(contender):
         stopped = log_times(members[old].log_text(), "level=info event=stopped ")[-1]
         started = log_times(members[new].log_text(), "level=info event=hook-start .*hook=promote")[-1]
         hooks.append((started - stopped) * 1000)
-    row("switchover --to M: from the old one's last act to the next's first", gaps, "ms", "", contender.product)
+    row("switchover --to M: gap between the controllers", gaps, "ms", "", contender.product)
     row("switchover --to M: from confirmed stopped to promote", hooks, "ms", "", contender.product)
 
 
@@ -180,11 +176,11 @@ def test_idle_cost_of_contenders(contender):
     of_members, of_store = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
     row("at rest: RSS of a member", [sum(smaps(p)[0] for p in contender.processes(m)) for m in names], "MB",
         "with its guardian" if is_galera_lease else "", contender.product)
-    row("at rest: RSS of a member, its own part",
+    row("at rest: RSS of a member, private part",
         [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous", contender.product)
     row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if is_galera_lease else "",
         contender.product)
-    remark = "MariaDB, which is there anyway" if is_galera_lease else "etcd"
+    remark = "MariaDB, which runs anyway" if is_galera_lease else "etcd"
     row("at rest: RSS of the store on a host", [smaps(contender.store(n))[0] for n in nodes], "MB", remark,
         contender.product)
     row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.product)

@@ -21,9 +21,14 @@ KILLS = max(1, RUNS // 4)
 HOOK = """#!/bin/sh
 pid=$(cat "$GALERA_LEASE_RUNDIR/controller.pid" 2>/dev/null)
 case $GALERA_LEASE_HOOK in
-promote) setsid {ticker} "${{GALERA_LEASE_STATEDIR%/state}}/ticks" </dev/null & echo $! >"$GALERA_LEASE_RUNDIR/controller.pid" ;;
+promote)
+    setsid {ticker} "${{GALERA_LEASE_STATEDIR%/state}}/ticks" </dev/null &
+    echo $! >"$GALERA_LEASE_RUNDIR/controller.pid" ;;
 check) [ -n "$pid" ] && [ -e "/proc/$pid" ] && exit 0; exit 3 ;;
-*) [ -z "$pid" ] || kill -9 "$pid"; while [ -e "/proc/${{pid:-none}}" ]; do sleep 0.01; done; rm -f "$GALERA_LEASE_RUNDIR/controller.pid" ;;
+*)
+    [ -z "$pid" ] || kill -9 "$pid"
+    while [ -e "/proc/${{pid:-none}}" ]; do sleep 0.01; done
+    rm -f "$GALERA_LEASE_RUNDIR/controller.pid" ;;
 esac
 """
 
@@ -40,7 +45,7 @@ def start_members(group, count):
     group.init()
     for member in group.members:
         member.start()
-        time.sleep(0.02)  # a start is the work of a whole host
+        time.sleep(0.02)  # spread the load: real members start on separate hosts
     wait_settled(group, 60 + count)
 
 
@@ -56,7 +61,7 @@ def wait_settled(group, timeout):
 
 
 class Claims:
-    """Compare and set statements for this lease, sent and failed, while this is open."""
+    """Counts the sent and the failed compare-and-set statements for this lease, within a `with` block."""
 
     def __init__(self, group):
         self.group = group
@@ -103,7 +108,7 @@ def report_idle_cost(group, what):
     row(f"{what}: CPU of a database node",
         [(cpu_s(n.pid()) - c) / took * 100 for n, c in zip(group.lab.nodes, servers)], "% of a core")
     row(f"{what}: RSS of a sidecar", [smaps(m.process.pid)[0] for m in members], "MB")
-    row(f"{what}: anonymous of a sidecar", [smaps(m.process.pid)[1] for m in members], "MB")
+    row(f"{what}: anonymous memory of a sidecar", [smaps(m.process.pid)[1] for m in members], "MB")
     connections = [int(n.query("SHOW STATUS LIKE 'Threads_connected'")[0][1]) - 1 for n in group.lab.nodes]
     row(f"{what}: connections of a node", connections, "",
         f"{sum(connections) / len(members):.1f} for each member")
@@ -129,7 +134,7 @@ def report_failovers(group, what):
             leader.kill()
             deadline = time.monotonic() + 6 * TTL_S
             while len(group.observer.spans()) == len(spans):
-                assert time.monotonic() < deadline, "nobody leads"
+                assert time.monotonic() < deadline, "no leader"
                 time.sleep(0.05)
             time.sleep(2)  # let the failing claims finish
         waits.append((group.observer.spans()[len(spans)][3] - at) / 1e9)
@@ -147,7 +152,7 @@ def report_failovers(group, what):
 @pytest.mark.parametrize("count", [4] if SHORT else [3, 10, 30, pytest.param(100, marks=pytest.mark.alone)])
 def test_cost_by_member_count(group, count):
     for node in group.lab.nodes:
-        node.query("SET GLOBAL max_connections = 1000")  # the default is 151: see the row
+        node.query("SET GLOBAL max_connections = 1000")  # the default of 151 is too low
     what = f"{count} members"
     try:
         start_time = time.monotonic()

@@ -74,7 +74,7 @@ def test_guard_overhead(group, lab):
         ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "protected table":
         ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
     times, sizes = {name: [] for name in variants}, {name: [] for name in variants}
-    for repetition in range(ROUNDS + 1):  # alternate, because the machine's speed varies; the first turn warms up
+    for repetition in range(ROUNDS + 1):  # alternate, as the machine's speed varies; round 0 warms up
         for name, statements in variants.items():
             took, size = measure(connection, statements, BATCH)
             if repetition > 0:
@@ -84,9 +84,9 @@ def test_guard_overhead(group, lab):
     for name in variants:
         row(f"a transaction, {name}", times[name], "ms", "")
         if name != "no guard":
-            row(f"a transaction, {name}: more than without", [statistics.median(times[name]) - plain], "ms",
+            row(f"a transaction, {name}: added time", [statistics.median(times[name]) - plain], "ms",
                 "<= 0.5 ms")
-            row(f"a transaction, {name}: more replicated", [statistics.median(sizes[name]) - plain_size],
+            row(f"a transaction, {name}: added replication", [statistics.median(sizes[name]) - plain_size],
                 "bytes", "<= 700 bytes")
     report_bulk_insert(lab, connection)
     node.query("CALL galera_lease.unprotect_table('app', 'protected')")

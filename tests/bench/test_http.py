@@ -1,4 +1,4 @@
-"""HTTP under load: whether the loop notices, and what it takes. Printed, not asserted."""
+"""HTTP under load: the delay of the event loop, and the memory use. Printed, not asserted."""
 import re
 import subprocess
 import time
@@ -25,7 +25,7 @@ def lateness(member):
 
 
 def lateness_during(member, work):
-    """How late timers were while work() was done, as (bound, count) of that time alone."""
+    """The lateness buckets of only those timers that fired during work()."""
     before = lateness(member)
     work()
     return [(bound, after - count) for (bound, after), (_, count) in zip(lateness(member), before)]
@@ -37,7 +37,7 @@ def percentile(buckets, part):
     return next(bound for bound, count in buckets if count >= total * part) * 1000
 
 
-# wrk has no rate of its own: each of its connections waits between two requests.
+# wrk has no rate limit, so each connection pauses between two requests.
 PACE = """
 local pause = %d
 function delay() return pause end
@@ -65,11 +65,11 @@ def test_loop_latency_under_http_load(group):
     quiet = lateness_during(m, lambda: time.sleep(SECONDS))
     rates = []
     busy = lateness_during(m, lambda: rates.append(generate_load(m, CONNECTIONS * 1000 // RATE - 1, group.dir / "pace.lua")))
-    row("/leader, asked steadily", rates, "/s", f">= {RATE}")
+    row("/leader, steady request rate", rates, "/s", f">= {RATE}")
     for name, buckets in (("quiet", quiet), ("under that load", busy)):
         row(f"timers late, 50th percentile, {name}", [percentile(buckets, 0.5)], "ms", "")
         row(f"timers late, 99th percentile, {name}", [percentile(buckets, 0.99)], "ms", "<= 5 ms")
-        row(f"timers late, most, {name}", [percentile(buckets, 1)], "ms", "")
+        row(f"timers late, maximum, {name}", [percentile(buckets, 1)], "ms", "")
     assert group.leader() is m
 
 
@@ -78,12 +78,11 @@ def report_memory(when, member):
     for name, pid in ("sidecar", member.process.pid), ("HTTP process", child):
         rss, anonymous = smaps(pid)
         row(f"{when}: RSS of the {name}", [rss], "MB", "<= 18 MB")
-        row(f"{when}: anonymous in the {name}", [anonymous], "MB", "<= 5 MB")
+        row(f"{when}: anonymous memory of the {name}", [anonymous], "MB", "<= 5 MB")
 
 
 def test_memory_with_full_http_server(group):
-    """TLS, every path asked, webhooks delivered over TLS, and all places held by clients that have shaken
-    hands."""
+    """With TLS, requests for every path, webhooks over TLS, and idle clients in every connection slot."""
     m = group.add(1, ttl="20s")
     cert, key = m.dir / "http.pem", m.dir / "http.key"
     group.lab.authority.issue(cert, key, "http", address=m.node.address)
@@ -92,8 +91,8 @@ def test_memory_with_full_http_server(group):
     m.endpoints = [f"{n.address}:3306" for n in group.lab.nodes]  # TLS to the database too
     m.options |= {"tls": True, "tls_ca": str(group.lab.authority.certificate)}
     authority = Authority(group.dir / "receiver")  # for loopback, where the receiver is
-    authority.issue(group.dir / "far.pem", group.dir / "far.key", "far", address="127.0.0.1")
-    sink = WebhookSink(group.dir, m.node, group.dir / "far.pem", group.dir / "far.key")
+    authority.issue(group.dir / "sink.pem", group.dir / "sink.key", "sink", address="127.0.0.1")
+    sink = WebhookSink(group.dir, m.node, group.dir / "sink.pem", group.dir / "sink.key")
     m.options["webhooks"] = Raw(f'( {{ url = "{sink.url("/ok")}"; ca_file = "{authority.certificate}"; }} )')
     group.init().start()
     group.wait_leader(20)

@@ -1,4 +1,4 @@
-"""What is counted in milliseconds, and what a member costs at rest."""
+"""The times of step-down and fence, and the cost of an idle member."""
 import pathlib
 import tempfile
 import time
@@ -11,8 +11,7 @@ from table import CPU_NOISE, FEWER_RUNS, IDLE_S, RUNS, aim, row
 
 @pytest.fixture(scope="module")
 def memory():
-    """For run_dir, which is below /run on a real host. On a disk each status file would add to what is
-    measured."""
+    """A tmpfs for run_dir, like /run on a real host. On a disk, each status file would add to the times."""
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
         yield pathlib.Path(directory)
 
@@ -30,7 +29,7 @@ def test_step_down_time(three):
     gaps = []
     for _ in range(RUNS):
         leader = three.wait_leader(15)
-        time.sleep(2)  # until all have read who may lead
+        time.sleep(2)  # until all members have read the member table
         leader.cli("step-down")
         other = three.wait_leader(15, other_than=leader)
         stopped = log_times(leader.log_text(), "level=info event=stopped .*reason=step-down")[-1]
@@ -96,7 +95,7 @@ def test_idle_cpu_and_memory(group, traced):
     hooks = {m: (cpu_with_hooks(m) - h) / took * 100 for m, h in hooks.items()}
     statements, bytes_ = [(b - a) / took for a, b in zip(sent, counters(group.lab))]
     rss, anonymous = smaps(leader.process.pid)
-    prefix = "at rest, recorded: " if traced else "at rest: "
+    prefix = "at rest, traced: " if traced else "at rest: "
     if traced:
         row(prefix + "written by one member", [(leader.trace.stat().st_size - before_size) / took],
             "bytes/s", "32 MB in all")

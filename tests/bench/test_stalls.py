@@ -38,7 +38,7 @@ def test_leader_in_each_kind_of_stall(members, lab, kind):
 
 
 def max_member_threads(node):
-    """Of one member on this node. Each member has its own address."""
+    """The most threads that one member has on this node. Each member has its own address."""
     rows = node.query("SELECT host FROM information_schema.processlist WHERE user = 'sidecar'")
     return max(Counter(host.split(":")[0] for host, in rows).values())
 

@@ -1,4 +1,4 @@
-"""What a step of the core costs, and what it costs to keep it. Needs no cluster."""
+"""The time of one step of the core, and of tracing it. Needs no cluster."""
 import subprocess
 
 import pytest

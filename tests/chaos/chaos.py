@@ -1,16 +1,17 @@
 #!/usr/bin/python3
-"""Chaos on a real three-node Galera: what a seed says is done to it, then it is healed and judged.
+"""Injects random faults into a real three-node Galera cluster, heals it, and checks the rules.
 
     chaos.py [--seed S] [--faults N] [--beyond] [--plan]
     chaos.py --self-test
 
---beyond: worlds that are not promised, where a controller outlives its lease: only the guard protects there,
-and all but S1 is judged. --plan: only tells what would be done. --self-test: sabotage, and every rule is seen
-to fire.
+    --beyond     adds unsupported faults, in which a controller outlives its lease. Only the guard protects
+                 then, and every rule except S1 is checked
+    --plan       only prints the planned faults
+    --self-test  sabotages the members, to show that every check can fail
 
-The seed is printed first and decides everything that is done; how the processes take it is theirs. A run that
-found something keeps its logs and a timeline in build/chaos-SEED or build/beyond-SEED.
-Ends with "N passed, N failed"; a round is a test.
+The seed is printed first. It decides the faults, but not the timing of the processes. A failed run keeps its
+logs and a timeline in build/chaos-SEED or build/beyond-SEED.
+Ends with "N passed, N failed"; each round counts as one test.
 """
 import argparse
 import pathlib
@@ -32,11 +33,11 @@ from sidecars import BUILD
 from world import PROMOTE_S, STOP_S, TTL_S, World, new_lab
 
 LEAD_LIMIT_S = (2 * TTL_S + PROMOTE_S) * 1.1
-HOLD_S = 12  # as long as faults.py asks for
+HOLD_S = 12  # the duration that faults.py requests
 BACKOFF_S = 2 * TTL_S  # after a failed promote or an unhealthy controller, where all three have to back off
 WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
-ROUND_MIN_S = 5  # what was asked for takes effect
+ROUND_MIN_S = 5  # time for a request to take effect
 TIMELINE_EVENTS = {
     "role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start",
     "hook-kill", "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
@@ -102,7 +103,7 @@ class Run:
             self.lab_errors.append(f"LAB: {label}: {type(error).__name__}: {error}")
 
     def _assign_roles(self):
-        """Who is the leader, the second and the third in this round."""
+        """Maps the plan's hosts (leader, second, third) to members, for this round."""
         leader = self.world.active_leader() or self.world.group.members[0]
         others = [m for m in self.world.group.members if m is not leader]
         if self.seed % 2:
@@ -125,7 +126,7 @@ class Run:
 
     def round(self, r):
         """Runs one round and returns its problems."""
-        self.lab_errors = []  # what could not be done or undone
+        self.lab_errors = []  # faults that could not be injected or undone
         roles = self._assign_roles()
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in roles.items()))
         injectors = [Injector(self.world, f, roles[f.host]) for f in r.faults]
@@ -146,13 +147,13 @@ class Run:
             self.world.heal()
         except Exception as error:
             return [*self.lab_errors, f"LAB: not healed: {type(error).__name__}: {error}"]
-        self.timeline.note("healed: every process runs, the cluster is whole")
+        self.timeline.note("healed: every process runs, the cluster is complete")
         problems = self.lab_errors + self._check_liveness(r)
         time.sleep(r.pause_s)
         try:
             return problems + self._check_survival(r, controllers) + self.checker.problems(r.supported)
-        except Exception as error:  # told in one line, and its timeline kept
-            return [*problems, f"LAB: cannot be judged: {type(error).__name__}: {error}"]
+        except Exception as error:  # report it in one line, and keep the timeline
+            return [*problems, f"LAB: cannot be checked: {type(error).__name__}: {error}"]
 
     def _check_liveness(self, r):
         names = {f.kind.name.split(".")[0] for f in r.faults}
@@ -162,9 +163,9 @@ class Run:
         limit += STOP_S * 1.1 if "demote" in names else 0
         took = self._wait_leader(limit)
         if took is None:
-            return [f"L1: healed since {limit:.1f} s, and nobody leads with a controller that acts"]
+            return [f"L1: no leader with an active controller {limit:.1f} s after the healing"]
         self.recoveries.append(took)
-        self.timeline.note(f"somebody leads {took:.1f} s after the healing")
+        self.timeline.note(f"a member leads {took:.1f} s after the healing")
         until = time.monotonic() + WORK_LIMIT_S
         healed_ns = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         while time.monotonic() < until:
@@ -172,13 +173,13 @@ class Run:
             if self.checker.jobs.last_ok_ns > healed_ns:
                 return []
             time.sleep(0.1)
-        return [f"L1: {WORK_LIMIT_S} s after somebody led again no guarded row is committed"]
+        return [f"L1: no guarded row was committed within {WORK_LIMIT_S} s of the recovery"]
 
 
 def print_plan(seed, rounds, excluded):
     print(f"seed {seed}: {len(rounds)} rounds, {sum(len(r.faults) for r in rounds)} faults")
     for reason, count in sorted(excluded.items()):
-        print(f"left out {count} times: {reason}")
+        print(f"excluded {count} times: {reason}")
 
 
 def run(seed, faults, beyond):
@@ -258,11 +259,9 @@ def print_summary(chaos_run):
     print("faults: " + ", ".join(f"{name} {n}" for name, n in sorted(chaos_run.fault_counts.items())))
     spans = chaos_run.world.observer.spans()
     took = sorted(chaos_run.recoveries) or [0]
-    print(
-        f"{len(spans)} starts of controllers; " + ", ".join(f"{n} {label}"
-                                                            for label, n in chaos_run.checker.counts.items())
-        + f"; somebody led {took[len(took) // 2]:.1f} s after a healing (median), {took[-1]:.1f} s at most",
-        flush=True)
+    counts = ", ".join(f"{n} {label}" for label, n in chaos_run.checker.counts.items())
+    print(f"{len(spans)} controller starts; {counts}; "
+          f"recovery after healing: median {took[len(took) // 2]:.1f} s, maximum {took[-1]:.1f} s", flush=True)
 
 
 def main():

@@ -1,9 +1,12 @@
-"""The rules, judged from outside: the controllers' ticks and true ends, what they were answered, what is in
-the database.
+"""Checks the rules from outside, with the controllers' ticks, exits and commit results, and the database.
 
-S1 no two controllers act at once          S2 epochs rise at every start         S3 no guarded row of an old
-epoch after a takeover S4 no release before the controller's end  S5 no promote twice for one start     L1
-(chaos.py) healed: somebody leads
+S1  No two controllers act at once.
+S2  The epoch rises at every start.
+S3  No guarded row of an old epoch is committed after a takeover.
+S4  No release is sent before the controller has ended.
+S5  Promote runs at most once for an epoch.
+
+chaos.py checks L1 (a member leads after the healing) and L2 (the controller survives a write stall).
 """
 import re
 from collections import Counter
@@ -13,7 +16,7 @@ LINE = re.compile(r"^ts=(\S+) level=(\S+) event=(\S+) (.*)$")
 
 
 class Reader:
-    """The new whole lines of a file that grows."""
+    """Reads the new, complete lines of a growing file."""
 
     def __init__(self, path):
         self.path = path
@@ -86,11 +89,11 @@ class Checker:
     def problems(self, supported=True):
         """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping
         controllers are only counted."""
-        problems = self.check_controllers() + self.check_releases() + self.check_history() + self.check_promotes() + self.rows()
+        problems = self.check_controllers() + self.check_releases() + self.check_history() + self.check_promotes() + self.check_rows()
         new = [p for p in problems if p not in self.reported]
         self.reported.update(new)
         if not supported:
-            self.counts["overlaps that nobody excluded"] += sum(p.startswith("S1") for p in new)
+            self.counts["overlaps in unsupported rounds"] += sum(p.startswith("S1") for p in new)
             new = [p for p in new if not p.startswith("S1")]
         return new
 
@@ -100,7 +103,7 @@ class Checker:
     # ------------------------------------------------------------ S4
 
     def check_releases(self):
-        """A release that was sent while a controller of that member lived, or before a later tick of it."""
+        """Finds releases that a member sent while its controller was still alive or acting."""
         problems = []
         for log in self.logs:
             for at, event, text in log.read():
@@ -131,8 +134,7 @@ class Checker:
                 stopped[(origin, epoch)] = min(number, stopped.get((origin, epoch), number))
         started = {(member, epoch) for member, _, epoch, _, _ in self.observer.spans()}
         return [
-            f"S4: the history has {member} release epoch {epoch} (its event {number}), and no stop of it "
-            "before"
+            f"S4: in the history, {member} releases epoch {epoch} (event {number}) without a stop before"
             for member, epoch, what, origin, number in rows
             if what == "released" and (member,
                                        epoch) in started and stopped.get((origin, epoch), number) >= number]
@@ -154,8 +156,8 @@ class Checker:
 
     # ------------------------------------------------------------ S3
 
-    def rows(self):
-        """In this order: the answers, the rows, their places, and once more the answers."""
+    def check_rows(self):
+        """The order of the reads matters: outcomes, rows, commit positions, and the outcomes again."""
         self.jobs.read()
         outcomes = dict(self.jobs.outcomes)
         present = set(
@@ -166,20 +168,20 @@ class Checker:
         self.jobs.read()
         problems = [
             f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "
-            f"committed at place {position}, "
-            f"after epoch {epoch} began at place {epoch_position}" for key, position, epoch, epoch_position in self.order.stale_rows()]
+            f"committed at position {position}, "
+            f"after epoch {epoch} began at position {epoch_position}" for key, position, epoch, epoch_position in self.order.stale_rows()]
         problems += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
         problems += [
-            f"S3: a row was answered OK and is not there: {key}" for key, what in outcomes.items()
+            f"S3: an acknowledged row is missing: {key}" for key, what in outcomes.items()
             if what == "ok" and key not in present]
         problems += [
-            f"S3: a row was refused and is there: {key}" for key, what in outcomes.items()
+            f"S3: a refused row exists: {key}" for key, what in outcomes.items()
             if what == "refused" and key in present]
         problems += [
-            f"S3: a row is there whose COMMIT was never sent: {key}" for key in present
+            f"S3: a row exists whose COMMIT was never sent: {key}" for key in present
             if key not in self.jobs.outcomes]
         problems += [
-            f"S3: a row is there and in no node's log, so nobody knows its place: {key}" for key in present
+            f"S3: a row exists but is in no node's binary log: {key}" for key in present
             if key not in self.order.jobs]
         self._update_counts(outcomes, present)
         return problems
@@ -188,5 +190,5 @@ class Checker:
         unknown = [key for key, what in outcomes.items() if what in ("unknown", "send")]
         self.counts["guarded rows"] = len(present)
         self.counts["refused at COMMIT"] = sum(1 for what in outcomes.values() if what == "refused")
-        self.counts["unknown"] = len(unknown)
-        self.counts["of these there"] = sum(1 for key in unknown if key in present)
+        self.counts["unknown outcomes"] = len(unknown)
+        self.counts["of these committed"] = sum(1 for key in unknown if key in present)

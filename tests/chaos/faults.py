@@ -1,4 +1,4 @@
-"""How each fault is done to real processes, links and tables, and undone. Names are those of plan.py."""
+"""Injects each fault of plan.py into real processes, links and tables, and undoes it."""
 import os
 import signal
 import subprocess
@@ -33,7 +33,7 @@ class Injector:
         self.member = member
         self.node = member.node
         self.object, self.action = fault.kind.name.split(".")
-        self._hook_fault_file = member.dir / f"mood.{self.object}"  # read by the hook that world.py writes
+        self._hook_fault_file = member.dir / f"fault.{self.object}"  # read by the hook that world.py writes
         if self.object in HOOKS:
             self.object = "hook"
         elif self.action in ("join", "released", "released-before"):
@@ -62,12 +62,12 @@ class Injector:
             signal.SIGTERM}[self.action]
         self.pid = pid
         if pid <= 0:
-            return "there is none"
+            return "no such process"
         try:
             os.kill(pid, number)
         except ProcessLookupError:
             self.pid = 0
-            return "it is gone"
+            return "already gone"
         return f"pid {pid}"
 
     def _thaw(self):
@@ -75,7 +75,7 @@ class Injector:
             try:
                 os.kill(self.pid, signal.SIGCONT)
             except ProcessLookupError:
-                return "it is gone"
+                return "already gone"
         return None
 
     # ------------------------------------------------------------ processes
@@ -120,7 +120,7 @@ class Injector:
     def begin_database(self):
         process = self.node.process
         alive = process is not None and process.poll() is None
-        # nsenter has become the server: one process.
+        # nsenter has exec'd the server, so they have the same pid.
         return self._signal(process.pid if alive else 0)
 
     def end_database(self):
@@ -132,7 +132,7 @@ class Injector:
             except subprocess.TimeoutExpired:  # a clean stop can hang without quorum
                 self.node.process.kill()
                 self.node.process.wait(20)
-        return "started again when all is healed"
+        return "restarts during the healing"
 
     # ------------------------------------------------------------ a host whose controller outlives its lease
 
@@ -184,7 +184,7 @@ class Injector:
         run(*self.node.inside(), "nft", "delete table inet chaos")
         return None
 
-    # ------------------------------------------------------------ the database's work
+    # ------------------------------------------------------------ database load
 
     def start_stall(self):
         """Returns when commits hang. The round's clock starts then."""

@@ -13,12 +13,12 @@ VALUE = re.compile(r"^###   @(\d+)=('(?:[^']*)'|-?\d+)")
 
 
 class CommitOrder:
-    """For one lease: at which place which epoch began, and which rows of chaos.job were committed where."""
+    """For one lease: the position at which each epoch began, and each row of chaos.job was committed."""
 
     def __init__(self, lease):
         self.lease = lease
-        self.commits = {}  # place -> (("epoch", n) | ("job", key), …)
-        self.jobs = {}  # key -> place
+        self.commits = {}  # position -> (("epoch", n) | ("job", key), …)
+        self.jobs = {}  # key -> position
         self.diverged = []
         self.read_files = set()
 
@@ -55,7 +55,7 @@ class CommitOrder:
                     end_of_row()
                     verb, table = header.group(1), f"{header.group(2)}.{header.group(3)}"
                 elif value := VALUE.match(line):
-                    row[int(value.group(1))] = value.group(2).strip("'")  # of an update the later image stays
+                    row[int(value.group(1))] = value.group(2).strip("'")  # an update's last image wins
             elif event := EVENT.match(line):
                 end_of_row()
                 if event.group(1):
@@ -72,13 +72,13 @@ class CommitOrder:
     def _commit(self, position, changes, origin):
         known = self.commits.setdefault(position, changes)
         if known != changes:
-            self.diverged.append(f"{origin}: place {position} holds {changes}, in another log {known}")
+            self.diverged.append(f"{origin}: position {position} holds {changes}, in another log {known}")
         for what, key in changes:
             if what == "job":
                 self.jobs[key] = position
 
     def stale_rows(self):
-        """Rows committed after a later epoch began (S3): (key, place, that epoch, its place)."""
+        """Rows committed after a later epoch began (S3): (key, position, that epoch, its position)."""
         highest, epoch_position, found = 0, 0, []
         for position in sorted(self.commits):
             for what, value in self.commits[position]:

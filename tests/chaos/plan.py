@@ -9,8 +9,7 @@ HOSTS = ("leader", "second", "third")
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of fault. A host has at most one active fault per object. A wide fault runs alone in the
-    cluster."""
+    """A kind of fault. A host has at most one active fault per object."""
     name: str
     weight: int
     min_s: float
@@ -54,7 +53,7 @@ class Round:
 
     @property
     def survivable(self):
-        """A stall, and at most faults of the followers' own processes: the controller must run on."""
+        """The controller must survive a stall if the other faults hit only the followers' processes."""
         return self.stalls and all(
             f.host != "leader" and f.kind.object in LOCAL_OBJECTS and "released" not in f.kind.name
             for f in self.faults if f.kind not in STALLS)
@@ -90,25 +89,22 @@ JOIN = Kind("database.join", 20, 0.5, 3)
 DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
 LOCAL_OBJECTS = {"guardian", "promote", "demote", "check", "sidecar"}
 
-# With --beyond: a controller outlives its lease. Then S1 is not judged, and all the others are: above all, no
-# row of it is committed.
+# With --beyond, a controller outlives its lease. S1 is not checked then, but all other rules are. Above all,
+# the old controller must commit no row.
 BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
 
-# Cases outside the promise: the controller may outlive its lease, and only guarded rows are safe. The
+# Unsupported faults: the controller may outlive its lease, and only guarded rows are safe. The
 # simulator uses them as controls, and this suite's self-test as sabotage.
 UNSUPPORTED = {
-    "host.abandon":
-    "sidecar and guardian killed: nobody is left who stops the controller", "host.freeze":
-    "a host that stands still as a whole has no clock that runs: its controller acts on until somebody "
-    "there wakes",
-    "fence.slow":
-    "a fence hook must kill within its share of K: one that does not is a controller that cannot be killed",
-    "fence.hang":
-    "the same", "check.lies":
-    "'stopped' from a check hook is taken for true: nothing else says so", "controller.immortal":
-    "a controller that cannot be killed is stopped by nobody", "hook.freeze":
-    "a frozen fence or demote hook is a fence that does not kill", "cluster.stale-bootstrap":
-    "a cluster bootstrapped from a node that lags has lost commits that nobody can observe",}
+    "host.abandon": "sidecar and guardian are killed, so nothing stops the controller",
+    "host.freeze": "no timer runs on a frozen host, so its controller acts until a supervisor wakes up",
+    "fence.slow": "a fence hook that exceeds its share of K is like a controller that cannot be killed",
+    "fence.hang": "like fence.slow",
+    "check.lies": "'stopped' from a check hook is trusted, because there is no other source",
+    "controller.immortal": "nothing can stop a controller that cannot be killed",
+    "hook.freeze": "a frozen fence or demote hook does not kill",
+    "cluster.stale-bootstrap": "a bootstrap from a lagging node loses commits without a trace",
+}
 
 
 def _has_fault(faults, host, *names):
@@ -120,12 +116,12 @@ def _on_one_host(first, second):
 
 
 UNSUPPORTED_COMBINATIONS = {
-    "sidecar and guardian of one host both killed or frozen: nobody is left who stops the controller in time":
+    "sidecar and guardian of one host both killed or frozen: nothing stops the controller in time":
     _on_one_host(("sidecar.kill", "sidecar.freeze"),
                  ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
     "guardian frozen, and a demote hook that does not stop: only the guardian kills a controller":
     _on_one_host(("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")),
-    "guardian frozen, and a check hook that does not say 'stopped': only the guardian goes on trying":
+    "guardian frozen, and a check hook that does not report 'stopped': only the guardian retries":
     _on_one_host(("guardian.freeze",), ("check.slow", "check.hang", "check.fail")),}
 
 
@@ -160,14 +156,14 @@ def _is_compatible(faults, new):
 
 
 def exclusion_reason(faults):
-    """Why this set of faults is left out; None: it is promised."""
+    """Returns why this set of faults is excluded, or None if it is supported."""
     return next((reason for reason, applies in UNSUPPORTED_COMBINATIONS.items() if applies(faults)), None)
 
 
 def rounds(seed, count, beyond=False):
     """
-    Rounds with @count faults in all, and how often each reason left something out. More faults: the same ones
-    first. With @beyond each round has one of the worlds in which a controller outlives its lease.
+    Returns rounds with at least @count faults, and how often each reason excluded a fault. A larger count
+    only appends rounds. With @beyond, each round has a fault in which a controller outlives its lease.
     """
     rng = random.Random(seed)
     planned, excluded, total = [], {}, 0

@@ -1,7 +1,6 @@
-"""Tests the judge: sabotaged members and forged evidence must make each rule fire, and only the expected
-rules.
+"""Tests the checker: sabotaged members and forged evidence must trigger exactly the expected rules.
 
-Both worlds are outside the promise (plan.NEVER). Another daemon starts the controller, so no guardian finds
+Both worlds are unsupported (plan.UNSUPPORTED). Another daemon starts the controller, so no guardian finds
 it. The check hook lies, and the fence and demote hooks do nothing. The first world has no guard. In the
 second, the guard is the only protection, and it must hold."""
 import contextlib
@@ -69,10 +68,10 @@ class Results:
 def start_sabotaged(directory, lab, name, options=""):
     world = World(directory / name, lab, f"{name}.{lab.tag}", options, check_interval="1h")
     for m in world.group.members:
-        check_hook = m.dir / "lie"
+        check_hook = m.dir / "lying-check"
         check_hook.write_text(LYING_CHECK_HOOK)
         check_hook.chmod(0o755)
-        promote_hook = m.dir / "order-it"
+        promote_hook = m.dir / "ordering-promote"
         promote_hook.write_text(PROMOTE_HOOK.format(dir=m.dir))
         promote_hook.chmod(0o755)
         m.hook |= {"promote": str(promote_hook), "demote": "/bin/true", "fence": "/bin/true", "check": str(check_hook)}
@@ -86,7 +85,7 @@ def end(world):
     world.group.end()
     world.daemon.end()
     world.observer.stop()
-    world.group.kill_leftovers()  # without sidecar and guardian, nothing else ends the promote hook's processes
+    world.group.kill_leftovers()  # no sidecar or guardian is left to end the promote hook's processes
 
 
 def fired(problems, rule):
@@ -94,7 +93,7 @@ def fired(problems, rule):
 
 
 def wait_two_controllers(world, epoch):
-    """The controller of that epoch and one of a later are both alive."""
+    """Waits until the controller of that epoch and a later one are both alive."""
     wait_for("two controllers", lambda: {epoch} < {key[2] for key in list(world.observer.watched)}, 25)
 
 
@@ -110,7 +109,7 @@ def check_unguarded(directory, lab, results):
     try:
         first = wait_for("a leader", world.active_leader, 10)
         wait_commit(run, 1)
-        results.expect("nothing is found where nothing has happened", (p := run.checker.problems()) == [], p)
+        results.expect("no problem is found without a fault", (p := run.checker.problems()) == [], p)
         first.cli("step-down", "--no-wait")
         wait_two_controllers(world, 1)
         wait_commit(run, 2)
@@ -118,7 +117,7 @@ def check_unguarded(directory, lab, results):
         wait_for("more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > mark + 20, 15)
         problems = run.checker.problems()
         results.expect("S1: two controllers act", fired(problems, "S1"), problems)
-        results.expect("S3: unguarded rows of the old epoch behind the takeover",
+        results.expect("S3: unguarded rows of the old epoch after the takeover",
                        fired(problems, "S3: a guarded row"), problems)
         results.expect("S4: a release before the end", fired(problems, "S4: m"), problems)
         check_forged_evidence(world, run, results)
@@ -139,9 +138,9 @@ def check_forged_evidence(world, run, results):
         f.write(f"{last[4] + 1_000_000_000} 999999999 1\n")
     problems = run.checker.problems()
     results.expect("S2: a start with an old epoch", fired(problems, "S2"), problems)
-    results.expect("S3: an acknowledged row that is gone", fired(problems, "S3: a row was answered OK"),
+    results.expect("S3: an acknowledged row that was deleted", fired(problems, "S3: an acknowledged row is missing"),
                    problems)
-    results.expect("S3: a row that nobody sent", fired(problems, "S3: a row is there whose"), problems)
+    results.expect("S3: a row that was never sent", fired(problems, "S3: a row exists whose"), problems)
     results.expect("S5: promote twice for one epoch", fired(problems, "S5"), problems)
 
 
@@ -157,13 +156,13 @@ def check_guarded(directory, lab, results):
         wait_two_controllers(world, 1)
         wait_commit(run, 2)
         problems = run.checker.problems()
-        results.expect("S1: sidecar and guardian killed, and the controller acts on", fired(problems, "S1"),
+        results.expect("S1: sidecar and guardian killed, and the controller keeps acting", fired(problems, "S1"),
                        problems)
-        results.expect("S3: and yet no row of it behind the takeover", not fired(problems, "S3"), problems)
+        results.expect("S3: but it commits no row after the takeover", not fired(problems, "S3"), problems)
         world.group.end()
         chaos.LEAD_LIMIT_S = 1
         problems = run._check_liveness(Round(1, (), 0))
-        results.expect("L1: nobody leads", fired(problems, "L1"), problems)
+        results.expect("L1: no leader", fired(problems, "L1"), problems)
     finally:
         end(world)
 
@@ -180,14 +179,14 @@ def check_stall_without_pulses(directory, lab, results):
 
 
 def check_wall_clock(results):
-    """S4 compares what logs say with what was seen. A clock 5 s ahead, looked at every 10 ms, is set back and
-    forth at 1 s and at 2 s."""
+    """S4 compares log times with observed times. This wall clock is 5 s ahead and sampled every 10 ms. It is
+    set back at 1 s, and forward at 2 s."""
     wall, ms = WallTime(), 1_000_000
     wall.changes, wall.sampled_ns = [], 0
     for at in range(0, 3000, 10):
         wall.record(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
     output = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
-    results.expect("times of logs are understood where the wall clock is set",
+    results.expect("log times are converted correctly across steps of the wall clock",
                    output == [500, 1030, 1500, 1999, 2100], output)
 
 

@@ -13,18 +13,19 @@ PROMOTE_S = 6.0
 STOP_S = 3.0
 RECOVERY_LIMIT_S = 180  # state transfers included
 SETUP = """
-CREATE DATABASE chaos
-CREATE TABLE chaos.job (lease VARCHAR(63) NOT NULL, epoch BIGINT NOT NULL, pid INT NOT NULL, writer INT NOT NULL, seq BIGINT NOT NULL, PRIMARY KEY (lease, epoch, pid, writer, seq)) ENGINE=InnoDB
-CREATE TABLE chaos.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB
-CREATE TABLE chaos.big (id INT PRIMARY KEY, filler CHAR(250) NOT NULL DEFAULT 'x') ENGINE=InnoDB
-INSERT INTO chaos.big (id) SELECT seq FROM chaos.seq_1_to_60000
-CREATE USER jobber@localhost
+CREATE DATABASE chaos;
+CREATE TABLE chaos.job (lease VARCHAR(63) NOT NULL, epoch BIGINT NOT NULL, pid INT NOT NULL,
+    writer INT NOT NULL, seq BIGINT NOT NULL, PRIMARY KEY (lease, epoch, pid, writer, seq)) ENGINE=InnoDB;
+CREATE TABLE chaos.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB;
+CREATE TABLE chaos.big (id INT PRIMARY KEY, filler CHAR(250) NOT NULL DEFAULT 'x') ENGINE=InnoDB;
+INSERT INTO chaos.big (id) SELECT seq FROM chaos.seq_1_to_60000;
+CREATE USER jobber@localhost;
 GRANT INSERT ON chaos.* TO jobber@localhost
 """
 HOOK = """#!/bin/sh
 cd {dir} || exit 1
 [ "$GALERA_LEASE_HOOK" != promote ] || echo "$GALERA_LEASE_EPOCH" >>promotes
-[ ! -r mood.$GALERA_LEASE_HOOK ] || . ./mood.$GALERA_LEASE_HOOK
+[ ! -r fault.$GALERA_LEASE_HOOK ] || . ./fault.$GALERA_LEASE_HOOK
 exec {dir}/hooks/process
 """
 
@@ -51,8 +52,8 @@ class World:
         (member.dir / "hooks").symlink_to(HOOK_DIR)
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
-        member.command = f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} {self.group.lease} {options}".strip(
-        )
+        member.command = (f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} "
+                          f"{self.group.lease} {options}").strip()
 
     def restart(self, member, released):
         """Restarts a member with the released build, or with this one. Configuration and state stay."""
@@ -72,10 +73,10 @@ class World:
         self.group.end()
         self.observer.stop()
 
-    # ------------------------------------------------------------ making well
+    # ------------------------------------------------------------ healing
 
     def heal(self):
-        """Every process runs, every link is up, the cluster is whole."""
+        """Restarts every dead process, and waits until the cluster is complete."""
         self._heal_nodes()
         for m in self.group.members:
             if m.process.poll() is not None:
@@ -85,7 +86,7 @@ class World:
         nodes = self.lab.nodes
         for node in nodes:
             if not _alive(node):
-                self.order.collect(node, running=False)  # before a state transfer takes it away
+                self.order.collect(node, running=False)  # before a state transfer deletes the logs
         running_nodes = [n for n in nodes if _alive(n)]
         if not running_nodes:
             self.lab.start_cluster()
@@ -115,7 +116,7 @@ class World:
         while not self.lab.is_complete():
             if time.monotonic() > end:
                 raise TimeoutError(
-                    f"the cluster is not whole within {RECOVERY_LIMIT_S} s: "
+                    f"the cluster is not complete within {RECOVERY_LIMIT_S} s: "
                     f"{[n.cluster_size() for n in self.lab.nodes]}"
                 )
             for node in self.lab.nodes:
@@ -123,7 +124,7 @@ class World:
             time.sleep(0.1)
 
     def _wait_synced(self, node):
-        """A joiner whose donor was just frozen gives up: once more."""
+        """A joiner exits if its donor was just frozen. Then it is started again."""
         for attempt in (1, 2, 3):
             try:
                 wait_for(f"{node.name} Primary and Synced", lambda: not _alive(node) or node.synced(), 90)
@@ -137,7 +138,7 @@ class World:
             node.start()
         raise TimeoutError(f"{node.name} does not come back: see {node.dir}/error.log")
 
-    # ------------------------------------------------------------ looking
+    # ------------------------------------------------------------ queries
 
     def causal(self, sql, args):
         return self.lab.nodes[0].causal(sql, args)
@@ -158,8 +159,7 @@ def _alive(node):
 
 
 def _bootstrap(node):
-    """A node refuses it while its group changes: the caller asks again. Returns whether it is Primary and
-    Synced."""
+    """Returns whether the node is Primary and Synced. This fails during a view change: retry then."""
     try:
         for statement in node.provider_statements("pc.bootstrap=1"):
             node.query(statement)
@@ -180,7 +180,7 @@ def new_lab():
     lab = Lab(binlog=True)
     try:
         lab.up()
-        for sql in SETUP.strip().splitlines():
+        for sql in SETUP.strip().split(";\n"):
             lab.nodes[0].query(sql)
     except BaseException:
         lab.down()

@@ -16,7 +16,7 @@ NOBODY = 65534
 
 
 def config_text(**changes):
-    """A whole configuration in one line, as GOOD, with other values; None leaves one out."""
+    """Like VALID_CONFIG, with changed values. None omits an option."""
     settings = {
         "name": '"a"', "endpoints": '("unix:/s")', "user": '"u"', "promote": f'"{HOOK}"', "demote":
         f'"{HOOK}"', "fence": f'"{HOOK}"', "check": f'"{HOOK}"', "member": '"m"'} | changes

@@ -1,4 +1,4 @@
-"""The program as it is built, and a configuration that it takes."""
+"""The built program, and a valid configuration."""
 import os
 import pathlib
 import subprocess
@@ -16,9 +16,9 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 # the verb tests and the fuzzer check for leaks instead.
 os.environ["ASAN_OPTIONS"] = f'{os.environ.get("ASAN_OPTIONS", "")}:detect_leaks=0'
 
-# Everything that must be there, on line 1; what a test adds begins on line 2.
-VALID_CONFIG = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demote = "HOOK"; fence = "HOOK"; '
-        'check = "HOOK"; member = "m";\n').replace("HOOK", str(HOOK_DIR / "process"))
+# All required options are on line 1, so a test's additions begin on line 2.
+VALID_CONFIG = ('name = "a"; endpoints = ("unix:/s"); user = "u"; promote = "HOOK"; demote = "HOOK"; '
+                'fence = "HOOK"; check = "HOOK"; member = "m";\n').replace("HOOK", str(HOOK_DIR / "process"))
 
 
 def run(*args, timeout=20):

@@ -11,7 +11,7 @@ STORED_S = 6.0  # seconds that were left when the state file was written
 
 
 def write_state(path):
-    """As a sidecar of this boot wrote it just now. Returns when that was."""
+    """Writes a current state file of this boot. Returns its time."""
     boot = open("/proc/sys/kernel/random/boot_id", encoding="ascii").read().strip()
     at = [
         time.clock_gettime_ns(c)
@@ -32,7 +32,7 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
     the delay."""
     for directory in ("state", "run"):
         (tmp_path / directory).mkdir()
-    # read after the state file: nobody writes, so the start waits here
+    # The sidecar reads this after the state file, and blocks until the test opens it.
     os.mkfifo(tmp_path / "run/incarnation")
     (tmp_path
      / "conf").write_text(VALID_CONFIG
@@ -96,5 +96,5 @@ def test_incarnation_of_another_boot_is_ignored(tmp_path):
         "unshare", "--mount", "sh", "-c",
         f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"', "sh"]
     assert previous_incarnation(tmp_path, other) == []
-    (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # of an older version: of no known boot
+    (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # an older version's format, without a boot id
     assert previous_incarnation(tmp_path) == []

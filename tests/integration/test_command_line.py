@@ -1,5 +1,4 @@
-"""What people type: each verb's options, the exact words a mistake is answered with, and the exact exit
-code."""
+"""The command line: each verb's options, and the exact message and exit code of each error."""
 import re
 
 import pytest

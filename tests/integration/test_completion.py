@@ -1,4 +1,4 @@
-"""The completion for bash, sourced in a real bash and asked."""
+"""Tests the bash completion in a real bash."""
 import os
 import re
 import subprocess
@@ -7,7 +7,7 @@ import pytest
 from program import BINARY, ROOT, run
 
 SCRIPT = ROOT / "packaging/completion/galera-lease"
-# What bash does at Tab: the words, the word under the cursor, the one before it.
+# Calls the completion as bash does on Tab: with the command, the current word and the previous word.
 COMPLETE_SCRIPT = '''
 source "$SCRIPT"
 [ "$(complete -p galera-lease)" = "complete -F _galera_lease galera-lease" ] || exit 9
@@ -19,7 +19,7 @@ printf '%s\\n' "${COMPREPLY[@]}"
 
 
 def complete(*words, script=SCRIPT, cwd=None):
-    """What is offered for the last of the words."""
+    """The completions of the last word."""
     done = subprocess.run(["bash", "--norc", "-c", COMPLETE_SCRIPT, "bash", "galera-lease", *words], capture_output=True,
                           text=True, timeout=20, cwd=cwd,
                           env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)})
@@ -58,13 +58,13 @@ def test_file_names_are_completed(tmp_path):
     assert complete("list", "--config", "=", "a.", cwd=tmp_path) == ["a.conf"]
     assert complete("init", "--socket", str(tmp_path / "a."), cwd=tmp_path) == [str(tmp_path / "a.conf")]
     assert complete("replay", "a.", cwd=tmp_path) == ["a.conf"]
-    # Times, names and reasons are for people to write.
+    # Times, names and reasons are not completed.
     assert complete("hold", "--for", "", cwd=tmp_path) == complete("switchover", "--to", "",
                                                                    cwd=tmp_path) == []
 
 
 def test_lease_names_are_completed(tmp_path):
-    """The script as it is, but for the folder that it looks into."""
+    """Uses a copy of the script with another configuration directory."""
     script = SCRIPT.read_text()
     assert script.count("/etc/galera-lease") == 1
     copy, directory = tmp_path / "script", tmp_path / "etc"

@@ -148,7 +148,7 @@ def test_safe_hooks_are_accepted(directory):
     (directory / "sticky/link").symlink_to(directory / "link")
     write(mkdir(directory / "many", 0o755) / "10-one", 0o700)
     (directory / "many/20-two").symlink_to("../sticky/../link")
-    write(directory / "many/.20-two.swp", 0o600)  # hidden files are no hooks
+    write(directory / "many/.20-two.swp", 0o600)  # hidden files are not hooks
     (directory / "way").symlink_to(directory / "many")
     for path in ("DIR/safe", "DIR/link", "DIR/sticky/link", "DIR/many", "DIR/way", "DIR/way/20-two",
                  "DIR//many/../safe"):
@@ -163,14 +163,14 @@ BACKUPS = [
 
 @pytest.mark.parametrize("name", BACKUPS)
 def test_backup_in_hook_directory_is_reported(directory, name):
-    """--check-config refuses them, by name. A sidecar starts all the same: they do not run
+    """--check-config refuses them, by name. A sidecar still starts, because they do not run
     (unit/hook/backup.c)."""
     make_hook_directory(directory, "10-hook", name, "20-other")
     message = f"CONF:1: demote: DIR/hook/{name} is named like a backup of 10-hook, {SKIPPED_ADVICE}"
     assert check(directory, config_text(demote='"DIR/hook"')) == (2, [message])
     check(directory, config_text(demote='"DIR/hook"', libexec_dir='"/nowhere"'))
     code, _, err = run("run", "--config", str(directory / "x.conf"))
-    # it came as far as that
+    # The start got past the hooks, and failed at libexec_dir.
     assert code == 2 and f"/{name} is named like a backup" in err and "event=libexec" in err
 
 
@@ -228,7 +228,7 @@ def test_unusable_password_file_is_refused(directory, prepare, reason):
     prepare(directory)
     text = VALID_CONFIG + 'password_file = "DIR/password";\n'
     assert check(directory, text) == (2, [f"CONF:2: password_file: DIR/password {reason}"])
-    # The verbs that log in as the sidecar say the same; run says it before it does anything.
+    # The verbs that use the sidecar's login report the same error. run reports it before it starts.
     for verb in ("list", "init"):
         code, out, err = run(verb, "--config", str(directory / "x.conf"))
         assert (code, out) == (2, "")

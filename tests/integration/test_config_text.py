@@ -11,7 +11,7 @@ def test_valid_configuration_is_accepted(directory):
     assert check(directory, config_text()) == (0, [])
 
 
-# ---- one mistake, or all kinds at once
+# ---- one error, or all kinds at once
 
 TEXTS = {
     "unknown_key": (VALID_CONFIG + 'tlt = "6s";\n', ["CONF:2: tlt: there is no such option"]),
@@ -31,11 +31,11 @@ TEXTS = {
     (VALID_CONFIG + "ttl = 6;\n", ['CONF:2: ttl: must be a string in quotes with its unit, like "20s"']),
     "negative": (VALID_CONFIG + 'ttl = "-6s";\n', [f'CONF:2: ttl: "-6s" {DURATION_RULE}']),
     "no_unit": (VALID_CONFIG + 'poll = "6";\n', ['CONF:2: poll: "6" is not a duration: write "6s" or "6m"']),
-    "words": (VALID_CONFIG + 'restart_window = "10 minutes";\n',
+    "unit_as_a_word": (VALID_CONFIG + 'restart_window = "10 minutes";\n',
               ['CONF:2: restart_window: "10 minutes" is not a duration: write "10m"']),
     "too_many_digits":
     (VALID_CONFIG + 'ttl = "99999999999999999999s";\n', [f'CONF:2: ttl: "99999999999999999999s" {DURATION_RULE}']),
-    # what libconfig makes of it is refused, whatever it is
+    # refused, however libconfig parses it
     "count_too_big": (VALID_CONFIG + "priority = 99999999999999999999;\n", None),
     "hexadecimal_is_a_number": (VALID_CONFIG + "priority = 0x400;\n",
                                 ["CONF:2: priority: 1024 is not between 0 and 1000"]),
@@ -70,7 +70,7 @@ TEXTS = {
     "health_without_url": (VALID_CONFIG + 'health_text = "well";\nhealth_timeout = "1s";\n', [
         "CONF:2: health_text: has no effect without health_url",
         "CONF:3: health_timeout: has no effect without health_url"]),
-    "files_no_list": (VALID_CONFIG + 'files = "/etc/x";\nignore_lines = { a = "b"; };\n', [
+    "files_not_a_list": (VALID_CONFIG + 'files = "/etc/x";\nignore_lines = { a = "b"; };\n', [
         'CONF:2: files: must be a list of at most 8 strings in quotes, like ("/etc/cmon.cnf")',
         'CONF:3: ignore_lines: must be a list of at most 16 strings in quotes, like ("^#")']),
     "files":
@@ -93,10 +93,10 @@ TEXTS = {
     "no_files": (VALID_CONFIG + 'require_match = true;\nignore_lines = ("^#");\n', [
         "CONF:3: ignore_lines: has no effect without files",
         "CONF:2: require_match: has no effect without files"]),
-    "webhooks_no_list":
+    "webhooks_not_a_list":
     (VALID_CONFIG + 'webhooks = { url = "http://h"; };\n',
      ['CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
-    "webhooks_no_group": (VALID_CONFIG + 'webhooks = ("http://h");\n',
+    "webhook_not_a_group": (VALID_CONFIG + 'webhooks = ("http://h");\n',
                           ['CONF:2: webhooks: entry 1 is not a group, like { url = "https://host/path"; }']),
     "webhooks_too_many": (VALID_CONFIG + "webhooks = (" + ", ".join(['{ url = "http://h"; }'] * 9) + ");\n", [
         'CONF:2: webhooks: must be a list of at most 8 groups, like ( { url = "https://host/path"; } )']),
@@ -126,7 +126,7 @@ TEXTS = {
          'CONF:12: webhooks: url: "h" is not an address: write http://host/path or https://host/path',
          "CONF:12: webhooks: url: must not be empty (where notices are posted to: http or https)"]),
     "missing_include": (VALID_CONFIG + '@include "DIR/none"\n', None),
-    # Every kind of mistake at once: each is said, with its own line, and none twice.
+    # Every kind of error at once. Each is reported once, with its line.
     "everything":
     (config_text(name='"a b"', endpoints='("unix:s", "h:0", "unix:/s")', promote='"hooks/promote"', fence=None,
           member='"-m"')

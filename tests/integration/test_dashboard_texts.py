@@ -1,4 +1,4 @@
-"""The sentences of the dashboard. Node.js runs the page's script, without its first request."""
+"""The texts of the dashboard. Node.js runs the page's script, without its first request."""
 import json
 import pathlib
 import subprocess

@@ -26,7 +26,7 @@ esac
 exit 0
 """
 
-# A server is a file that says "ON 0". It must be told the name of a user in its defaults file, if it has one.
+# The fake server is a file that contains "ON 0" or "OFF 0". The defaults file must exist.
 MARIADB = r"""#!/bin/sh
 for word in "$@"; do
     case $word in
@@ -37,7 +37,8 @@ done
 read -r statement
 echo "${socket##*/} $statement" >>"$TOOLS/statements"
 [ -e "$defaults" ] || { echo "Could not open required defaults file: $defaults" >&2; exit 1; }
-[ -f "$socket" ] || { echo "ERROR 2002 (HY000): Can't connect to local server through socket '$socket' (2)" >&2; exit 1; }
+[ -f "$socket" ] ||
+    { echo "ERROR 2002 (HY000): Can't connect to local server through socket '$socket' (2)" >&2; exit 1; }
 case $statement in
 *@@GLOBAL.event_scheduler*) cat "$socket" ;;
 "SET GLOBAL event_scheduler = "*) echo "${statement##* } 0" >"$socket" ;;
@@ -70,8 +71,8 @@ class Host:
         (directory / "bash/sh").symlink_to("/bin/bash")
 
     def run(self, kind, shell=DASH):
-        """(exit code, what it says)"""
-        bash = f"{self.dir}/bash:" if shell == BASH else ""  # also where a hook says "sh"
+        """(exit code, output)"""
+        bash = f"{self.dir}/bash:" if shell == BASH else ""  # for hooks that call "sh"
         environment = {
             "PATH": f"{bash}{self.dir}:/usr/bin:/bin", "LANG": "C.UTF-8", "TOOLS": str(self.dir),
             "GALERA_LEASE_NAME": "cmon", "GALERA_LEASE_MEMBER": "node1", "GALERA_LEASE_HOOK": kind,
@@ -91,8 +92,7 @@ class Host:
         ) if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
 
     def controller_is_running(self):
-        """Whether the process that promote wrote down lives; then it must have been called as the clean file
-        says."""
+        """Whether the recorded process is alive. If so, asserts that it got the expected arguments."""
         record = self.dir / "process.started"
         pid = record.read_text().split()[1] if record.exists() else "-"
         try:
@@ -144,19 +144,19 @@ def equivalent_host(request, tmp_path):
 
 
 def write_variant(host, variant):
-    """Puts a spoilt file in place of the good one."""
+    """Replaces the valid file by a variant of it."""
     if host.conf.is_dir():
         host.conf.rmdir()
     host.conf.unlink(missing_ok=True)
-    if variant == "a folder":
+    if variant == "directory":
         host.conf.mkdir()
     elif isinstance(variant, bytes):
-        host.conf.write_bytes(variant.replace(b"GOOD", host.config_text.encode()))
+        host.conf.write_bytes(variant.replace(b"VALID", host.config_text.encode()))
     elif variant is not None:
         host.conf.write_bytes(variant(host.config_text))
 
 
-# ---- what is plain is taken
+# ---- equivalent spellings
 
 EQUIVALENT = {
     "crlf": lambda t: t.replace("\n", "\r\n").encode(),
@@ -190,21 +190,21 @@ def test_equivalent_spelling_is_accepted(equivalent_host):
     assert host.run("check", BASH) == (STOPPED, "")
 
 
-# ---- what cannot be read or understood
+# ---- unreadable and invalid files
 
-UNREADABLE = {  # how it is spoilt, and what is said of it in the last line
-    "a_folder": ("a folder", "CONF cannot be read: Is a directory"),
+UNREADABLE = {  # the variant, and the expected text in the last line of output
+    "directory": ("directory", "CONF cannot be read: Is a directory"),
     "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is not plain text, but maybe UTF-16: "
                                             "save it as UTF-8"),
     "utf16_without_mark": (lambda t: t.encode("utf-16-be"),
                            "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
-    "quote_not_closed": (b'GOODX="a\n', "CONF cannot be understood: line "),
-    "if_not_closed": (b"GOODif true; then\n", "CONF cannot be understood: line "),
-    "typographic_quotes": (b"GOOD(\n", "CONF cannot be understood: line "),
-    "unset_variable": (b"GOODX=$NOWHERE\n", ": NOWHERE: "),
-    "unset_variable_and_crlf": (b"GOODX=$NOWHERE\r\n", ": NOWHERE: "),
-    "missing_file": (b"GOOD. /nowhere/default\n", "/nowhere/default"),
-    "exits": (b"GOODexit 3\n", "CONF cannot be understood: it ends the shell that reads it"),
+    "quote_not_closed": (b'VALIDX="a\n', "CONF cannot be understood: line "),
+    "if_not_closed": (b"VALIDif true; then\n", "CONF cannot be understood: line "),
+    "typographic_quotes": (b"VALID(\n", "CONF cannot be understood: line "),
+    "unset_variable": (b"VALIDX=$NOWHERE\n", ": NOWHERE: "),
+    "unset_variable_and_crlf": (b"VALIDX=$NOWHERE\r\n", ": NOWHERE: "),
+    "missing_file": (b"VALID. /nowhere/default\n", "/nowhere/default"),
+    "exits": (b"VALIDexit 3\n", "CONF cannot be understood: it ends the shell that reads it"),
 }
 NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
 NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
@@ -214,7 +214,7 @@ INVALID = {
         "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "blanks":
         (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "no_interface":
         (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n',
-         f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'), "an_option_for_a_name":
+         f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'), "option_as_interface":
         (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n',
          'CONF: INTERFACE "-all" is not a valid interface name'),}, "event-scheduler": {
              "misspelt": (b'SOKET="DIR/mysqld.sock"\n',
@@ -222,9 +222,9 @@ INVALID = {
              "misspelt_after_another": (b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
                                         "CONF: line 2 seems meant for SOCKET, but does not set it"), "blanks":
              (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
-             "small_letters": (b'socket="DIR/mysqld.sock"\n',
+             "lower_case": (b'socket="DIR/mysqld.sock"\n',
                                "CONF: line 1 seems meant for SOCKET, but does not set it"), "empty":
-             (b'SOCKET=""\n', "CONF: SOCKET is empty"), "nothing_there":
+             (b'SOCKET=""\n', "CONF: SOCKET is empty"), "no_such_socket":
              (b'SOCKET="/nowhere/mysqld.sok"\n',
               "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
               "it is misspelt, or its server has not run yet"),}, "process":
@@ -241,7 +241,7 @@ INVALID = {
                          "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. "),
         "not_executable": (b"COMMAND=/etc/passwd\n",
                            "CONF: line 1: COMMAND: there is no program /etc/passwd, or"),
-        "a_folder_for_a_program": (b"COMMAND=/usr/sbin\n",
+        "directory_as_program": (b"COMMAND=/usr/sbin\n",
                                    "CONF: line 1: COMMAND: there is no program /usr/sbin, or"),
         "no_quotes_and_more":
         (b"# one\nCOMMAND=env A=b /bin/sleep 1 & LOG=/dev/null\n",
@@ -253,7 +253,7 @@ INVALID = {
         (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
          "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "
          ),}}
-BROKEN_FILES = cases_of(UNREADABLE, ["a_folder", "exits"]) + [
+BROKEN_FILES = cases_of(UNREADABLE, ["directory", "exits"]) + [
     (hook, form) for hook in VALID_CONFIG for form in INVALID[hook]]
 
 
@@ -272,7 +272,7 @@ def test_broken_file_starts_nothing_and_never_reports_stopped(broken_host):
     assert code == 1 and broken_host.expected.removesuffix(". ") in message.splitlines()[-1], message
     for kind, shell in (("check", DASH), ("demote", BASH), ("promote", DASH), ("promote", BASH)):
         code, message = broken_host.run(kind, shell)
-        if broken_host.name == "process" and kind != "promote":  # it knows without a configuration
+        if broken_host.name == "process" and kind != "promote":  # these need no configuration
             assert (code, message) == (STOPPED if kind == "check" else 0, "")
             continue
         assert code == 1, kind
@@ -284,12 +284,12 @@ def test_broken_file_starts_nothing_and_never_reports_stopped(broken_host):
 
 @parametrize_fixture("broken_host", [
     case for case in BROKEN_FILES
-    if case[1] in ["missing", "misspelt", "a_folder", "quote_not_closed", "unset_variable", "exits"]])
+    if case[1] in ["missing", "misspelt", "directory", "quote_not_closed", "unset_variable", "exits"]])
 def test_controller_is_stopped_although_its_file_broke(broken_host):
     """The state that promote stored is enough to find and stop the controller. Then the lease can be
     released."""
     stop, shell = ("fence", BASH) if broken_host.name == "event-scheduler" else ("demote", DASH)
-    expected = broken_host.expected if broken_host.name != "process" else ""  # it needs no configuration for that
+    expected = broken_host.expected if broken_host.name != "process" else ""  # process stops without a configuration
     broken_host.conf.write_text(broken_host.config_text)
     assert broken_host.run("promote") == (0, "")
     write_variant(broken_host, broken_host.variant)
@@ -306,17 +306,17 @@ def test_controller_is_stopped_although_its_file_broke(broken_host):
 QUOTES = 'the value has the quotes of a word processor: write "..."'
 SPACE = "it has a no-break or invisible space: type the line again"
 BLANKS = 'it sets nothing: remove the blanks around the "="'
-MISREAD = {  # the hook, a line behind its good file, what check-config says of that line
+MISREAD = {  # the hook, a line after its valid file, and the error of check-config for that line
     "quotes": ("process", "COMMAND=“/bin/sleep 600”", QUOTES),
     "german_quotes": ("floating-ip", "INTERFACE=„eth0“", QUOTES),
-    "space_behind": ("process", 'LOG="DIR/log"\u00a0', SPACE),
+    "space_after": ("process", 'LOG="DIR/log"\u00a0', SPACE),
     "space_before": ("process", '\u00a0\u00a0LOG="DIR/log"', SPACE),
     "space_between_words": ("process", 'COMMAND="/bin/sleep\u00a0600"', SPACE),
     "blanks": ("process", 'LOG = "DIR/log"', BLANKS),
     "blanks_and_a_login": ("event-scheduler", "DEFAULTS_FILE = DIR/my.cnf", BLANKS),
     "log_empty": ("process", "LOG=", "LOG is empty: name a file, or /dev/null"),
-    "log_is_a_folder": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
-    "log_without_a_folder": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or "
+    "log_is_a_directory": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
+    "log_in_missing_directory": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or "
                                                           "directory"),
     "in_a_comment": ("process", 'LOG="DIR/voilà" # “the”\u00a0LOG=', None),
 }
@@ -420,7 +420,7 @@ def test_valid_address_is_accepted(tmp_path, address):
     assert host.run("check") == (STOPPED, "")
 
 
-# ---- a server that is down, and one that is not the right one
+# ---- a server that is down or has changed
 
 @pytest.fixture
 def scheduler_host(tmp_path):

@@ -1,4 +1,4 @@
-"""The process that serves HTTP: what it may do, and how it lives with its sidecar. No database is needed."""
+"""The HTTP process: its privileges and its life cycle. No database is needed."""
 import ctypes
 import http.client
 import os
@@ -39,7 +39,7 @@ def alive(pid):
 
 
 class Sidecar:
-    """It has its own copy of the programs, in a folder that only its user can enter."""
+    """A sidecar with its own copy of the programs, in a directory that only its user can enter."""
 
     def __init__(self, directory):
         self.dir, self.process, self.tls = directory, None, False
@@ -155,7 +155,7 @@ def test_failed_user_change_is_logged(sidecar):
 
 def test_http_process_inherits_nothing(sidecar):
     pid = sidecar.start().child()
-    os.kill(pid, signal.SIGSTOP)  # or it closes a connection while we look
+    os.kill(pid, signal.SIGSTOP)  # or it may close a connection during the check
     wait_for("its stop", lambda: status(pid)["State"][0] == "T")
     open_files = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
     assert {name for name in open_files if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
@@ -191,7 +191,7 @@ def test_hung_http_process_ends_with_the_sidecar(sidecar, end):
 def test_stopped_sidecar_is_reported(sidecar):
     sidecar.start().child()
     sidecar.process.send_signal(signal.SIGSTOP)
-    wait_for("the word about it", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
+    wait_for("the hang in /health", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
 
 
 @pytest.mark.parametrize("reports", [[b"short"], [bytes(9)], [b"\xff" * 8], [bytes(8)] * 100],

@@ -100,7 +100,7 @@ def test_printed_formulas_give_printed_values(config):
                 times[name] = max(0, int(times["ttl"] / part * rng.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
         path = config(VALID_CONFIG + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
         code, found, err = printed(path)
-        where = f"seed {seed} turn {iteration}: {times}"
+        where = f"seed {seed} iteration {iteration}: {times}"
         for row in found["times"]:
             assert max(0, exact(row["with_values"])) == row["ns"] == exact(row["value"]), (where, row)
         rules = [r for r in found["rules"] if "every" not in r["formula"]]

@@ -44,7 +44,7 @@ class Sidecar:
             time.sleep(0.01)
 
     def reload(self, text):
-        """What the log says of it, without times and constant texts."""
+        """Reloads with this text. Returns the log lines, without times and constant texts."""
         self.write(text)
         offset = self.log.stat().st_size
         self.process.send_signal(signal.SIGHUP)
@@ -84,7 +84,7 @@ def test_reloadable_options_are_applied(sidecar):
     # The same values change nothing. The debug line shows that the new log level applies.
     assert sidecar.reload("".join(f"{name} = {value};\n" for name, value in RELOADABLE.items())) == [
         "level=info event=reload file=FILE taken=0 waiting=0"]
-    # What is taken out of the file goes back to its default.
+    # A removed option returns to its default.
     assert sidecar.reload("")[-1] == "level=info event=reload file=FILE taken=13 waiting=0"
 
 
@@ -109,13 +109,13 @@ def test_invalid_file_changes_nothing(sidecar):
     sidecar.base_config, config_text = "name = ", sidecar.base_config
     assert sidecar.reload("")[0] == 'level=error event=reload mistake="FILE:1: name: its value is missing"'
     sidecar.base_config = config_text
-    # Had the priority been taken, this would change it back.
+    # If the priority had been applied, this reload would change it back.
     assert sidecar.reload("") == ["level=info event=reload file=FILE taken=0 waiting=0"]
     sidecar.wait(lambda: sidecar.status()["reload"]["mistake"] == "")
 
 
 def test_new_backup_beside_a_hook_is_reported(sidecar):
-    """The folder was valid when the sidecar started, and a hook was edited later."""
+    """The directory was valid when the sidecar started, and a hook was edited later."""
     hooks = sidecar.directory / "hooks"
     hooks.mkdir()
     for name in ("10-hook", "10-hook~"):

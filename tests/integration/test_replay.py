@@ -1,4 +1,4 @@
-"""run --trace and replay as an operator meets them: a sidecar without a database decides, too."""
+"""run --trace and replay, from the command line. The core also takes steps without a database."""
 import json
 import os
 import re
@@ -78,7 +78,7 @@ def test_unchanged_trace_replays(recording):
 def test_trace_continues_after_a_kill(recording):
     assert recording.start().stop(signal.SIGKILL) == -signal.SIGKILL
     with open(recording.trace, "a") as f:
-        f.write("tick at=1.5s ent")  # a write that the kill ended
+        f.write("tick at=1.5s ent")  # a write that the kill interrupted
     code, out, err = run("replay", str(recording.trace))
     line = recording.trace.read_text().count("\n") + 1
     assert (code, out) == (2, "")

@@ -21,17 +21,17 @@ ACCEPTED = {
     lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"), "latin1":
     lambda t: t.encode("latin-1"), "no_last_newline":
     lambda t: t.rstrip("\n").encode(), "comment_last_without_newline":
-    lambda t: (t + "# the end").encode(), "comment_last_of_another_kind":
+    lambda t: (t + "# the end").encode(), "slash_comment_last":
     lambda t: (t + "// the end").encode(), "blanks_at_line_ends":
-    lambda t: t.replace("\n", "  \t\n").encode(), "blanks_of_web_pages":
+    lambda t: t.replace("\n", "  \t\n").encode(), "unicode_spaces":
     lambda t: t.replace(" = ", "\u00a0=\u2003").replace("\n", "\u00a0\n").encode(),
-    "blanks_of_web_pages_in_latin1":
+    "no_break_space_in_latin1":
     lambda t: t.replace(" = ", "\u00a0= ").encode("latin-1"), "tabs":
     lambda t: t.replace(" = ", "\t=\t").encode(), "empty_lines":
-    lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(), "a_comma_behind_the_last":
-    lambda t: t.replace('"/etc/group")', '"/etc/group" , )').encode(), "commas_too_many":
+    lambda t: ("\n\n" + t.replace("\n", "\n\n\n")).encode(), "trailing_comma":
+    lambda t: t.replace('"/etc/group")', '"/etc/group" , )').encode(), "extra_commas":
     lambda t: t.replace('"/etc/passwd",', '"/etc/passwd",,').replace('"/etc/group")', '"/etc/group",\n,)'
-                                                                     ).encode(), "a_text_in_two":
+                                                                     ).encode(), "split_string":
     lambda t: t.replace('"/etc/passwd"', '"/etc/" \n "passwd"').encode(),}
 
 
@@ -55,10 +55,10 @@ def test_equivalent_encoding_is_accepted(directory, form):
 
 NO_TEXT = "is not plain text, but UTF-16 or a binary file: save it as UTF-8"
 OTHER_QUOTE = 'is the wrong kind of quote: write "..."'
-REFUSED = {  # what is added to GOOD, or the whole file as bytes
+REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
     "utf16": (CLEAN.encode("utf-16"), f"CONF: {NO_TEXT}"),
     "utf16_without_mark": (CLEAN.encode("utf-16-be"), f"CONF: {NO_TEXT}"),
-    "quotes_of_word_processors": ("ttl = “20s”;\n", f"CONF:2: ttl: “ {OTHER_QUOTE}"),
+    "typographic_quotes": ("ttl = “20s”;\n", f"CONF:2: ttl: “ {OTHER_QUOTE}"),
     "german_quotes": ("ttl = „20s“;\n", f"CONF:2: ttl: „ {OTHER_QUOTE}"),
     "french_quotes": ("ttl = «20s»;\n", f"CONF:2: ttl: « {OTHER_QUOTE}"),
     "single_quotes": ("ttl = '20s';\n", f"CONF:2: ttl: ' {OTHER_QUOTE}"),
@@ -79,19 +79,19 @@ REFUSED = {  # what is added to GOOD, or the whole file as bytes
     "bracket_not_closed_at_the_end": ('files = ("/etc/passwd"\n', 'CONF:3: files: the ")" that ends its '
                                                                   'list is missing'),
     "brace_not_closed": ('webhooks = ( { url = "http://h"; );\n', 'CONF:2: a "}" is missing before the ")"'),
-    "a_semicolon_too_many": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
-    "value_forgotten": ('ttl =\npriority = 5;\n', "CONF:2: ttl: its value is missing"),
+    "extra_semicolon": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
+    "value_missing": ('ttl =\npriority = 5;\n', "CONF:2: ttl: its value is missing"),
     "no_equals_sign": ('ttl "20s";\n', 'CONF:2: ttl: a "=" is missing after it'),
     "a_section": ('[galera-lease]\nttl = "20s";\n',
                   'CONF:2: "[" is found where an option name is expected, as in: ttl = "10s";'),
     "a_spreadsheet": ('"ttl = ""20s"";"\n',
                       'CONF:2: ""ttl = "" is found where an option name is expected, as in: ttl = "10s";'),
-    "comma_forgotten_between_files": ('files = ("/etc/passwd"\n"/etc/group");\n',
+    "comma_missing_between_files": ('files = ("/etc/passwd"\n"/etc/group");\n',
                                       'CONF:3: files: a "," is missing between "/etc/passwd" and '
                                       '"/etc/group"'),
-    "comma_forgotten_between_patterns": ('files = ("/etc/passwd");\nignore_lines = ("^#" "^a");\n',
+    "comma_missing_between_patterns": ('files = ("/etc/passwd");\nignore_lines = ("^#" "^a");\n',
                                          'CONF:3: ignore_lines: a "," is missing between "^#" and "^a"'),
-    "blank_behind_a_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a '
+    "space_after_file": ('files = ("/etc/passwd ");\n', 'CONF:2: files: "/etc/passwd " ends with a '
                                                            'space: there is no such file'),
     "more_than_32_bits": ("priority = 4294967346;\n", "CONF:2: priority: 4294967346 is not between 0 "
                                                       "and 1000"),
@@ -153,8 +153,8 @@ WARNINGS = {
     ('health_url = "http://010.0.0.1/";\n',
      f"CONF:2: warning: health_url: 010.0.0.1 is read as 8.0.0.1: {OCTETS_ADVICE}"), "two_addresses":
     ('address = "a,b";\n', 'CONF:2: warning: address: "a,b" is neither one host nor one network'),
-    "blank_behind_a_folder": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
-    "blank_before_a_unit": ('controller_unit = " a.service";\n',
+    "space_after_directory": ('run_dir = "/run/x ";\n', f'CONF:2: warning: run_dir: "/run/x " {BLANK}'),
+    "space_before_unit": ('controller_unit = " a.service";\n',
                             f'CONF:2: warning: controller_unit: " a.service" {BLANK}'), "comment_not_closed":
     ('/* ttl\npriority = 3;\n', "CONF:2: warning: a comment is not closed: nothing after its \"/*\" is read"),
     "no_such_file": ('files = ("/nowhere/x");\n',
@@ -170,7 +170,7 @@ def test_doubtful_value_gets_a_warning(directory, form):
 
 
 def test_include_is_relative_to_the_including_file(directory):
-    """A path is relative to the including file, at any depth. The working folder is only the fallback."""
+    """A path is relative to the including file, at any depth. The working directory is only the fallback."""
     inner = directory / "conf/inner"
     inner.mkdir(parents=True)
     (directory / "conf/x.conf").write_text(VALID_CONFIG + '@include "inner/a.conf"\npriority = 2000;\n')
@@ -206,18 +206,18 @@ def test_include_is_relative_to_the_including_file(directory):
     assert code == 2 and "do the files include each other?" in message[0]
 
 
-# ---- a password, a webhook's secret: what is taken of each stands in unit/test_db.c
+# ---- a password, a webhook's secret: unit/test_db.c tests the values that are read
 
 QUOTED = "warning: {} has quotes around the password: they count as part of it"
 HIDDEN = "warning: {} has a character that is invisible or not UTF-8: it counts as part of the password"
 SECRETS = {
     "clean": (b"secret\n", None), "no_newline": (b"secret", None), "crlf": (b"secret\r\n", None),
-    "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None), "empty_lines_behind": (b"secret\n\r\n \n", None),
-    "blank_behind": (b"secret \n",
+    "byte_order_mark": (b"\xef\xbb\xbfsecret\n", None), "trailing_empty_lines": (b"secret\n\r\n \n", None),
+    "trailing_space": (b"secret \n",
                      "warning: {} begins or ends with a space: the space counts as part of the password"),
-    "utf8": ("voilà\n".encode(), None), "quotes": (b'"secret"\n', QUOTED), "quotes_of_word_processors":
+    "utf8": ("voilà\n".encode(), None), "quotes": (b'"secret"\n', QUOTED), "typographic_quotes":
     ("“secret”\n".encode(), QUOTED), "no_break_space": ("secret\u00a0\n".encode(), HIDDEN),
-    "space_of_no_width": ("\u200bsecret\n".encode(), HIDDEN), "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
+    "zero_width_space": ("\u200bsecret\n".encode(), HIDDEN), "latin1": ("voilà\n".encode("latin-1"), HIDDEN),
     "two_lines": (b"c2VjcmV0\nIQ==\n", "warning: {} has more than one line: only the first is used"), "utf16":
     ("secret\n".encode("utf-16"), "{} " + NO_TEXT), "only_a_newline":
     (b"\r\n", "{} contains no usable password: one line of at most 255 printable characters"),}
@@ -287,7 +287,7 @@ ENCRYPTED = (
     "is encrypted, and the sidecar cannot ask for its pass phrase: openssl pkey -in {} -out NEW writes it "
     "without one"
 )
-PEM = [  # tls_cert, tls_key, what is said of each
+PEM = [  # tls_cert, tls_key, and the error of each
     ("own.pem", "own.key", None, None),
     ("crlf.pem", "crlf.key", None, None),
     ("both.pem", "both.pem", None, None),
@@ -317,7 +317,7 @@ def test_pem_file_forms_get_their_message(directory, pem, cert, key, cert_error,
 
 BEGIN_NOT_ALONE = "-----BEGIN ...----- must stand alone on its line, with nothing before it"
 INCOMPLETE = "the block is incomplete, or its -----END ...----- is not alone on its line"
-BUNDLES = {  # what follows a good certificate, and what is said of its first line
+BUNDLES = {  # the text after a valid certificate, and the error at its first line
     "clean": (lambda t: "\n# the next\n" + t, None),
     "byte_order_mark": (lambda t: "\ufeff" + t, BOM_ERROR),
     "commented_out": (lambda t: "# " + t.replace("\n", "\n# "), None),
@@ -349,7 +349,7 @@ HOOKS = {
                                                                              CRLF_ERROR), "cr_alone":
     (b"#!/bin/sh\rexit 0\r",
      "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it"),
-    "crlf_where_it_does_no_harm": (b"#!/usr/bin/env python3\npass\r\n", None), "no_first_line":
+    "harmless_crlf": (b"#!/usr/bin/env python3\npass\r\n", None), "no_first_line":
     (b"exit 0\n",
      "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh"),
     "comment_first":
@@ -389,7 +389,7 @@ def test_hook_with_crlf_lines_is_refused(directory):
         "CONF:1: demote: hook refused: DIR/h/2 cannot be started: it is empty"])
 
 
-# ---- the hooks' own files: every form stands in integration/test_hook_conf.py
+# ---- the hooks' own files: test_hook_conf.py tests every form
 
 CONFS = {
     "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None), "another_file_and_a_limit":
@@ -403,8 +403,8 @@ CONFS = {
 
 @pytest.mark.parametrize("form", CONFS)
 def test_hook_configuration_is_checked_once(directory, form):
-    """The hook is asked once, although it serves as all four hooks. Its folder also has a script without a
-    configuration, and a backup."""
+    """The hook is called once, although it serves as all four hooks. Its directory also has a script
+    without a configuration, and a backup."""
     data, code, message = CONFS[form]
     if data is not None:
         (directory / "process.conf").write_bytes(data)

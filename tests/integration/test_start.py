@@ -105,8 +105,8 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
             while True:
                 log.write(b"x" * 4096)
         time.sleep(5)
-        code, _, message = run("status", "--config", str(config))
-        assert code == 1 and f"run_dir {directory} is full" in message and "hangs" not in message, message
+        code, _, output = run("status", "--config", str(config))
+        assert code == 1 and f"run_dir {directory} is full" in output and "hangs" not in output, output
         checked = run("check", "--json", "--config", str(config))[1]
         assert ("run_dir is full" in checked and "free some space there" in checked
                 and "restart it" not in checked), checked
@@ -132,8 +132,8 @@ def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
     time.sleep(2)
     assert process.poll() is None, process.communicate()[1]
     process.terminate()
-    message = process.communicate(timeout=20)[1]
-    assert f'path={small_run_dir}/owner error="No space left on device"' in message and "event=end" in message, message
+    output = process.communicate(timeout=20)[1]
+    assert f'path={small_run_dir}/owner error="No space left on device"' in output and "event=end" in output, output
 
 
 def test_unwritten_history_is_counted_at_exit(sidecar):
@@ -156,10 +156,10 @@ def test_unwritten_history_is_counted_at_exit(sidecar):
 def test_trace_overwrites_no_other_file(sidecar):
     """A trace also uses FILE.1, so that file is checked too before anything is written."""
     config, directory = sidecar[0], sidecar[0].parent
-    (directory / "trace.1").write_text("of somebody\n")
+    (directory / "trace.1").write_text("unrelated\n")
     done = run("run", "--config", str(config), "--trace", str(directory / "trace"))
     assert done[0] == 2 and "with .1 after this name there is no trace" in done[2], done
-    assert (directory / "trace.1").read_text() == "of somebody\n" and not (directory / "trace").exists()
+    assert (directory / "trace.1").read_text() == "unrelated\n" and not (directory / "trace").exists()
 
 
 @needs_root
@@ -174,15 +174,15 @@ def test_full_trace_disk_does_not_prevent_the_start(sidecar):
             [BINARY, "run", "--config",
              str(config), "--trace", str(directory / "trace")], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
             text=True)
-        message = []
+        output = []
         for line in process.stderr:
-            message.append(line)
+            output.append(line)
             if "to=follower" in line:
                 process.terminate()
-        assert process.wait(20) == 0, message
+        assert process.wait(20) == 0, output
     finally:
         subprocess.run(["umount", str(directory)], check=True)
-    (trace,) = [line for line in message if "event=trace " in line]
+    (trace,) = [line for line in output if "event=trace " in line]
     assert ('error="No space left on device" msg="Cannot write the trace. The lease is not affected"'
             in trace), trace
 
@@ -196,9 +196,9 @@ def test_exit_runs_no_exit_handlers(sidecar):
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
     process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
                                stderr=subprocess.PIPE, text=True, env=environment)
-    message = ""
+    output = ""
     for line in process.stderr:
-        message += line
+        output += line
         if "to=follower" in line:
             process.terminate()
-    assert process.wait(20) == 0 and "event=end " in message and "exit handlers run" not in message, message
+    assert process.wait(20) == 0 and "event=end " in output and "exit handlers run" not in output, output
