@@ -54,8 +54,8 @@ def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
         return
     if statistics.median(values) > median * noise or (worst is not None and max(values) > worst * noise):
         missed.append(
-            f"{what}: median {_format_number(statistics.median(values))} {unit}, worst {_format_number(max(values))}: the aim "
-            f"is {target}"
+            f"{what}: median {_format_number(statistics.median(values))} {unit}, "
+            f"worst {_format_number(max(values))}: the aim is {target}"
         )
 
 
@@ -76,7 +76,7 @@ def describe_machine(binary):
     model = re.search(r"^model name\s*:\s*(.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
     return ((
-        f"{os.cpu_count()} x {model[1] if model else os.uname().describe_machine}, {int(memory[1]) / 1048576:.0f} GB, "
+        f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
         f"Linux {os.uname().release}; {_command_output(str(binary), 'version').splitlines()[0]}, "
         f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before "
         f"{load_before[0]:.1f}, "

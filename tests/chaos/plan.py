@@ -116,12 +116,12 @@ def _on_one_host(first, second):
 
 
 UNSUPPORTED_COMBINATIONS = {
-    "sidecar and guardian of one host both killed or frozen: nothing stops the controller in time":
+    "sidecar and guardian of one host killed or frozen: nothing stops the controller in time":
     _on_one_host(("sidecar.kill", "sidecar.freeze"),
                  ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
-    "guardian frozen, and a demote hook that does not stop: only the guardian kills a controller":
+    "guardian frozen and a faulty demote hook: only the guardian kills a controller":
     _on_one_host(("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")),
-    "guardian frozen, and a check hook that does not report 'stopped': only the guardian retries":
+    "guardian frozen and a faulty check hook: only the guardian retries a stop":
     _on_one_host(("guardian.freeze",), ("check.slow", "check.hang", "check.fail")),}
 
 

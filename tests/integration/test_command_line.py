@@ -36,12 +36,12 @@ def test_verb_rejects_bad_arguments(directory, verb):
         ("--help=x",): f"galera-lease {verb}: option '--help' doesn't allow an argument\n",
     }
     if VERBS[verb] is not None:
+        second = f"is a second configuration: give one --config or --lease; {help_hint}"
         bad |= {
-            ("--config",):
-            f"galera-lease {verb}: option '--config' requires an argument\n", ("--config", "y"):
-            f'galera-lease {verb}: "y" is a second configuration: give one --config or --lease; {help_hint}',
-            ("--lease", "a"):
-            f'galera-lease {verb}: "a" is a second configuration: give one --config or --lease; {help_hint}',}
+            ("--config",): f"galera-lease {verb}: option '--config' requires an argument\n",
+            ("--config", "y"): f'galera-lease {verb}: "y" {second}',
+            ("--lease", "a"): f'galera-lease {verb}: "a" {second}',
+        }
         if verb == "enable":
             assert "galera-lease enable --unit NAME.service" in run(*args, *VERBS[verb])[2]
         elif verb not in ("hold", "alarm ack", "release", "status"):
@@ -160,7 +160,8 @@ BAD_COMMAND_LINES = [
      "galera-lease release: give --reason TEXT: how you made sure, for the history\n"),
     (("switchover", "--lease", "a", "--to"), "galera-lease switchover: option '--to' requires an argument\n"),
     (("switchover", "--lease", "a", "--to", "../m"),
-     'galera-lease switchover: --to "../m" is not a valid member name; see galera-lease switchover --help\n'),
+     'galera-lease switchover: --to "../m" is not a valid member name; '
+     'see galera-lease switchover --help\n'),
     (("run", "--lease", "a", "--json"),
      "galera-lease run: --json is for --print-config and --check-config\n"),
     (("run", "--lease", "a", "--trace"), "galera-lease run: option '--trace' requires an argument\n"),

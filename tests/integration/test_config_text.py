@@ -54,8 +54,8 @@ TEXTS = {
         "kill_budget 187ms + margin "
         "62ms) - renew 49ms leaves 642.010000ms)"]),
     "impossible_silence": (VALID_CONFIG + 'ttl = "6s";\nrenew = "2s";\nkill_budget = "3s";\n', [
-        "CONF:3: renew: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least one "
-        "renew: otherwise a single lost "
+        "CONF:3: renew: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be "
+        "at least one renew: otherwise a single lost "
         "renewal stops the controller (ttl 6s - ttl/100 - (demote_budget 300ms + kill_budget 3s + margin "
         "333ms) - renew 2s leaves 307ms)"
     ]),
@@ -75,7 +75,8 @@ TEXTS = {
         'CONF:3: ignore_lines: must be a list of at most 16 strings in quotes, like ("^#")']),
     "files":
     (VALID_CONFIG +
-     'files = ("/etc/x",\n"etc/y", "/a,b",\n"/a:b", 7, "/etc/x", "");\nignore_lines = ("a(", "^#", "^#");\n',
+     'files = ("/etc/x",\n"etc/y", "/a,b",\n"/a:b", 7, "/etc/x", "");\n'
+     'ignore_lines = ("a(", "^#", "^#");\n',
      [
          'CONF:3: files: "etc/y" must be an absolute path',
          "CONF:3: files: \"/a,b\" must not contain ',' or ':'",
@@ -117,9 +118,10 @@ TEXTS = {
          "CONF:4: webhooks: url: is missing (where notices are posted to: http or https)",
          'CONF:8: webhooks: url: "ftp://h/" is neither http nor https',
          'CONF:9: webhooks: ca_file: "ca.pem" must be an absolute path',
-         "CONF:9: webhooks: secret_file: DIR/none cannot be read: does it exist, and may this user read it?",
-         'CONF:10: webhooks: url: "http://me:pw@h/" contains a user name or password, which would be shown '
-         'with the URL',
+         "CONF:9: webhooks: secret_file: DIR/none cannot be read: "
+         "does it exist, and may this user read it?",
+         'CONF:10: webhooks: url: "http://me:pw@h/" contains a user name or password, '
+         'which would be shown with the URL',
          'CONF:10: webhooks: events: must be a list, like ("role", "alarm")',
          "CONF:11: webhooks: tries: must be a whole number without quotes",
          "CONF:11: webhooks: ca_file: DIR/none cannot be read: No such file or directory",
@@ -135,7 +137,8 @@ TEXTS = {
      '"1ms";\n',
      [
          f'CONF:1: name: "a b" {NAME_RULE}',
-         'CONF:1: endpoints: "unix:s" is not an endpoint: write unix:/path, host:port or [v6-address]:port',
+         'CONF:1: endpoints: "unix:s" is not an endpoint: '
+         'write unix:/path, host:port or [v6-address]:port',
          'CONF:1: endpoints: "h:0" is not an endpoint: write unix:/path, host:port or [v6-address]:port',
          'CONF:1: promote: "hooks/promote" must be an absolute path', f'CONF:1: member: "-m" {NAME_RULE}',
          "CONF:2: colour: there is no such option", 'CONF:3: ttl: "6" is not a duration: write "6s" or "6m"',

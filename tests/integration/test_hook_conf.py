@@ -251,7 +251,8 @@ INVALID = {
          "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. "),
         "cr_from_another_file":
         (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
-         "CONF: line 3: COMMAND contains a carriage return: a file that CONF reads has Windows line endings. "
+         "CONF: line 3: COMMAND contains a carriage return: "
+         "a file that CONF reads has Windows line endings. "
          ),}}
 BROKEN_FILES = cases_of(UNREADABLE, ["directory", "exits"]) + [
     (hook, form) for hook in VALID_CONFIG for form in INVALID[hook]]
@@ -345,7 +346,7 @@ COMMANDS = {
     "a_default": b"COMMAND=${CMD:-DIR/controller --in foreground}\n",
     "a_substitution": b"COMMAND=\"DIR/controller $(echo \"--in foreground\")\"; LOG=/dev/null\n",
     "two_lines": b'COMMAND="DIR/controller \\\n  --in foreground"  # it\'s the one\n',
-    "a_limit_and_another_file":
+    "ulimit_and_include":
     b'. /etc/os-release\nulimit -n 100 && COMMAND="DIR/controller --in foreground"\n',}
 
 

@@ -83,7 +83,7 @@ def exact(text):
     text = re.sub(r"(\d+)(?:\.(\d{6}))?(ms|h|m|s)\b",
                   lambda m: f"F({int(m[1]) * UNITS[m[3]] + int(m[2] or 0)})", text)
     return eval(text.replace("/", "/F(1)/"),
-                {"F": Fraction})  # noqa: S307: what the program printed, in a test
+                {"F": Fraction})  # noqa: S307
 
 
 def test_printed_formulas_give_printed_values(config):

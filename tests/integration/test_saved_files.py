@@ -124,8 +124,8 @@ def test_missing_comma_between_endpoints_is_refused(directory):
 def test_two_endpoints_in_one_string_are_refused(directory):
     for two in ("unix:/run/no.sock,10.0.0.2:3306", "unix:/run/no.sock 10.0.0.2:3306"):
         assert (check(directory, config_text(endpoints=f'("{two}")')) == (2, [
-            f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, with commas '
-            'between them'
+            f'CONF:1: endpoints: "{two}" seems to be more than one: put each in its own quotes, '
+            'with commas between them'
         ]))
 
 
@@ -196,9 +196,8 @@ def test_include_is_relative_to_the_including_file(directory):
     assert shown.endswith("# conf/inner/b.conf:1")
     (inner / "b.conf").unlink()
     assert (check_config() == (0, [
-        'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, so the one in the '
-        'working '
-        "folder is read: write its full path"]))
+        'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, '
+        "so the one in the working folder is read: write its full path"]))
     (directory / "b.conf").unlink()
     assert check_config() == (2, ["conf/inner/a.conf:2: @include: conf/inner/b.conf cannot be read"])
     (inner / "b.conf").write_text('@include "a.conf"\n')
@@ -381,8 +380,8 @@ def test_hook_with_crlf_lines_is_refused(directory):
     write(hooks / "1", 0o755, text="#!/bin/sh\n# stop\r\nexit 0\r\n")
     for hook in '"DIR/h/1"', '"DIR/h"':
         assert (check(directory, config_text(demote=hook)) == (0, [
-            "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, which the shell takes "
-            "as a part of the last word: "
+            "CONF:1: warning: demote: line 3 of DIR/h/1 has the line end of Windows, "
+            "which the shell takes as a part of the last word: "
             "sed -i 's/\\r$//' DIR/h/1 fixes it"]))
     write(hooks / "2", 0o755, text="")  # the warning hides nothing worse
     assert check(directory, config_text(demote='"DIR/h"')) == (2, [
