@@ -19,7 +19,7 @@
 
 #define SUSPENDED_GATE "unit.suspended-gate"
 #define DETACHED       "unit.detached"
-#define FOLLOW_NS      UINT64_C(100000000) /* the search for escaped processes delays a kill by this at most */
+#define FOLLOW_NS      UINT64_C(100000000) /* the most that following escaped processes delays a kill */
 
 /* The entries of the record, and then the cgroup of the old record if it is another one. */
 struct cursor {

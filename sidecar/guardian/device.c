@@ -15,7 +15,7 @@
 #include "util/fsio.h"
 
 #define MARK          "watchdog"          /* in run_dir: the path of the device that was started */
-#define SETTINGS      "watchdog.settings" /* in run_dir: "TIMEOUT PRETIMEOUT" of that device before its start */
+#define SETTINGS      "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
 #define MISC_MAJOR    10                  /* /dev/watchdog is another name of /dev/watchdog0 */
 #define MISC_MINOR    130
 #define MAX_TIMEOUT_S 60 /* some devices count longer times in minutes */
