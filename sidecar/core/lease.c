@@ -180,6 +180,31 @@ static void decide(struct lease *l, struct lease_commands *out)
         stall_drive_probes(l, out);
 }
 
+static bool for_guardian(enum lease_command_type type)
+{
+    return type == LEASE_COMMAND_ARM || type == LEASE_COMMAND_EXTEND || type == LEASE_COMMAND_FENCE ||
+           type == LEASE_COMMAND_DISARM;
+}
+
+/*
+ * Moves the guardian's commands to the front, and keeps the order within both groups (R2: fence at once).
+ * Other commands may block: a note writes to a disk that can hang, and killing a hook scans /proc.
+ */
+static void put_guardian_first(struct lease_commands *out)
+{
+    size_t front = 0;
+
+    for (size_t i = 0; i < out->count; i++) {
+        if (!for_guardian(out->list[i].type))
+            continue;
+        struct lease_command command;
+
+        memcpy(&command, &out->list[i], sizeof command);
+        memmove(&out->list[front + 1], &out->list[front], (i - front) * sizeof command);
+        memcpy(&out->list[front++], &command, sizeof command);
+    }
+}
+
 void lease_step(struct lease *l, const struct lease_event *event, struct lease_commands *out)
 {
     out->count = 0;
@@ -195,6 +220,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     apply_event(l, event, out);
     if (l->started)
         decide(l, out);
+    put_guardian_first(out);
     invariant_check(l, out);
 }
 

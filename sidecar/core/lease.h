@@ -17,7 +17,8 @@
  *    larger increments of CLOCK_BOOTTIME and CLOCK_MONOTONIC_RAW, for a holder's deadlines. slow_ns sums
  *    the smaller increments, for a challenger's waits.
  *  - Put 16 bytes with enough randomness into every event.
- *  - Perform commands in order. If the outcome of a command matters, answer later with exactly one event.
+ *  - Perform commands in the listed order. The guardian's commands are listed first (R2).
+ *  - If the outcome of a command matters, answer later with exactly one event.
  *  - Answer LEASE_COMMAND_SAVE with durable=true only after fsync.
  *  - Send an event no later than lease_next_wakeup() says (LEASE_EVENT_TICK if there is no other).
  *  - Pass a WRITE on at once. Its send time is the time of the event that produced it, so the clock was

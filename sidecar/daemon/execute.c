@@ -75,22 +75,8 @@ static void perform(struct node *n, const struct lease_command *c)
     }
 }
 
-static bool for_guardian(const struct lease_command *c)
-{
-    return c->type == LEASE_COMMAND_ARM || c->type == LEASE_COMMAND_EXTEND ||
-           c->type == LEASE_COMMAND_FENCE || c->type == LEASE_COMMAND_DISARM;
-}
-
-/*
- * Commands for the guardian go first (R2: fence at once). Other commands may block: a note writes to the log
- * and to run_dir, where a disk can hang without limit, and killing a hook scans /proc.
- */
 void execute_commands(struct node *n, const struct lease_commands *commands)
 {
     for (size_t i = 0; i < commands->count; i++)
-        if (for_guardian(&commands->list[i]))
-            perform(n, &commands->list[i]);
-    for (size_t i = 0; i < commands->count; i++)
-        if (!for_guardian(&commands->list[i]))
-            perform(n, &commands->list[i]);
+        perform(n, &commands->list[i]);
 }

@@ -78,6 +78,21 @@ static void test_foreign_nonce_fences_at_once(void **state)
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
 
+static void test_fence_is_first_command_after_loss(void **state)
+{
+    struct world w;
+
+    (void)state;
+    lead(&w);
+    tick(&w, 2 * S);
+    w.row = held_row(5, 50);
+    answer_write(&w, LEASE_RESULT_MISMATCH);
+    answer_read(&w, LEASE_RESULT_OK);
+    assert_true(w.out.count > 1);
+    assert_int_equal(w.out.list[0].type, LEASE_COMMAND_FENCE); /* R2: before the notes */
+    assert_int_equal(w.out.list[1].type, LEASE_COMMAND_NOTE);
+}
+
 static void test_twin_write_fences(void **state)
 {
     struct world w;
@@ -222,6 +237,7 @@ int core_lead(void)
         cmocka_unit_test(test_deadline_counts_from_send),
         cmocka_unit_test(test_unknown_write_neither_extends_nor_loses),
         cmocka_unit_test(test_foreign_nonce_fences_at_once),
+        cmocka_unit_test(test_fence_is_first_command_after_loss),
         cmocka_unit_test(test_twin_write_fences),
         cmocka_unit_test(test_silence_demotes_in_time),
         cmocka_unit_test(test_release_only_after_confirmed_stop),
