@@ -14,6 +14,11 @@ subdir('model')
 subdir('bench')
 subdir('fuzz')
 
+# `meson test` leaves out the integration suite; `meson test --suite integration` runs it.
+if meson.version().version_compare('>= 0.57')
+  add_test_setup('quick', exclude_suites: ['integration'], is_default: true)
+endif
+
 # Scenarios and simulator record their role changes there, for tests/lib/check-role-coverage.
 coverage = meson.project_build_root() / 'coverage'
 run_command('mkdir', '-p', coverage, check: true)
