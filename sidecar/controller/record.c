@@ -18,14 +18,16 @@ static const char *const kind_names[] = {
 int record_open(const char *run_dir, const char *file, FILE **ret)
 {
     char boot[CLOCKS_BOOT_ID_SIZE], line[CLOCKS_BOOT_ID_SIZE + 1];
-    _cleanup_(fclosep) FILE *f = fopen(FSIO_PATH(run_dir, file), "re");
+    FILE *f = fopen(FSIO_PATH(run_dir, file), "re");
     int r = f ? clocks_boot_id(boot) : -errno;
 
     /* A power cut can leave an empty file. */
     if (r == 0 && (!fgets(line, sizeof line, f) || !starts_with(line, boot)))
         r = ferror(f) ? -EIO : -ENOENT;
     if (r == 0)
-        *ret = steal_ptr(f);
+        *ret = f;
+    else if (f)
+        fclose(f);
     return r;
 }
 

@@ -254,6 +254,7 @@ int statement_abandon(char *buffer, size_t size, const char *lease, const uint64
 int statement_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
                         const struct lease_nonce *incarnation, const struct client_heartbeat *h)
 {
+    static const struct lease_nonce no_incarnation;
     /* incarnation is last: assignments run left to right, and the others test its old value. */
     static const char *const columns[] = {"pulses_at", "heartbeat", "epoch_seen", "priority",   "port",
                                           "http_port", "role",      "why_not",    "address",    "version",
@@ -280,7 +281,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         strbuf_add(&s, ", ");
     }
     strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
-    statement_nonce(&s, h->ended ? &(struct lease_nonce){0} : incarnation);
+    statement_nonce(&s, h->ended ? &no_incarnation : incarnation);
     strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
     for (size_t first = !h->reads_pulse, i = first; i < ARRAY_SIZE(columns); i++) {
         const char *c = columns[i];

@@ -46,7 +46,9 @@ bool view_other_member_leads(const struct view *v, const struct view_now *now)
 
 struct freshness view_write_stall(const struct view *v, const struct view_now *now)
 {
-    return view_is_stale(v, now) ? (struct freshness){0} : v->write_stall;
+    static const struct freshness no_stall;
+
+    return view_is_stale(v, now) ? no_stall : v->write_stall;
 }
 
 bool view_endpoint_in_use(const struct view *v, size_t index)
