@@ -3,6 +3,7 @@
 
 It knows only the forms of statement that sql/ uses. Any other form fails the build.
 """
+
 import dataclasses
 import hashlib
 import json
@@ -83,8 +84,14 @@ def c_string(text: str) -> str:
 
 
 def c_part(part: Part, file: str, step: str) -> str:
-    fields = {"kind": f"SCHEMA_PART_{part.kind}", "file": file, "step": c_string(step),
-              "name": c_string(part.name), "digest": c_string(part.digest), "sql": c_string(part.sql)}
+    fields = {
+        "kind": f"SCHEMA_PART_{part.kind}",
+        "file": file,
+        "step": c_string(step),
+        "name": c_string(part.name),
+        "digest": c_string(part.digest),
+        "sql": c_string(part.sql),
+    }
     if part.kind == "TABLE":
         definitions = "".join(f"\n        {c_string(column)}," for column in columns(part.sql))
         fields["columns"] = f"(const char *const[]){{{definitions} NULL}}"
@@ -99,10 +106,19 @@ def main(output: str, paths: list[str]) -> None:
         files.append(f"    [{file}] = {c_string(text)},")
         for number, sql in enumerate(split(text), 1):
             parts.append(c_part(classify(sql), file, f"{path.name}, statement {number}"))
-    lines = ["/* Generated from sql/ by embed.py. */", '#include "schema/part.h"',
-             "const char *const schema_files[] = {", *files, "};",
-             "const struct schema_part schema_parts[] = {", *parts, "    {0},", "};",
-             f'_Static_assert({len(parts)} <= SCHEMA_PARTS_MAX, "raise SCHEMA_PARTS_MAX");', ""]
+    lines = [
+        "/* Generated from sql/ by embed.py. */",
+        '#include "schema/part.h"',
+        "const char *const schema_files[] = {",
+        *files,
+        "};",
+        "const struct schema_part schema_parts[] = {",
+        *parts,
+        "    {0},",
+        "};",
+        f'_Static_assert({len(parts)} <= SCHEMA_PARTS_MAX, "raise SCHEMA_PARTS_MAX");',
+        "",
+    ]
     pathlib.Path(output).write_text("\n".join(lines), encoding="ascii")
 
 

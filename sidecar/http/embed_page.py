@@ -2,6 +2,7 @@
 """Joins the dashboard's files into one page, in a C header: embed_page.py OUTPUT HTML CSS JS
 
 Style and script are inlined, and the policy names their hashes. So a browser runs and shows nothing else."""
+
 import base64
 import hashlib
 import pathlib
@@ -22,14 +23,17 @@ def main(output: str, html: str, css: str, js: str) -> None:
     script_tag = '<script src="dashboard.js" defer></script>'
     page = page.replace(f"{script_tag}\n", "").replace("</html>", f"{script_tag}\n</html>")
     page, script = inline(page, script_tag, "script", script)
-    policy = (f"default-src 'none'; style-src {style}; script-src {script}; connect-src 'self'; "
-              "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+    policy = (
+        f"default-src 'none'; style-src {style}; script-src {script}; connect-src 'self'; "
+        "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    )
     data = page.encode()
-    lines = [", ".join(str(byte) for byte in data[i:i + 32]) for i in range(0, len(data), 32)]
+    lines = [", ".join(str(byte) for byte in data[i : i + 32]) for i in range(0, len(data), 32)]
     pathlib.Path(output).write_text(
         "/* Made from dashboard.html, .css and .js at build time. */\n#pragma once\n"
-        f"#define PAGE_POLICY \"{policy}\"\n"
-        "static const unsigned char page_html[] = {\n" + ",\n".join(lines) + ", 0};\n")
+        f'#define PAGE_POLICY "{policy}"\n'
+        "static const unsigned char page_html[] = {\n" + ",\n".join(lines) + ", 0};\n"
+    )
 
 
 if __name__ == "__main__":

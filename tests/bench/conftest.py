@@ -2,15 +2,21 @@
 
 Most benches mainly wait, so they run in parallel, each worker with its own cluster. Benches that measure
 milliseconds or CPU time are marked `alone`, and run last."""
+
 import importlib.util
 import pathlib
 
-_spec = importlib.util.spec_from_file_location("system_conftest",
-                                               pathlib.Path(__file__).parents[1] / "system/conftest.py")
+_spec = importlib.util.spec_from_file_location(
+    "system_conftest", pathlib.Path(__file__).parents[1] / "system/conftest.py"
+)
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
-lab, group, three, pytest_runtest_makereport = (_module.lab, _module.group, _module.three,
-                                                _module.pytest_runtest_makereport)
+lab, group, three, pytest_runtest_makereport = (
+    _module.lab,
+    _module.group,
+    _module.three,
+    _module.pytest_runtest_makereport,
+)
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # benches do not assert on loop stalls
 
 import pytest
@@ -40,7 +46,8 @@ FIRST = (
 def pytest_collection_modifyitems(items):
     def position(item):
         return item.get_closest_marker("alone") is not None, FIRST.index(
-            item.name) if item.name in FIRST else len(FIRST)
+            item.name
+        ) if item.name in FIRST else len(FIRST)
 
     items.sort(key=position)
 

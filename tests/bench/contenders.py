@@ -11,6 +11,7 @@ Each class offers:
     store(node)         the pid of the store on that host
     leads_store(name)   whether the store's own leader runs on the member's host
 """
+
 import json
 import os
 import pathlib
@@ -46,18 +47,29 @@ class GaleraLease:
 
     def start(self):
         # On a newly started server, members wait a whole ttl for a free lease. Do not measure that.
-        wait_for("enough server uptime", lambda: all(
-            int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes), 3 * TTL_S)
+        wait_for(
+            "enough server uptime",
+            lambda: all(
+                int(n.query("SHOW STATUS LIKE 'Uptime'")[0][1]) > 1.5 * TTL_S for n in self.lab.nodes
+            ),
+            3 * TTL_S,
+        )
         self.group.init().start()
         self.wait_settled()
 
     def wait_settled(self):
         """One member leads, the others follow, and no back-off is active."""
-        wait_for("a leader and two followers", lambda: sorted(str(m.role()) for m in self.group.members)
-                 == ["follower", "follower", "leader"], 8 * TTL_S)
+        wait_for(
+            "a leader and two followers",
+            lambda: sorted(str(m.role()) for m in self.group.members) == ["follower", "follower", "leader"],
+            8 * TTL_S,
+        )
         in_backoff = "SELECT name FROM galera_lease.member WHERE lease = %s AND priority = 0"
-        wait_for("members that may lead",
-                 lambda: not any(n.causal(in_backoff, (self.group.lease,)) for n in self.lab.nodes), 8 * TTL_S)
+        wait_for(
+            "members that may lead",
+            lambda: not any(n.causal(in_backoff, (self.group.lease,)) for n in self.lab.nodes),
+            8 * TTL_S,
+        )
 
     def host(self, name):
         return self.members[name].node
@@ -105,15 +117,29 @@ class LockClient:
         endpoints = ",".join(f"http://{n.address}:2379" for n in nodes)
         # etcd's fencing token is the revision of the lock's key.
         controller = f"GALERA_LEASE_EPOCH=$ETCD_LOCK_REV exec {TICKER} {self.ticks}"
-        self.process = subprocess.Popen([
-            *self.node.inside(), "etcdctl", f"--endpoints={endpoints}", "lock", f"--ttl={TTL_S}", "bench",
-            "--", "sh", "-c", controller], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                        stderr=open(self.etcd.dir / f"{self.name}.log",
-                                                    "ab"), start_new_session=True)
+        self.process = subprocess.Popen(
+            [
+                *self.node.inside(),
+                "etcdctl",
+                f"--endpoints={endpoints}",
+                "lock",
+                f"--ttl={TTL_S}",
+                "bench",
+                "--",
+                "sh",
+                "-c",
+                controller,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=open(self.etcd.dir / f"{self.name}.log", "ab"),
+            start_new_session=True,
+        )
 
 
 class EtcdLock:
     """Three etcd nodes with default settings, on the same hosts and disk as the database."""
+
     product = "etcdctl lock"
 
     def __init__(self, lab, directory):
@@ -128,21 +154,42 @@ class EtcdLock:
     def start(self):
         cluster = ",".join(f"{n.name}=http://{n.address}:2380" for n in self.lab.nodes)
         for n in self.lab.nodes:
-            self.servers[n.name] = subprocess.Popen([
-                *n.inside(), "etcd", "--name", n.name, "--data-dir",
-                str(self.dir / f"etcd-{n.name}"), "--listen-peer-urls", f"http://{n.address}:2380",
-                "--initial-advertise-peer-urls", f"http://{n.address}:2380", "--listen-client-urls",
-                f"http://{n.address}:2379", "--advertise-client-urls", f"http://{n.address}:2379",
-                "--initial-cluster", cluster], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                                    stderr=open(self.dir / f"{n.name}.log",
-                                                                "ab"), start_new_session=True)
+            self.servers[n.name] = subprocess.Popen(
+                [
+                    *n.inside(),
+                    "etcd",
+                    "--name",
+                    n.name,
+                    "--data-dir",
+                    str(self.dir / f"etcd-{n.name}"),
+                    "--listen-peer-urls",
+                    f"http://{n.address}:2380",
+                    "--initial-advertise-peer-urls",
+                    f"http://{n.address}:2380",
+                    "--listen-client-urls",
+                    f"http://{n.address}:2379",
+                    "--advertise-client-urls",
+                    f"http://{n.address}:2379",
+                    "--initial-cluster",
+                    cluster,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=open(self.dir / f"{n.name}.log", "ab"),
+                start_new_session=True,
+            )
         for n in self.lab.nodes:
-            wait_for(f"etcd on {n.name}", lambda n=n: self.etcdctl(n, "endpoint", "health").returncode == 0, 60)
+            wait_for(
+                f"etcd on {n.name}", lambda n=n: self.etcdctl(n, "endpoint", "health").returncode == 0, 60
+            )
         self.restart()
 
     def etcdctl(self, node, *args):
-        return subprocess.run([*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *args],
-                              capture_output=True, text=True)
+        return subprocess.run(
+            [*node.inside(), "etcdctl", f"--endpoints=http://{node.address}:2379", *args],
+            capture_output=True,
+            text=True,
+        )
 
     def wait_settled(self):
         """Three clients wait for or hold the lock, and one controller acts. A healthy holder may lose its
@@ -158,8 +205,11 @@ class EtcdLock:
 
     def _is_settled(self):
         keys = self.etcdctl(self.lab.nodes[0], "get", "--prefix", "bench/", "--keys-only").stdout.split()
-        return len(keys) == 3 and len(self.observer.watched) == 1 and all(m.process.poll() is None
-                                                                          for m in self.members)
+        return (
+            len(keys) == 3
+            and len(self.observer.watched) == 1
+            and all(m.process.poll() is None for m in self.members)
+        )
 
     def restart(self):
         for member in self.members:

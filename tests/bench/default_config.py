@@ -1,4 +1,5 @@
 """Three members with the default times, for the benches of failovers and write stalls."""
+
 import pytest
 from sidecars import wait_for
 
@@ -20,6 +21,9 @@ def members(group, request):
 
 
 def wait_settled(group):
-    wait_for("a leader and its followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 60)
+    wait_for(
+        "a leader and its followers",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
+        60,
+    )
     wait_for("the controller", lambda: group.observer.watched, 10)

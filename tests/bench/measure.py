@@ -1,4 +1,5 @@
 """Reads measurements from processes, nodes and logs."""
+
 import os
 import re
 import time
@@ -7,7 +8,8 @@ from datetime import datetime
 
 def log_times(text, pattern):
     return [
-        datetime.fromisoformat(m.group(1)).timestamp() for m in re.finditer(r"ts=(\S+)Z " + pattern, text)]
+        datetime.fromisoformat(m.group(1)).timestamp() for m in re.finditer(r"ts=(\S+)Z " + pattern, text)
+    ]
 
 
 def smaps(pid):
@@ -19,7 +21,7 @@ def smaps(pid):
 def cpu_s(pid, children=False):
     """User and system time. `children` adds the time of reaped children."""
     fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
-    return sum(map(int, fields[11:15 if children else 13])) / os.sysconf("SC_CLK_TCK")
+    return sum(map(int, fields[11 : 15 if children else 13])) / os.sysconf("SC_CLK_TCK")
 
 
 def exact_cpu_s(pid):

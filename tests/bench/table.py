@@ -1,4 +1,5 @@
 """Collects the results of a bench run, and prints them as one table at the end."""
+
 import os
 import pathlib
 import random
@@ -34,7 +35,18 @@ def _format_number(number):
 
 def summary(what, low, middle, high, unit, runs, remark="", product="galera-lease"):
     """Adds a row with statistics that were computed elsewhere."""
-    rows.append((what, product, _format_number(low), _format_number(middle), _format_number(high), unit, str(runs), remark))
+    rows.append(
+        (
+            what,
+            product,
+            _format_number(low),
+            _format_number(middle),
+            _format_number(high),
+            unit,
+            str(runs),
+            remark,
+        )
+    )
     print("\n| " + " | ".join(rows[-1]) + " |", end="", flush=True)
 
 
@@ -75,12 +87,13 @@ def describe_machine(binary):
     """Describes the test machine in one line."""
     model = re.search(r"^model name\s*:\s*(.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
-    return ((
+    return (
         f"{os.cpu_count()} x {model[1] if model else os.uname().machine}, {int(memory[1]) / 1048576:.0f} GB, "
         f"Linux {os.uname().release}; {_command_output(str(binary), 'version').splitlines()[0]}, "
         f"{_packages('mariadb-server', 'galera-4', 'libmariadb3', 'etcd-server')}; load before "
         f"{load_before[0]:.1f}, "
-        f"after {os.getloadavg()[0]:.1f}; {RUNS} repetitions"))
+        f"after {os.getloadavg()[0]:.1f}; {RUNS} repetitions"
+    )
 
 
 load_before = os.getloadavg()
@@ -95,5 +108,8 @@ def lines(binary):
         cells = [c.rjust(w) if i in numeric else c.ljust(w) for i, (c, w) in enumerate(zip(r, width))]
         yield "| " + " | ".join(cells) + " |"
         if at == 0:
-            yield "|" + "|".join("-" * (w + 1) + (":" if i in numeric else "-")
-                                 for i, w in enumerate(width)) + "|"
+            yield (
+                "|"
+                + "|".join("-" * (w + 1) + (":" if i in numeric else "-") for i, w in enumerate(width))
+                + "|"
+            )

@@ -2,6 +2,7 @@
 
 The times come from the controllers' ticks (10 ms apart) and exits. After a fault, etcdctl may not stop its
 controller. The bench then kills it, WATCH_S after the next one has started."""
+
 import contextlib
 import statistics
 import time
@@ -41,9 +42,11 @@ def contender(request, lab, tmp_path_factory):
 
 def next_start(contender, before, timeout):
     """Waits for the first controller that starts after those in `before`."""
-    spans = wait_for("the next start",
-                     lambda: len(contender.observer.spans()) > len(before) and contender.observer.spans(),
-                     timeout)
+    spans = wait_for(
+        "the next start",
+        lambda: len(contender.observer.spans()) > len(before) and contender.observer.spans(),
+        timeout,
+    )
     return spans[len(before)]
 
 
@@ -89,14 +92,27 @@ def report_failovers(contender, what, inject, heal):
         aim(f"{what}: next controller starts after", starts, "s", TTL_S, remark=ttl)
     else:
         row(
-            f"{what}: next controller starts after", starts, "s", ttl +
-            (f"; {hit_store_leader} of {len(found)} hosts ran etcd's own leader" if hit_store_leader and "host" in what else ""),
-            contender.product)
+            f"{what}: next controller starts after",
+            starts,
+            "s",
+            ttl
+            + (
+                f"; {hit_store_leader} of {len(found)} hosts ran etcd's own leader"
+                if hit_store_leader and "host" in what
+                else ""
+            ),
+            contender.product,
+        )
     row(f"{what}: the old controller keeps acting for", [f[1] for f in found], "s", remark, contender.product)
     row(f"{what}: two act at once for", [f[2] for f in found], "s", remark, contender.product)
     if contender.full_restarts:
-        row(f"{what}: restarts of all clients", [contender.full_restarts], "",
-            f"of {len(found)}: a healthy holder lost its lease, or a waiter gave up", contender.product)
+        row(
+            f"{what}: restarts of all clients",
+            [contender.full_restarts],
+            "",
+            f"of {len(found)}: a healthy holder lost its lease, or a waiter gave up",
+            contender.product,
+        )
         contender.full_restarts = 0
 
 
@@ -167,20 +183,41 @@ def test_idle_cost_of_contenders(contender):
     time.sleep(2)
 
     def used():
-        return [sum(cpu_s(p, children=True) for p in contender.processes(m))
-                for m in names], [cpu_s(contender.store(n)) for n in nodes]
+        return [sum(cpu_s(p, children=True) for p in contender.processes(m)) for m in names], [
+            cpu_s(contender.store(n)) for n in nodes
+        ]
 
     start_time, before = time.monotonic(), used()
     time.sleep(IDLE_S)
     took, after = time.monotonic() - start_time, used()
     of_members, of_store = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
-    row("at rest: RSS of a member", [sum(smaps(p)[0] for p in contender.processes(m)) for m in names], "MB",
-        "with its guardian" if is_galera_lease else "", contender.product)
-    row("at rest: RSS of a member, private part",
-        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names], "MB", "anonymous", contender.product)
-    row("at rest: CPU of a member", of_members, "% of a core", "with its hooks" if is_galera_lease else "",
-        contender.product)
+    row(
+        "at rest: RSS of a member",
+        [sum(smaps(p)[0] for p in contender.processes(m)) for m in names],
+        "MB",
+        "with its guardian" if is_galera_lease else "",
+        contender.product,
+    )
+    row(
+        "at rest: RSS of a member, private part",
+        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names],
+        "MB",
+        "anonymous",
+        contender.product,
+    )
+    row(
+        "at rest: CPU of a member",
+        of_members,
+        "% of a core",
+        "with its hooks" if is_galera_lease else "",
+        contender.product,
+    )
     remark = "MariaDB, which runs anyway" if is_galera_lease else "etcd"
-    row("at rest: RSS of the store on a host", [smaps(contender.store(n))[0] for n in nodes], "MB", remark,
-        contender.product)
+    row(
+        "at rest: RSS of the store on a host",
+        [smaps(contender.store(n))[0] for n in nodes],
+        "MB",
+        remark,
+        contender.product,
+    )
     row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.product)

@@ -7,6 +7,7 @@ counts replicated changes, including heartbeats.) The log is on only during elec
 All hosts share one machine. A check hook that scans /proc would run a hundred times as often as on a real
 host, and dominate the result. So these members use a smaller hook that checks only the process that it
 started."""
+
 import json
 import re
 import time
@@ -53,8 +54,9 @@ def wait_settled(group, timeout):
     """Waits until one member leads and all others follow. Polls rarely, because polling a hundred members
     adds load."""
     end = time.monotonic() + timeout
-    while sorted(str(m.role())
-                 for m in group.members) != ["follower"] * (len(group.members) - 1) + ["leader"]:
+    while sorted(str(m.role()) for m in group.members) != ["follower"] * (len(group.members) - 1) + [
+        "leader"
+    ]:
         if time.monotonic() > end:
             raise TimeoutError(f"not settled: {sorted(str(m.role()) for m in group.members)}")
         time.sleep(0.5)
@@ -68,8 +70,9 @@ class Claims:
         self.files = {node: node.dir / "general.log" for node in group.lab.nodes}
 
     def _counter(self):
-        return self.group.lab.nodes[0].query("SELECT counter FROM galera_lease.lease WHERE name = %s",
-                                             (self.group.lease,))[0][0]
+        return self.group.lab.nodes[0].query(
+            "SELECT counter FROM galera_lease.lease WHERE name = %s", (self.group.lease,)
+        )[0][0]
 
     def __enter__(self):
         for node, file in self.files.items():
@@ -85,9 +88,11 @@ class Claims:
         for node in self.files:
             node.query("SET GLOBAL general_log = OFF")
         statement = re.compile(
-            rf"Query\tUPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'")
+            rf"Query\tUPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'"
+        )
         self.sent = sum(
-            len(statement.findall(file.read_text(errors="replace"))) for file in self.files.values())
+            len(statement.findall(file.read_text(errors="replace"))) for file in self.files.values()
+        )
         self.failed = self.sent - succeeded
 
 
@@ -103,15 +108,25 @@ def report_idle_cost(group, what):
     row(f"{what}: statements at rest, all nodes", [statements], "/s")
     row(f"{what}: statements at rest, per member", [statements / len(members)], "/s")
     row(f"{what}: replicated at rest", [replicated / took / 1024], "KiB/s")
-    row(f"{what}: CPU of a sidecar", [(cpu_s(m.process.pid) - c) / took * 100 for m, c in zip(members, cpu)],
-        "% of a core")
-    row(f"{what}: CPU of a database node",
-        [(cpu_s(n.pid()) - c) / took * 100 for n, c in zip(group.lab.nodes, servers)], "% of a core")
+    row(
+        f"{what}: CPU of a sidecar",
+        [(cpu_s(m.process.pid) - c) / took * 100 for m, c in zip(members, cpu)],
+        "% of a core",
+    )
+    row(
+        f"{what}: CPU of a database node",
+        [(cpu_s(n.pid()) - c) / took * 100 for n, c in zip(group.lab.nodes, servers)],
+        "% of a core",
+    )
     row(f"{what}: RSS of a sidecar", [smaps(m.process.pid)[0] for m in members], "MB")
     row(f"{what}: anonymous memory of a sidecar", [smaps(m.process.pid)[1] for m in members], "MB")
     connections = [int(n.query("SHOW STATUS LIKE 'Threads_connected'")[0][1]) - 1 for n in group.lab.nodes]
-    row(f"{what}: connections of a node", connections, "",
-        f"{sum(connections) / len(members):.1f} for each member")
+    row(
+        f"{what}: connections of a node",
+        connections,
+        "",
+        f"{sum(connections) / len(members):.1f} for each member",
+    )
 
 
 def report_list_time(group, what):
@@ -140,8 +155,12 @@ def report_failovers(group, what):
         waits.append((group.observer.spans()[len(spans)][3] - at) / 1e9)
         failed.append(claims.failed)
         claimed.append(
-            sum(t > wall for m in group.members
-                for t in log_times(m.log_text(), "level=info event=role .*to=acquiring")))
+            sum(
+                t > wall
+                for m in group.members
+                for t in log_times(m.log_text(), "level=info event=role .*to=acquiring")
+            )
+        )
         leader.start()
         wait_settled(group, 60 + len(group.members))
     row(f"{what}: leader killed, next controller starts after", waits, "s", f"ttl {TTL_S} s")

@@ -1,4 +1,5 @@
 """What a guard costs a transaction, in time and in replicated bytes. Printed, not asserted."""
+
 import statistics
 import time
 
@@ -18,6 +19,7 @@ def measure(connection, statements, runs):
         with connection.cursor() as cursor:
             cursor.execute("SHOW STATUS LIKE 'wsrep_replicated_bytes'")
             return int(cursor.fetchone()[1])
+
     before = replicated()
     for i in range(runs):
         start_time = time.perf_counter()
@@ -30,9 +32,11 @@ def measure(connection, statements, runs):
 
 def report_bulk_insert(lab, connection):
     """One large statement. A trigger that calls an empty procedure shows what any guard must cost."""
-    for sql in ("TABLE app.empty_call LIKE app.plain",
-                "PROCEDURE app.nothing(lease VARBINARY(63)) BEGIN END",
-                "TRIGGER app.nothing BEFORE INSERT ON app.empty_call FOR EACH ROW CALL app.nothing('x')"):
+    for sql in (
+        "TABLE app.empty_call LIKE app.plain",
+        "PROCEDURE app.nothing(lease VARBINARY(63)) BEGIN END",
+        "TRIGGER app.nothing BEFORE INSERT ON app.empty_call FOR EACH ROW CALL app.nothing('x')",
+    ):
         lab.nodes[0].query(f"CREATE OR REPLACE {sql}")
     times, sizes = {"plain": [], "empty_call": [], "protected": []}, {}
     for _ in range(ROUNDS):
@@ -57,22 +61,25 @@ def test_guard_overhead(group, lab):
     group.init()
     node = lab.nodes[0]
     for sql in (
-            "CREATE DATABASE IF NOT EXISTS app",
-            "CREATE OR REPLACE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
-            "CREATE OR REPLACE TABLE app.protected LIKE app.plain",
-            "CREATE USER IF NOT EXISTS bench@localhost", "GRANT ALL ON app.* TO bench@localhost",
-            "GRANT EXECUTE ON PROCEDURE galera_lease.guard TO bench@localhost",
-            "UPDATE galera_lease.lease SET epoch = 1, counter = 1, nonce = '1', holder = 'm1', state = "
-            f"'held' WHERE name = '{group.lease}'",
-            f"CALL galera_lease.allow_writer('bench', '{group.lease}', 'm1')",
-            f"CALL galera_lease.protect_table('app', 'protected', '{group.lease}')"):
+        "CREATE DATABASE IF NOT EXISTS app",
+        "CREATE OR REPLACE TABLE app.plain (id BIGINT AUTO_INCREMENT PRIMARY KEY, v INT)",
+        "CREATE OR REPLACE TABLE app.protected LIKE app.plain",
+        "CREATE USER IF NOT EXISTS bench@localhost",
+        "GRANT ALL ON app.* TO bench@localhost",
+        "GRANT EXECUTE ON PROCEDURE galera_lease.guard TO bench@localhost",
+        "UPDATE galera_lease.lease SET epoch = 1, counter = 1, nonce = '1', holder = 'm1', state = "
+        f"'held' WHERE name = '{group.lease}'",
+        f"CALL galera_lease.allow_writer('bench', '{group.lease}', 'm1')",
+        f"CALL galera_lease.protect_table('app', 'protected', '{group.lease}')",
+    ):
         node.query(sql)
     connection = pymysql.connect(unix_socket=str(node.socket), user="bench", autocommit=True)
     guard = f"CALL galera_lease.guard('{group.lease}', 1)"
     variants = {
-        "no guard": ["START TRANSACTION", "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "guard()":
-        ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"], "protected table":
-        ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"]}
+        "no guard": ["START TRANSACTION", "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"],
+        "guard()": ["START TRANSACTION", guard, "INSERT INTO app.plain (v) VALUES (1)", "COMMIT"],
+        "protected table": ["START TRANSACTION", "INSERT INTO app.protected (v) VALUES (1)", "COMMIT"],
+    }
     times, sizes = {name: [] for name in variants}, {name: [] for name in variants}
     for repetition in range(ROUNDS + 1):  # alternate, as the machine's speed varies; round 0 warms up
         for name, statements in variants.items():
@@ -84,9 +91,17 @@ def test_guard_overhead(group, lab):
     for name in variants:
         row(f"a transaction, {name}", times[name], "ms", "")
         if name != "no guard":
-            row(f"a transaction, {name}: added time", [statistics.median(times[name]) - plain], "ms",
-                "<= 0.5 ms")
-            row(f"a transaction, {name}: added replication", [statistics.median(sizes[name]) - plain_size],
-                "bytes", "<= 700 bytes")
+            row(
+                f"a transaction, {name}: added time",
+                [statistics.median(times[name]) - plain],
+                "ms",
+                "<= 0.5 ms",
+            )
+            row(
+                f"a transaction, {name}: added replication",
+                [statistics.median(sizes[name]) - plain_size],
+                "bytes",
+                "<= 700 bytes",
+            )
     report_bulk_insert(lab, connection)
     node.query("CALL galera_lease.unprotect_table('app', 'protected')")

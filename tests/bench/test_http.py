@@ -1,4 +1,5 @@
 """HTTP under load: the delay of the event loop, and the memory use. Printed, not asserted."""
+
 import re
 import subprocess
 import time
@@ -46,11 +47,24 @@ function delay() return pause end
 
 def generate_load(member, pause_ms, script):
     script.write_text(PACE % pause_ms)
-    done = subprocess.run([
-        *member.node.inside(), "wrk", "-t", "1", "-c",
-        str(CONNECTIONS), "-d", f"{SECONDS}s", "-s",
-        str(script), f"http://{member.node.address}:{PORT}/leader"], stdout=subprocess.PIPE, text=True,
-                          check=True).stdout
+    done = subprocess.run(
+        [
+            *member.node.inside(),
+            "wrk",
+            "-t",
+            "1",
+            "-c",
+            str(CONNECTIONS),
+            "-d",
+            f"{SECONDS}s",
+            "-s",
+            str(script),
+            f"http://{member.node.address}:{PORT}/leader",
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    ).stdout
     assert "Non-2xx" not in done, done
     return float(re.search(r"Requests/sec:\s+([\d.]+)", done)[1])
 
@@ -64,7 +78,9 @@ def test_loop_latency_under_http_load(group):
     time.sleep(2)
     quiet = lateness_during(m, lambda: time.sleep(SECONDS))
     rates = []
-    busy = lateness_during(m, lambda: rates.append(generate_load(m, CONNECTIONS * 1000 // RATE - 1, group.dir / "pace.lua")))
+    busy = lateness_during(
+        m, lambda: rates.append(generate_load(m, CONNECTIONS * 1000 // RATE - 1, group.dir / "pace.lua"))
+    )
     row("/leader, steady request rate", rates, "/s", f">= {RATE}")
     for name, buckets in (("quiet", quiet), ("under that load", busy)):
         row(f"timers late, 50th percentile, {name}", [percentile(buckets, 0.5)], "ms", "")
@@ -87,7 +103,10 @@ def test_memory_with_full_http_server(group):
     cert, key = m.dir / "http.pem", m.dir / "http.key"
     group.lab.authority.issue(cert, key, "http", address=m.node.address)
     m.options |= {
-        "http_listen": f"{m.node.address}:{PORT}", "http_tls_cert": str(cert), "http_tls_key": str(key)}
+        "http_listen": f"{m.node.address}:{PORT}",
+        "http_tls_cert": str(cert),
+        "http_tls_key": str(key),
+    }
     m.endpoints = [f"{n.address}:3306" for n in group.lab.nodes]  # TLS to the database too
     m.options |= {"tls": True, "tls_ca": str(group.lab.authority.certificate)}
     authority = Authority(group.dir / "receiver")  # for loopback, where the receiver is

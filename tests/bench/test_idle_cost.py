@@ -1,6 +1,7 @@
 """The cost at rest, against the latest release. The builds take turns, each with its own schema.
 
 What the servers use without sidecars is subtracted."""
+
 import statistics
 import subprocess
 import time
@@ -18,8 +19,13 @@ GROWTH_MAX = 1.1
 # Each renewal carries 120 bytes for a stop: its columns, and the description of the table that its trigger
 # may write to.
 REPLICATED_GROWTH_MAX = 1.2
-UNITS = {"CPU of three sidecars": "% of a core", "CPU of three servers": "% of a core", "statements": "/s",
-         "replicated": "bytes/s", "anonymous memory of three sidecars": "MB"}
+UNITS = {
+    "CPU of three sidecars": "% of a core",
+    "CPU of three servers": "% of a core",
+    "statements": "/s",
+    "replicated": "bytes/s",
+    "anonymous memory of three sidecars": "MB",
+}
 
 
 def totals(lab, members):
@@ -48,8 +54,11 @@ def measure_build(lab, directory, root, marks):
         member.derived_times, member.trace = True, None
         member.write_config()
     member.node.query("DROP DATABASE IF EXISTS galera_lease")
-    subprocess.run([member.binary, "init", "--config", member.config, "--socket", member.node.socket],
-                   check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(
+        [member.binary, "init", "--config", member.config, "--socket", member.node.socket],
+        check=True,
+        stdout=subprocess.DEVNULL,
+    )
     try:
         group.start().wait_leader()
         if marks:
@@ -74,5 +83,10 @@ def test_idle_cost_against_release(lab, tmp_path):
         before, after = [m[what] - baseline for m in old], [m[what] - baseline for m in new]
         row(f"at rest: {what}", before, unit, product=released.LATEST.commit)
         row(f"at rest: {what}", after, unit)
-        aim(f"at rest: {what}, against the release", [statistics.median(after) / statistics.median(before)],
-            "times", REPLICATED_GROWTH_MAX if what == "replicated" else GROWTH_MAX, noise=1)
+        aim(
+            f"at rest: {what}, against the release",
+            [statistics.median(after) / statistics.median(before)],
+            "times",
+            REPLICATED_GROWTH_MAX if what == "replicated" else GROWTH_MAX,
+            noise=1,
+        )

@@ -1,4 +1,5 @@
 """The times of step-down and fence, and the cost of an idle member."""
+
 import pathlib
 import tempfile
 import time
@@ -97,8 +98,12 @@ def test_idle_cpu_and_memory(group, traced):
     rss, anonymous = smaps(leader.process.pid)
     prefix = "at rest, traced: " if traced else "at rest: "
     if traced:
-        row(prefix + "written by one member", [(leader.trace.stat().st_size - before_size) / took],
-            "bytes/s", "32 MB in all")
+        row(
+            prefix + "written by one member",
+            [(leader.trace.stat().st_size - before_size) / took],
+            "bytes/s",
+            "32 MB in all",
+        )
     row(prefix + "RSS", [rss], "MB", "mostly pages of shared libraries")
     aim(prefix + "anonymous", [anonymous], "MB", 3)
     aim(prefix + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
@@ -106,7 +111,6 @@ def test_idle_cpu_and_memory(group, traced):
     if traced:  # with a trace, as used for debugging
         return
     aim(prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
-    aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2,
-        noise=CPU_NOISE)
+    aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)
     aim(prefix + "statements of all three members", [statements - overhead / took], "/s", 12)
     aim(prefix + "replicated by all three members", [bytes_], "bytes/s", 2000)

@@ -1,4 +1,5 @@
 """Write stalls at the default times: restarts of the controller, and the sidecars' threads on the servers."""
+
 import math
 import time
 from collections import Counter
@@ -40,7 +41,7 @@ def test_leader_in_each_kind_of_stall(members, lab, kind):
 def max_member_threads(node):
     """The most threads that one member has on this node. Each member has its own address."""
     rows = node.query("SELECT host FROM information_schema.processlist WHERE user = 'sidecar'")
-    return max(Counter(host.split(":")[0] for host, in rows).values())
+    return max(Counter(host.split(":")[0] for (host,) in rows).values())
 
 
 def can_log_in(node):
@@ -66,8 +67,9 @@ def test_server_threads_in_long_stall(members, lab):
         while stall.left_s():
             if time.monotonic() >= next_check:
                 next_check += CHECK_EVERY_S
-                checks += [pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S)
-                           for m in members.members]
+                checks += [
+                    pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S) for m in members.members
+                ]
             threads.append(max(map(max_member_threads, lab.nodes)))
             logins += map(can_log_in, lab.nodes)
             time.sleep(0.5)

@@ -1,4 +1,5 @@
 """The time of one step of the core, and of tracing it. Needs no cluster."""
+
 import subprocess
 
 import pytest
@@ -8,8 +9,9 @@ from table import summary
 
 @pytest.mark.alone
 def test_step_time():
-    output = subprocess.run([str(BUILD / "tests/bench/step")], check=True, capture_output=True,
-                          text=True).stdout
+    output = subprocess.run(
+        [str(BUILD / "tests/bench/step")], check=True, capture_output=True, text=True
+    ).stdout
     for line in output.splitlines():
         what, low, middle, high, unit, count, remark = line.split("|")
         summary(what, float(low), float(middle), float(high), unit, count, remark)

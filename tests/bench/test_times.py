@@ -1,4 +1,5 @@
 """Failover and restart times with the default configuration, at default and tuned Galera timeouts."""
+
 import os
 import signal
 import time
@@ -14,14 +15,18 @@ STOP_S = 3 if SHORT else 30
 
 
 def next_span(group, before):
-    return wait_for("the next start",
-                    lambda: len(group.observer.spans()) > len(before) and group.observer.spans(),
-                    4 * TTL_S)[len(before)]
+    return wait_for(
+        "the next start",
+        lambda: len(group.observer.spans()) > len(before) and group.observer.spans(),
+        4 * TTL_S,
+    )[len(before)]
 
 
-@pytest.mark.parametrize("times, ttl_s, median, worst", [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5),
-                                                         (TUNED_TIMEOUTS, TUNED_TTL_S, 4.5, 5.5)],
-                         ids=["default", "tuned"])
+@pytest.mark.parametrize(
+    "times, ttl_s, median, worst",
+    [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5), (TUNED_TIMEOUTS, TUNED_TTL_S, 4.5, 5.5)],
+    ids=["default", "tuned"],
+)
 def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median, worst):
     members.start()
     found = []
@@ -37,8 +42,14 @@ def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median,
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
-    aim(f"host cut off, {what}: next controller starts after", found, "s", median, worst,
-        remark=f"ttl {ttl_s} s, marked row")
+    aim(
+        f"host cut off, {what}: next controller starts after",
+        found,
+        "s",
+        median,
+        worst,
+        remark=f"ttl {ttl_s} s, marked row",
+    )
 
 
 def test_leader_survives_death_of_another_node(members, lab):
@@ -53,8 +64,13 @@ def test_leader_survives_death_of_another_node(members, lab):
             (others[i % 2].kill if i % 4 < 2 else others[i % 2].cut)()
             time.sleep(TTL_S)
             changes += len(members.observer.spans()) - before
-    aim("another node killed or cut off, default timeouts: leader changes", [changes], "", 0,
-        remark=f"{RUNS} deaths")
+    aim(
+        "another node killed or cut off, default timeouts: leader changes",
+        [changes],
+        "",
+        0,
+        remark=f"{RUNS} deaths",
+    )
 
 
 @pytest.mark.alone
@@ -87,6 +103,11 @@ def test_handover_time_after_long_stop(members):
     leader.cli("step-down", "--timeout", "2m", timeout=130)
     new = next_span(members, before)
     old = members.observer.spans()[len(before) - 1]
-    aim(f"a stop that takes {STOP_S} s: gap between the controllers",
-        [(new[3] - old[4]) / 1e6], "ms", 100, remark="the stop itself is not counted")
+    aim(
+        f"a stop that takes {STOP_S} s: gap between the controllers",
+        [(new[3] - old[4]) / 1e6],
+        "ms",
+        100,
+        remark="the stop itself is not counted",
+    )
     assert old[4] - requested >= STOP_S * 1e9, "its stop was cut short"

@@ -13,6 +13,7 @@ The seed is printed first. It decides the faults, but not the timing of the proc
 logs and a timeline in build/chaos-SEED or build/beyond-SEED.
 Ends with "N passed, N failed"; each round counts as one test.
 """
+
 import argparse
 import pathlib
 import random
@@ -39,9 +40,31 @@ WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
 ROUND_MIN_S = 5  # time for a request to take effect
 TIMELINE_EVENTS = {
-    "role", "acquired", "released", "stopped", "lost", "rogue", "fence", "fence-unconfirmed", "hook-start",
-    "hook-kill", "regression", "no-row", "unstopped", "guardian", "lock", "request", "assert", "double",
-    "starting", "started", "start-timeout", "stalled", "stall-ended", "stall-timeout"}
+    "role",
+    "acquired",
+    "released",
+    "stopped",
+    "lost",
+    "rogue",
+    "fence",
+    "fence-unconfirmed",
+    "hook-start",
+    "hook-kill",
+    "regression",
+    "no-row",
+    "unstopped",
+    "guardian",
+    "lock",
+    "request",
+    "assert",
+    "double",
+    "starting",
+    "started",
+    "start-timeout",
+    "stalled",
+    "stall-ended",
+    "stall-timeout",
+}
 
 
 class Timeline:
@@ -57,12 +80,16 @@ class Timeline:
         lines = list(self.lines)
         for log in checker.logs:
             log.read()
-            lines += [(at, log.member.name, f"{event} {text}") for at, event, text in log.events
-                      if event in TIMELINE_EVENTS or (event == "write" and "renew" not in text)]
+            lines += [
+                (at, log.member.name, f"{event} {text}")
+                for at, event, text in log.events
+                if event in TIMELINE_EVENTS or (event == "write" and "renew" not in text)
+            ]
         for member, pid, epoch, first, end in world.observer.spans():
             lines.append((first, member, f"CONTROLLER pid {pid} epoch {epoch} begins to act"))
             lines.append(
-                (end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive"))
+                (end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive")
+            )
         return [f"{at / 1e9:12.3f} {source:6} {text}\n" for at, source, text in sorted(lines)]
 
 
@@ -202,13 +229,18 @@ def run(seed, faults, beyond):
             print(
                 f"{'FAIL' if problems else 'ok  '} round {r.number} ({time.monotonic() - started:.0f} s): "
                 f"{'; '.join(map(str, r.faults))}",
-                flush=True)
+                flush=True,
+            )
             if problems:
                 break
             passed += 1
         if problems:
-            report_failure(chaos_run, directory, problems,
-                 f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}")
+            report_failure(
+                chaos_run,
+                directory,
+                problems,
+                f"tests/run {'beyond' if beyond else 'chaos'} --seed {seed} --faults {count}",
+            )
         print_summary(chaos_run)
     finally:
         if world:
@@ -230,7 +262,8 @@ def replay(world):
     print(
         f"replayed: {sum(s['steps'] for s in output)} steps of {sum(s['runs'] for s in output)} runs of "
         "sidecars, all as recorded",
-        flush=True)
+        flush=True,
+    )
     return []
 
 
@@ -242,7 +275,8 @@ def report_failure(chaos_run, directory, problems, rerun_command):
     try:
         rows = chaos_run.world.causal(
             "SELECT at, member, epoch, what, reason FROM galera_lease.event WHERE lease = %s ORDER BY at",
-            (chaos_run.world.group.lease,))
+            (chaos_run.world.group.lease,),
+        )
         (directory / "history").write_text("".join("\t".join(map(str, row)) + "\n" for row in rows))
     except Exception as error:
         (directory / "history").write_text(f"cannot be read: {error}\n")
@@ -252,7 +286,7 @@ def report_failure(chaos_run, directory, problems, rerun_command):
         print(f"and {len(problems) - PROBLEMS_MAX} more")
     print(f"logs, history and timeline: {directory}\nagain: {rerun_command}")
     begin = max((i for i, line in enumerate(lines) if " chaos  ROUND " in line), default=0)
-    print("".join(lines[max(0, begin - 5):][-250:]), end="", flush=True)
+    print("".join(lines[max(0, begin - 5) :][-250:]), end="", flush=True)
 
 
 def print_summary(chaos_run):
@@ -260,8 +294,11 @@ def print_summary(chaos_run):
     spans = chaos_run.world.observer.spans()
     took = sorted(chaos_run.recoveries) or [0]
     counts = ", ".join(f"{n} {label}" for label, n in chaos_run.checker.counts.items())
-    print(f"{len(spans)} controller starts; {counts}; "
-          f"recovery after healing: median {took[len(took) // 2]:.1f} s, maximum {took[-1]:.1f} s", flush=True)
+    print(
+        f"{len(spans)} controller starts; {counts}; "
+        f"recovery after healing: median {took[len(took) // 2]:.1f} s, maximum {took[-1]:.1f} s",
+        flush=True,
+    )
 
 
 def main():
@@ -282,6 +319,7 @@ def main():
         return 0
     if args.self_test:
         import selftest
+
         passed, failed = selftest.run()
     else:
         passed, failed = run(args.seed, args.faults, args.beyond)

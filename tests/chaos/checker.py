@@ -8,6 +8,7 @@ S5  Promote runs at most once for an epoch.
 
 chaos.py checks L1 (a member leads after the healing) and L2 (the controller survives a write stall).
 """
+
 import re
 from collections import Counter
 from datetime import datetime, timezone
@@ -28,7 +29,7 @@ class Reader:
         with open(self.path, "rb") as file:
             file.seek(self.offset)
             data = file.read()
-        complete = data[:data.rfind(b"\n") + 1]
+        complete = data[: data.rfind(b"\n") + 1]
         self.offset += len(complete)
         return complete.decode(errors="replace").splitlines()
 
@@ -89,7 +90,13 @@ class Checker:
     def problems(self, supported=True):
         """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping
         controllers are only counted."""
-        problems = self.check_controllers() + self.check_releases() + self.check_history() + self.check_promotes() + self.check_rows()
+        problems = (
+            self.check_controllers()
+            + self.check_releases()
+            + self.check_history()
+            + self.check_promotes()
+            + self.check_rows()
+        )
         new = [p for p in problems if p not in self.reported]
         self.reported.update(new)
         if not supported:
@@ -127,7 +134,9 @@ class Checker:
         """In the history, in each sidecar's own order, the stop of an epoch must come before its release."""
         rows = self.causal(
             "SELECT member, epoch, what, origin, number FROM galera_lease.event WHERE lease = %s"
-            " AND what IN ('stopped', 'released')", (self.group.lease,))
+            " AND what IN ('stopped', 'released')",
+            (self.group.lease,),
+        )
         stopped = {}
         for _, epoch, what, origin, number in rows:
             if what == "stopped":
@@ -136,8 +145,10 @@ class Checker:
         return [
             f"S4: in the history, {member} releases epoch {epoch} (event {number}) without a stop before"
             for member, epoch, what, origin, number in rows
-            if what == "released" and (member,
-                                       epoch) in started and stopped.get((origin, epoch), number) >= number]
+            if what == "released"
+            and (member, epoch) in started
+            and stopped.get((origin, epoch), number) >= number
+        ]
 
     # ------------------------------------------------------------ S5
 
@@ -161,28 +172,38 @@ class Checker:
         self.jobs.read()
         outcomes = dict(self.jobs.outcomes)
         present = set(
-            self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s",
-                        (self.group.lease,)))
+            self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s", (self.group.lease,))
+        )
         for node in self.group.lab.nodes:
             self.order.collect(node, running=True)
         self.jobs.read()
         problems = [
             f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "
             f"committed at position {position}, "
-            f"after epoch {epoch} began at position {epoch_position}" for key, position, epoch, epoch_position in self.order.stale_rows()]
+            f"after epoch {epoch} began at position {epoch_position}"
+            for key, position, epoch, epoch_position in self.order.stale_rows()
+        ]
         problems += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
         problems += [
-            f"S3: an acknowledged row is missing: {key}" for key, what in outcomes.items()
-            if what == "ok" and key not in present]
+            f"S3: an acknowledged row is missing: {key}"
+            for key, what in outcomes.items()
+            if what == "ok" and key not in present
+        ]
         problems += [
-            f"S3: a refused row exists: {key}" for key, what in outcomes.items()
-            if what == "refused" and key in present]
+            f"S3: a refused row exists: {key}"
+            for key, what in outcomes.items()
+            if what == "refused" and key in present
+        ]
         problems += [
-            f"S3: a row exists whose COMMIT was never sent: {key}" for key in present
-            if key not in self.jobs.outcomes]
+            f"S3: a row exists whose COMMIT was never sent: {key}"
+            for key in present
+            if key not in self.jobs.outcomes
+        ]
         problems += [
-            f"S3: a row exists but is in no node's binary log: {key}" for key in present
-            if key not in self.order.jobs]
+            f"S3: a row exists but is in no node's binary log: {key}"
+            for key in present
+            if key not in self.order.jobs
+        ]
         self._update_counts(outcomes, present)
         return problems
 

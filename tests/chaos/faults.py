@@ -1,4 +1,5 @@
 """Injects each fault of plan.py into real processes, links and tables, and undoes it."""
+
 import os
 import signal
 import subprocess
@@ -58,8 +59,11 @@ class Injector:
 
     def _signal(self, pid):
         number = {
-            "kill": signal.SIGKILL, "kill-again": signal.SIGKILL, "freeze": signal.SIGSTOP, "stop":
-            signal.SIGTERM}[self.action]
+            "kill": signal.SIGKILL,
+            "kill-again": signal.SIGKILL,
+            "freeze": signal.SIGSTOP,
+            "stop": signal.SIGTERM,
+        }[self.action]
         self.pid = pid
         if pid <= 0:
             return "no such process"
@@ -143,8 +147,9 @@ class Injector:
         supervisors = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
         if self.action == "abandon":
             return self._signal_all(supervisors, signal.SIGKILL)
-        self.frozen = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
-                       ] + supervisors
+        self.frozen = [
+            pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
+        ] + supervisors
         return self._signal_all(self.frozen, signal.SIGSTOP)
 
     def end_host(self):
@@ -173,7 +178,8 @@ class Injector:
             return self.node.cut()
         rules = [
             f"add chain inet chaos {direction} {{ type filter hook {direction}put priority 0; }}"
-            for direction in ("in", "out")]
+            for direction in ("in", "out")
+        ]
         rules += [f"add rule inet chaos {rule}" for rule in NFT[self.action]]
         run(*self.node.inside(), "nft", "add table inet chaos; " + "; ".join(rules))
         return None
@@ -239,10 +245,11 @@ class Injector:
     def begin_request(self):
         others = [m for m in self.world.group.members if m is not self.member]
         arguments = {
-            "step-down": ("step-down", "--no-wait"), "switchover":
-            ("switchover", "--to", others[0].name, "--no-wait"), "hold":
-            ("hold", "--for", "12s", "--reason", "chaos", "--no-wait"), "unhold":
-            ("unhold", "--no-wait")}[self.action]
+            "step-down": ("step-down", "--no-wait"),
+            "switchover": ("switchover", "--to", others[0].name, "--no-wait"),
+            "hold": ("hold", "--for", "12s", "--reason", "chaos", "--no-wait"),
+            "unhold": ("unhold", "--no-wait"),
+        }[self.action]
         try:
             done = self.member.cli(*arguments, inside=True, timeout=15)
         except subprocess.TimeoutExpired:

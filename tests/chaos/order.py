@@ -4,6 +4,7 @@ Neither auto_increment nor a clock gives an order across nodes. A row that every
 but its conflicts would stop stale transactions even without the guard. In the binary log, a transaction's Xid
 is its position in the cluster's total order. The Xid is the same on every node, so an absent node leaves no
 gap. The binary log does not affect certification."""
+
 import re
 import subprocess
 
@@ -36,8 +37,12 @@ class CommitOrder:
 
     def _read(self, file):
         program = subprocess.Popen(
-            ["mariadb-binlog", "--no-defaults", "--base64-output=decode-rows", "-v",
-             str(file)], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, errors="replace")
+            ["mariadb-binlog", "--no-defaults", "--base64-output=decode-rows", "-v", str(file)],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+            errors="replace",
+        )
         self.read_lines(program.stdout, file)
         program.wait()
 
@@ -49,6 +54,7 @@ class CommitOrder:
             if change:
                 found.append(change)
             row.clear()
+
         for line in lines:
             if line.startswith("### "):
                 if header := TABLE.match(line):

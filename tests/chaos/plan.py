@@ -1,6 +1,7 @@
 """Plans the faults from a seed. Also lists the excluded faults, with the reasons.
 
 The plan names hosts by their role (leader, second, third). The roles are resolved when each round begins."""
+
 import random
 from dataclasses import dataclass, replace
 
@@ -10,6 +11,7 @@ HOSTS = ("leader", "second", "third")
 @dataclass(frozen=True)
 class Kind:
     """A kind of fault. A host has at most one active fault per object."""
+
     name: str
     weight: int
     min_s: float
@@ -56,33 +58,56 @@ class Round:
         """The controller must survive a stall if the other faults hit only the followers' processes."""
         return self.stalls and all(
             f.host != "leader" and f.kind.object in LOCAL_OBJECTS and "released" not in f.kind.name
-            for f in self.faults if f.kind not in STALLS)
+            for f in self.faults
+            if f.kind not in STALLS
+        )
 
 
-KINDS = (Kind("sidecar.kill", 6, 0.05, 8), Kind("sidecar.freeze", 6, 0.5,
-                                                12), Kind("sidecar.stop", 4, 0.05, 5),
-         Kind("sidecar.released", 5, 6, 16), Kind("guardian.kill", 4, 0.1,
-                                                  1), Kind("guardian.kill-again", 2, 0.3,
-                                                           1.5), Kind("guardian.freeze", 4, 0.2, 8),
-         Kind("guardian.stop", 3, 0.1, 1), Kind("controller.kill", 4, 0.1,
-                                                1), Kind("controller.freeze", 6, 0.5,
-                                                         12), Kind("controller.stop", 2, 0.1,
-                                                                   1), Kind("database.kill", 5, 0.5, 8),
-         Kind("database.freeze", 6, 0.5, 12), Kind("database.stop", 3, 0.5, 5), Kind("net.cut", 6, 1, 12),
-         Kind("net.deaf", 4, 1, 10), Kind("net.mute", 4, 1, 10), Kind("net.galera-deaf", 4, 1, 10),
-         Kind("net.galera-mute", 4, 1, 10), Kind("net.sql-cut", 2, 1, 8), Kind("applier.held", 5, 1, 7),
-         Kind("ddl.long", 3, 1, 5), Kind("promote.slow", 3, 4, 12), Kind("promote.hang", 2, 4,
-                                                                         12), Kind("promote.fail", 3, 4, 12),
-         Kind("demote.slow", 3, 4, 12), Kind("demote.hang", 4, 4, 12), Kind("demote.fail", 3, 4,
-                                                                            12), Kind("check.slow", 3, 2, 10),
-         Kind("check.hang", 3, 2, 10), Kind("check.fail", 2, 2, 10), Kind("request.step-down", 4, 0.1, 0.2),
-         Kind("request.switchover", 4, 0.1, 0.2), Kind("request.hold", 2, 0.1, 0.2), Kind("request.unhold", 1, 0.1, 0.2),
-         Kind("cluster.kill", 1, 1, 4, cluster_wide=True), Kind("cluster.split", 2, 2, 10, cluster_wide=True),
-         )
+KINDS = (
+    Kind("sidecar.kill", 6, 0.05, 8),
+    Kind("sidecar.freeze", 6, 0.5, 12),
+    Kind("sidecar.stop", 4, 0.05, 5),
+    Kind("sidecar.released", 5, 6, 16),
+    Kind("guardian.kill", 4, 0.1, 1),
+    Kind("guardian.kill-again", 2, 0.3, 1.5),
+    Kind("guardian.freeze", 4, 0.2, 8),
+    Kind("guardian.stop", 3, 0.1, 1),
+    Kind("controller.kill", 4, 0.1, 1),
+    Kind("controller.freeze", 6, 0.5, 12),
+    Kind("controller.stop", 2, 0.1, 1),
+    Kind("database.kill", 5, 0.5, 8),
+    Kind("database.freeze", 6, 0.5, 12),
+    Kind("database.stop", 3, 0.5, 5),
+    Kind("net.cut", 6, 1, 12),
+    Kind("net.deaf", 4, 1, 10),
+    Kind("net.mute", 4, 1, 10),
+    Kind("net.galera-deaf", 4, 1, 10),
+    Kind("net.galera-mute", 4, 1, 10),
+    Kind("net.sql-cut", 2, 1, 8),
+    Kind("applier.held", 5, 1, 7),
+    Kind("ddl.long", 3, 1, 5),
+    Kind("promote.slow", 3, 4, 12),
+    Kind("promote.hang", 2, 4, 12),
+    Kind("promote.fail", 3, 4, 12),
+    Kind("demote.slow", 3, 4, 12),
+    Kind("demote.hang", 4, 4, 12),
+    Kind("demote.fail", 3, 4, 12),
+    Kind("check.slow", 3, 2, 10),
+    Kind("check.hang", 3, 2, 10),
+    Kind("check.fail", 2, 2, 10),
+    Kind("request.step-down", 4, 0.1, 0.2),
+    Kind("request.switchover", 4, 0.1, 0.2),
+    Kind("request.hold", 2, 0.1, 0.2),
+    Kind("request.unhold", 1, 0.1, 0.2),
+    Kind("cluster.kill", 1, 1, 4, cluster_wide=True),
+    Kind("cluster.split", 2, 2, 10, cluster_wide=True),
+)
 
 # A stall begins its round, and outlasts the ttl. The other faults come at any time during it.
-STALLS = tuple(Kind(f"stall.{name}", weight, 8, 16) for name, weight in
-               (("ddl", 4), ("apart", 5), ("flow-control", 4), ("huge-transaction", 2), ("alter", 1)))
+STALLS = tuple(
+    Kind(f"stall.{name}", weight, 8, 16)
+    for name, weight in (("ddl", 4), ("apart", 5), ("flow-control", 4), ("huge-transaction", 2), ("alter", 1))
+)
 STALL_SHARE = 0.4  # of the rounds
 # These two are prepared before the stall: a node has left, or a member already runs the released build.
 JOIN = Kind("database.join", 20, 0.5, 3)
@@ -116,18 +141,24 @@ def _on_one_host(first, second):
 
 
 UNSUPPORTED_COMBINATIONS = {
-    "sidecar and guardian of one host killed or frozen: nothing stops the controller in time":
-    _on_one_host(("sidecar.kill", "sidecar.freeze"),
-                 ("guardian.kill", "guardian.kill-again", "guardian.freeze")),
-    "guardian frozen and a faulty demote hook: only the guardian kills a controller":
-    _on_one_host(("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")),
-    "guardian frozen and a faulty check hook: only the guardian retries a stop":
-    _on_one_host(("guardian.freeze",), ("check.slow", "check.hang", "check.fail")),}
+    "sidecar and guardian of one host killed or frozen: nothing stops the controller in time": _on_one_host(
+        ("sidecar.kill", "sidecar.freeze"), ("guardian.kill", "guardian.kill-again", "guardian.freeze")
+    ),
+    "guardian frozen and a faulty demote hook: only the guardian kills a controller": _on_one_host(
+        ("guardian.freeze",), ("demote.slow", "demote.hang", "demote.fail")
+    ),
+    "guardian frozen and a faulty check hook: only the guardian retries a stop": _on_one_host(
+        ("guardian.freeze",), ("check.slow", "check.hang", "check.fail")
+    ),
+}
 
 
 HOOKS = {"promote", "demote", "check"}
-STOP_TRIGGERS = tuple(k for k in KINDS
-                        if k.name in ("request.step-down", "request.switchover", "sidecar.stop", "controller.kill"))
+STOP_TRIGGERS = tuple(
+    k
+    for k in KINDS
+    if k.name in ("request.step-down", "request.switchover", "sidecar.stop", "controller.kill")
+)
 
 
 def _draw(rng, kinds=KINDS):
@@ -140,15 +171,24 @@ def _draw(rng, kinds=KINDS):
 def _is_compatible(faults, new):
     """Two faults of one object would undo each other's healing."""
     for f in faults:
-        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.object, new.kind.object} & {"cluster"}
-        if cluster_wide and {f.kind.object, new.kind.object
-                     } & {"database", "net", "applier", "ddl", "cluster"} - {"cluster"}:
+        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.object, new.kind.object} & {
+            "cluster"
+        }
+        if cluster_wide and {f.kind.object, new.kind.object} & {
+            "database",
+            "net",
+            "applier",
+            "ddl",
+            "cluster",
+        } - {"cluster"}:
             return False
         if {f.kind.object, new.kind.object} - {"sidecar", "guardian", "controller"} == {
-                "host"} and f.host == new.host:
+            "host"
+        } and f.host == new.host:
             return False
-        if f.kind.object == new.kind.object and (f.host == new.host or f.kind.cluster_wide
-                                                 or f.kind.object in ("applier", "ddl", "request")):
+        if f.kind.object == new.kind.object and (
+            f.host == new.host or f.kind.cluster_wide or f.kind.object in ("applier", "ddl", "request")
+        ):
             return False
         if new.kind is JOIN and (f.kind is JOIN or (f.kind in STALLS and f.host == new.host)):
             return False  # a stall needs its own node, and one more

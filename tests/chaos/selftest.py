@@ -3,6 +3,7 @@
 Both worlds are unsupported (plan.UNSUPPORTED). Another daemon starts the controller, so no guardian finds
 it. The check hook lies, and the fence and demote hooks do nothing. The first world has no guard. In the
 second, the guard is the only protection, and it must hold."""
+
 import contextlib
 import os
 import shlex
@@ -43,9 +44,14 @@ class Daemon(threading.Thread):
                     (m.dir / "order").unlink()
                     self.started.append(
                         subprocess.Popen(
-                            shlex.split(m.command), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                            stderr=subprocess.DEVNULL, start_new_session=True,
-                            env=dict(os.fsdecode(e).split("=", 1) for e in environment.split(b"\0") if e)))
+                            shlex.split(m.command),
+                            stdin=subprocess.DEVNULL,
+                            stdout=subprocess.DEVNULL,
+                            stderr=subprocess.DEVNULL,
+                            start_new_session=True,
+                            env=dict(os.fsdecode(e).split("=", 1) for e in environment.split(b"\0") if e),
+                        )
+                    )
 
     def end(self):
         self.stopping.set()
@@ -62,7 +68,9 @@ class Results:
     def expect(self, what, condition, evidence=""):
         self.passed += bool(condition)
         self.failed += not condition
-        print(f"{'ok  ' if condition else 'FAIL'} {what}" + ("" if condition else f": {evidence}"), flush=True)
+        print(
+            f"{'ok  ' if condition else 'FAIL'} {what}" + ("" if condition else f": {evidence}"), flush=True
+        )
 
 
 def start_sabotaged(directory, lab, name, options=""):
@@ -74,7 +82,12 @@ def start_sabotaged(directory, lab, name, options=""):
         promote_hook = m.dir / "ordering-promote"
         promote_hook.write_text(PROMOTE_HOOK.format(dir=m.dir))
         promote_hook.chmod(0o755)
-        m.hook |= {"promote": str(promote_hook), "demote": "/bin/true", "fence": "/bin/true", "check": str(check_hook)}
+        m.hook |= {
+            "promote": str(promote_hook),
+            "demote": "/bin/true",
+            "fence": "/bin/true",
+            "check": str(check_hook),
+        }
     world.daemon = Daemon(world.group.members)
     run = chaos.Run(0, world)
     run.begin()
@@ -101,6 +114,7 @@ def wait_commit(run, epoch):
     def seen():
         run.checker.jobs.read()
         return any(key[0] == epoch and what == "ok" for key, what in run.checker.jobs.outcomes.items())
+
     wait_for(f"work of epoch {epoch}", seen, 15)
 
 
@@ -114,11 +128,16 @@ def check_unguarded(directory, lab, results):
         wait_two_controllers(world, 1)
         wait_commit(run, 2)
         mark = len(run.checker.jobs.outcomes)
-        wait_for("more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > mark + 20, 15)
+        wait_for(
+            "more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > mark + 20, 15
+        )
         problems = run.checker.problems()
         results.expect("S1: two controllers act", fired(problems, "S1"), problems)
-        results.expect("S3: unguarded rows of the old epoch after the takeover",
-                       fired(problems, "S3: a guarded row"), problems)
+        results.expect(
+            "S3: unguarded rows of the old epoch after the takeover",
+            fired(problems, "S3: a guarded row"),
+            problems,
+        )
         results.expect("S4: a release before the end", fired(problems, "S4: m"), problems)
         check_forged_evidence(world, run, results)
     finally:
@@ -129,7 +148,8 @@ def check_forged_evidence(world, run, results):
     epoch, pid, writer, seq = next(k for k, w in run.checker.jobs.outcomes.items() if w == "ok")
     world.lab.nodes[0].query(
         "DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
-        (world.group.lease, epoch, pid, writer, seq))
+        (world.group.lease, epoch, pid, writer, seq),
+    )
     world.lab.nodes[0].query("INSERT INTO chaos.job VALUES (%s, 1, 1, 1, 1)", (world.group.lease,))
     with open(world.group.members[0].dir / "promotes", "a") as f:
         f.write("1\n1\n")
@@ -138,8 +158,11 @@ def check_forged_evidence(world, run, results):
         f.write(f"{last[4] + 1_000_000_000} 999999999 1\n")
     problems = run.checker.problems()
     results.expect("S2: a start with an old epoch", fired(problems, "S2"), problems)
-    results.expect("S3: an acknowledged row that was deleted", fired(problems, "S3: an acknowledged row is missing"),
-                   problems)
+    results.expect(
+        "S3: an acknowledged row that was deleted",
+        fired(problems, "S3: an acknowledged row is missing"),
+        problems,
+    )
     results.expect("S3: a row that was never sent", fired(problems, "S3: a row exists whose"), problems)
     results.expect("S5: promote twice for one epoch", fired(problems, "S5"), problems)
 
@@ -156,8 +179,11 @@ def check_guarded(directory, lab, results):
         wait_two_controllers(world, 1)
         wait_commit(run, 2)
         problems = run.checker.problems()
-        results.expect("S1: sidecar and guardian killed, and the controller keeps acting", fired(problems, "S1"),
-                       problems)
+        results.expect(
+            "S1: sidecar and guardian killed, and the controller keeps acting",
+            fired(problems, "S1"),
+            problems,
+        )
         results.expect("S3: but it commits no row after the takeover", not fired(problems, "S3"), problems)
         world.group.end()
         chaos.LEAD_LIMIT_S = 1
@@ -186,8 +212,11 @@ def check_wall_clock(results):
     for at in range(0, 3000, 10):
         wall.record(at * ms, (4920 if 1000 < at <= 2000 else 5000) * ms)
     output = [wall.boottime_ns(t * ms) // ms for t in (5500, 5950, 6420, 6919, 7100)]
-    results.expect("log times are converted correctly across steps of the wall clock",
-                   output == [500, 1030, 1500, 1999, 2100], output)
+    results.expect(
+        "log times are converted correctly across steps of the wall clock",
+        output == [500, 1030, 1500, 1999, 2100],
+        output,
+    )
 
 
 def run():

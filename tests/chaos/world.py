@@ -1,4 +1,5 @@
 """The cluster, sidecars and controllers of one run, and how to repair them."""
+
 import time
 
 import pymysql
@@ -39,8 +40,16 @@ class World:
         self.group = Group(lab, directory, lease)
         for index in (1, 2, 3):
             self._configure(
-                self.group.add(index, log_level="debug", restarts=2, promote_budget=f"{PROMOTE_S:.0f}s",
-                               stop_timeout=f"{STOP_S:.0f}s", **sidecar_options), options)
+                self.group.add(
+                    index,
+                    log_level="debug",
+                    restarts=2,
+                    promote_budget=f"{PROMOTE_S:.0f}s",
+                    stop_timeout=f"{STOP_S:.0f}s",
+                    **sidecar_options,
+                ),
+                options,
+            )
         self.group.init()
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobber@localhost")
         self.order = CommitOrder(lease)
@@ -52,8 +61,10 @@ class World:
         (member.dir / "hooks").symlink_to(HOOK_DIR)
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
-        member.command = (f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} "
-                          f"{self.group.lease} {options}").strip()
+        member.command = (
+            f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} "
+            f"{self.group.lease} {options}"
+        ).strip()
 
     def restart(self, member, released):
         """Restarts a member with the released build, or with this one. Configuration and state stay."""

@@ -1,4 +1,5 @@
 """Reads from the machines' logs when each stand-in controller was active."""
+
 import collections
 
 Span = collections.namedtuple("Span", "begin end host epoch run")
@@ -35,8 +36,9 @@ def problems(machines, also_without_lease=False, log="acts"):
     found = []
     for before, after in zip(all_spans, all_spans[1:]):
         if after.begin <= before.end:
-            found.append(f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: "
-                         f"{before} and {after}")
+            found.append(
+                f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}"
+            )
     with_lease = [s for s in all_spans if s.epoch != "-"] if also_without_lease else all_spans
     for before, after in zip(with_lease, with_lease[1:]):
         if epoch_number(after.epoch) <= epoch_number(before.epoch):

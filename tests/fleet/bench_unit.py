@@ -1,4 +1,5 @@
 """The handover of a unit, beside a bare stop and start of the same service. `tests/run bench` runs it."""
+
 import os
 import statistics
 import time
@@ -35,10 +36,15 @@ def test_unit_handover(hosts, capsys):
     spans = activity.spans([machine], "bare")
     gaps = [(after.begin - before.end) / 1000 for before, after in zip(spans, spans[1:])]
     with capsys.disabled():
-        for what, values in (("unit handed over: from the last act to the first", ours),
-                             ("systemctl stop and start: both commands", bare),
-                             ("systemctl stop and start: from the last act to the first", gaps)):
-            print(f"\n| {what} | {min(values):.1f} | {statistics.median(values):.1f} | {max(values):.1f} "
-                  f"| ms | {len(values)} |", end="")
+        for what, values in (
+            ("unit handed over: from the last act to the first", ours),
+            ("systemctl stop and start: both commands", bare),
+            ("systemctl stop and start: from the last act to the first", gaps),
+        ):
+            print(
+                f"\n| {what} | {min(values):.1f} | {statistics.median(values):.1f} | {max(values):.1f} "
+                f"| ms | {len(values)} |",
+                end="",
+            )
         print()
     assert statistics.median(ours) <= 2 * statistics.median(bare), "the aim is twice a bare stop and start"

@@ -1,4 +1,5 @@
 """client.py haproxy|beanstalkd LOG: runs in a machine, and logs when its local server works, like work.c."""
+
 import contextlib
 import socket
 import sys
@@ -16,6 +17,7 @@ def haproxy():
 def beanstalkd():
     """The time lies between two answers on one connection, so the server was alive then."""
     with socket.create_connection(("127.0.0.1", 11300), 1) as link, link.makefile("rb") as answers:
+
         def server_id():
             link.sendall(b"stats\r\n")
             _, size = answers.readline().split()

@@ -1,4 +1,5 @@
 """A stand-in for ClusterControl, as a Debian package, and the files that its installer would write."""
+
 import pathlib
 import shutil
 import subprocess
@@ -9,14 +10,16 @@ PROGRAMS = pathlib.Path(__file__).resolve().parent / "clustercontrol"
 PACKAGE = "cmon-stand-in"
 COMPANIONS = ("cmon-events", "cmon-ssh", "cmon-cloud")
 LEASED = " ".join(("cmon", *COMPANIONS))
-PATHS = ("/etc/cmon.cnf /etc/cmon.d /etc/default/cmon /etc/s9s.conf /var/lib/cmon /root/.s9s "
-         "/root/.ssh/id_rsa /root/.ssh/id_rsa.pub /var/log/work/cmon-*")
+PATHS = (
+    "/etc/cmon.cnf /etc/cmon.d /etc/default/cmon /etc/s9s.conf /var/lib/cmon /root/.s9s "
+    "/root/.ssh/id_rsa /root/.ssh/id_rsa.pub /var/log/work/cmon-*"
+)
 TLS = "/var/lib/cmon/ca/cmon/rpc_tls"
 CLOUD = "var/lib/cmon/cloud_credentials.json"
 SERVICES = {
     "cmon": "EnvironmentFile=/etc/default/cmon\nRuntimeDirectory=cmon\nExecStart=/usr/sbin/cmon",
     "cmon-proxy": f"ExecStart=/usr/bin/socat OPENSSL-LISTEN:443,reuseaddr,fork,verify=0,cert={TLS}.crt,"
-                  f"key={TLS}.key OPENSSL:127.0.0.1:9501,verify=0",
+    f"key={TLS}.key OPENSSL:127.0.0.1:9501,verify=0",
     **{name: f"ExecStart=/usr/local/sbin/work {name}" for name in COMPANIONS},
 }
 POSTINST = f"""#!/bin/sh -e
@@ -30,12 +33,13 @@ def build(directory, version):
     tree, package = directory / f"tree{version}", directory / f"{PACKAGE}_{version}.deb"
     files = {
         "DEBIAN/control": f"Package: {PACKAGE}\nVersion: {version}\nArchitecture: all\n"
-                          "Maintainer: test <test@test.invalid>\nDescription: stands in for ClusterControl\n",
+        "Maintainer: test <test@test.invalid>\nDescription: stands in for ClusterControl\n",
         "DEBIAN/postinst": POSTINST,
         "usr/share/cmon/version": f"{version}\n",
-        **{f"usr/lib/systemd/system/{name}.service":
-           f"[Service]\n{lines}\nRestart=always\n[Install]\nWantedBy=multi-user.target\n"
-           for name, lines in SERVICES.items()},
+        **{
+            f"usr/lib/systemd/system/{name}.service": f"[Service]\n{lines}\nRestart=always\n[Install]\nWantedBy=multi-user.target\n"
+            for name, lines in SERVICES.items()
+        },
     }
     shutil.copytree(PROGRAMS, tree / "usr/sbin")
     for name, text in files.items():
@@ -65,5 +69,7 @@ def install(machine, package):
 
 
 def remove(machine):
-    machine.run(f"systemctl disable --now {LEASED} cmon-proxy; systemctl reset-failed {LEASED} cmon-proxy; "
-                f"dpkg --purge {PACKAGE}; rm -rf {PATHS} /root/{PACKAGE}_*.deb")
+    machine.run(
+        f"systemctl disable --now {LEASED} cmon-proxy; systemctl reset-failed {LEASED} cmon-proxy; "
+        f"dpkg --purge {PACKAGE}; rm -rf {PATHS} /root/{PACKAGE}_*.deb"
+    )

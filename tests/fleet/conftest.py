@@ -1,5 +1,6 @@
 """Three machines with a cluster, a vendor's controller and its lease. Each test ends with an overlap
 check."""
+
 import concurrent.futures
 import os
 import pathlib
@@ -55,17 +56,28 @@ ssl_key=/etc/mysql/tls/server.key
 # MariaDB 11.8 would need stunnel to copy the database to a new node.
 ssl-mode=DISABLED
 """
-DISABLED = ("mariadb.service", "mariadb.socket", "haproxy", "cron", "atd", "monit", "supervisor",
-            "beanstalkd.service", "beanstalkd.socket")
+DISABLED = (
+    "mariadb.service",
+    "mariadb.socket",
+    "haproxy",
+    "cron",
+    "atd",
+    "monit",
+    "supervisor",
+    "beanstalkd.service",
+    "beanstalkd.socket",
+)
 # Not every release has all of them.
 DISABLE = f"for u in {' '.join(DISABLED)}; do systemctl disable $u || [ $u = mariadb.socket ]; done"
 DROP_IN = "/etc/systemd/system/cmon.service.d/zz-galera-lease.conf"
 REMOVE_CONFIG = f"rm -rf /etc/galera-lease /var/lib/galera-lease {DROP_IN}; systemctl daemon-reload"
 DROP_SCHEMA = (
     "DROP DATABASE IF EXISTS galera_lease; "
-    + "; ".join(f"DROP ROLE IF EXISTS galera_lease_{role}"
-                for role in ("reader", "operator", "sidecar", "controller"))
-    + "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost")
+    + "; ".join(
+        f"DROP ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")
+    )
+    + "; DROP USER IF EXISTS galera_lease@'%', galera_lease@localhost, galera_lease_owner@localhost"
+)
 
 
 def install_certificate(machine, authority):
@@ -81,8 +93,21 @@ def install_ssh_keys(machines):
     first = machines[0]
     ssh = first.root / "root/.ssh"
     host_key = (first.root / "etc/ssh/ssh_host_ed25519_key.pub").read_text()
-    subprocess.run(["chroot", str(first.root), "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f",
-                    "/root/.ssh/id_ed25519"], check=True)
+    subprocess.run(
+        [
+            "chroot",
+            str(first.root),
+            "ssh-keygen",
+            "-q",
+            "-t",
+            "ed25519",
+            "-N",
+            "",
+            "-f",
+            "/root/.ssh/id_ed25519",
+        ],
+        check=True,
+    )
     shutil.copy(ssh / "id_ed25519.pub", ssh / "authorized_keys")
     (ssh / "known_hosts").write_text("".join(f"{m.address} {host_key}" for m in machines))
     for machine in machines[1:]:
@@ -91,11 +116,16 @@ def install_ssh_keys(machines):
 
 def provision(machine, addresses):
     for program in ("vendor", "work"):
-        subprocess.run(["gcc", "-O1", "-static", "-o", machine.root / "usr/local/sbin" / program,
-                        HERE / f"{program}.c"], check=True)
+        subprocess.run(
+            ["gcc", "-O1", "-static", "-o", machine.root / "usr/local/sbin" / program, HERE / f"{program}.c"],
+            check=True,
+        )
     write(machine, "etc/systemd/system/cmon.service", UNIT)
-    write(machine, "etc/mysql/mariadb.conf.d/60-galera.cnf",
-          GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name))
+    write(
+        machine,
+        "etc/mysql/mariadb.conf.d/60-galera.cnf",
+        GALERA.format(all=",".join(addresses), own=machine.address, name=machine.name),
+    )
     for args in (["sh", "-c", DISABLE], ["useradd", "--create-home", "worker"]):
         subprocess.run(["chroot", machine.root, *args], check=True, capture_output=True)
 
@@ -182,8 +212,9 @@ class Hosts:
         assert problems == [], "\n".join(problems)
 
     def role(self, machine):
-        found = re.search(r'"role": "(\w+)"',
-                          machine.run("galera-lease status --lease cmon --json", check=False).stdout)
+        found = re.search(
+            r'"role": "(\w+)"', machine.run("galera-lease status --lease cmon --json", check=False).stdout
+        )
         return found and found[1]
 
     def leader(self):
@@ -202,8 +233,11 @@ class Hosts:
 
     def wait_database(self):
         query = """mariadb -Ne 'SHOW STATUS LIKE "wsrep_local_state_comment"'"""
-        wait_for("three synced nodes",
-                 lambda: all("Synced" in m.run(query, check=False).stdout for m in self.machines), 120)
+        wait_for(
+            "three synced nodes",
+            lambda: all("Synced" in m.run(query, check=False).stdout for m in self.machines),
+            120,
+        )
 
     def wait_complete(self):
         wait_for("two followers", lambda: self.leader() and len(self.followers()) == 2, 60)
@@ -215,11 +249,15 @@ def builds(request, tmp_path_factory):
     package."""
     given = os.environ.get("GALERA_LEASE_FLEET_PACKAGE")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        started = {"package": pool.submit(pathlib.Path, given) if given
-                   else pool.submit(product.build, tmp_path_factory.mktemp("package"))}
+        started = {
+            "package": pool.submit(pathlib.Path, given)
+            if given
+            else pool.submit(product.build, tmp_path_factory.mktemp("package"))
+        }
         if any("built_for_opt" in test.fixturenames for test in request.session.items):
-            started["opt"] = pool.submit(product.install_from_clone, tmp_path_factory.mktemp("clone"),
-                                         "/opt/lease")
+            started["opt"] = pool.submit(
+                product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease"
+            )
         if any("released_package" in test.fixturenames for test in request.session.items):
             started["released"] = pool.submit(released.LATEST.package)
         yield started
@@ -242,8 +280,10 @@ def built_for_opt(builds):
 
 @pytest.fixture(scope="session")
 def fleet(tmp_path_factory, builds):
-    fleet = Fleet(tmp_path_factory.mktemp("fleet"),
-                  pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")))
+    fleet = Fleet(
+        tmp_path_factory.mktemp("fleet"),
+        pathlib.Path(os.environ.get("GALERA_LEASE_FLEET_BASE", BUILD / "fleet-base")),
+    )
     try:
         fleet.make()
         authority = Authority(fleet.dir)

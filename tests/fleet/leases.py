@@ -1,4 +1,5 @@
 """A controller shape with its own lease on the first two hosts. Its work writes timestamps."""
+
 import contextlib
 import itertools
 import json
@@ -101,9 +102,12 @@ class Lease:
         for machine in sorted(self.machines, key=lambda m: self.status(m).get("role") == "leader"):
             for log in machine.root.glob(f"var/log/work/{self.name}.*"):
                 log.unlink()  # the work exits
-            machine.run(f"systemctl disable --no-reload --now {self.sidecar}; systemctl stop {units}; "
-                        f"systemctl disable --no-reload {units}; "
-                        f"systemctl reset-failed {units} {self.sidecar}", check=False)
+            machine.run(
+                f"systemctl disable --no-reload --now {self.sidecar}; systemctl stop {units}; "
+                f"systemctl disable --no-reload {units}; "
+                f"systemctl reset-failed {units} {self.sidecar}",
+                check=False,
+            )
             for path in self.paths:
                 (machine.root / path).unlink(missing_ok=True)
             for unit in self.shape.units:
@@ -133,8 +137,11 @@ class Lease:
     def findings(self, machine, level):
         """What check reports about units at this level, as one text."""
         found = json.loads(self.run(machine, "check --json", check=False).stdout)["findings"]
-        return "\n".join(f"{f['where']}: {f['text']}: {f['fix']}" for f in found
-                         if (f["topic"], f["level"]) == ("unit", level))
+        return "\n".join(
+            f"{f['where']}: {f['text']}: {f['fix']}"
+            for f in found
+            if (f["topic"], f["level"]) == ("unit", level)
+        )
 
     def journal(self, machine, since=0, units=()):
         named = " ".join(f"-u {unit}" for unit in (self.sidecar, *units))
@@ -147,14 +154,16 @@ class Lease:
             print(*[line for line in lines if "This is unsafe" not in line][-60:], sep="\n")
 
     def wait_role(self, machine, role):
-        wait_for(f"{self.name}: {machine.name} as {role}",
-                 lambda: self.status(machine).get("role") == role, 60)
+        wait_for(
+            f"{self.name}: {machine.name} as {role}", lambda: self.status(machine).get("role") == role, 60
+        )
 
     def other(self, machine):
         return self.second if machine is self.first else self.first
 
     def settle(self):
         """Waits for a leader that works and a follower. Returns both."""
+
         def roles():
             found = {self.status(machine).get("role"): machine for machine in self.machines}
             return set(found) == {"leader", "follower"} and (found["leader"], found["follower"])
@@ -176,34 +185,49 @@ class Lease:
         self.assert_exclusive()
 
     def spans(self, machine, part=None):
-        return [span for name in ([part] if part else self.shape.parts)
-                for span in activity.spans([machine], f"work/{self.name}.{name}")]
+        return [
+            span
+            for name in ([part] if part else self.shape.parts)
+            for span in activity.spans([machine], f"work/{self.name}.{name}")
+        ]
 
     def has_worked(self, machine, since, begun_after=0):
-        return all(any(s.end > since and s.begin > begun_after for s in self.spans(machine, part))
-                   for part in self.shape.parts)
+        return all(
+            any(s.end > since and s.begin > begun_after for s in self.spans(machine, part))
+            for part in self.shape.parts
+        )
 
     def wait_work(self, machine, begun_after=0, seconds=30):
         """Waits until each part of the work has written a new timestamp."""
         since = now()
-        wait_for(f"{self.name}: {'new ' if begun_after else ''}work on {machine.name}",
-                 lambda: self.has_worked(machine, since, begun_after), seconds)
+        wait_for(
+            f"{self.name}: {'new ' if begun_after else ''}work on {machine.name}",
+            lambda: self.has_worked(machine, since, begun_after),
+            seconds,
+        )
 
     def assert_death_is_seen(self, leader, pid):
         """Kills a daemon. The sidecar sees that within a second, and restarts the set in a new epoch."""
         epoch, before = self.status(leader)["epoch"], now()
         killed = kill(leader, pid)
         self.wait_work(leader, begun_after=before)
-        seen = wait_for("the change of role in the log",
-                        lambda: re.search(r"(?m)^(\S+) .*from=leader", self.journal(leader, before)), 10)
+        seen = wait_for(
+            "the change of role in the log",
+            lambda: re.search(r"(?m)^(\S+) .*from=leader", self.journal(leader, before)),
+            10,
+        )
         assert float(seen[1]) - killed < 1, f"seen after {float(seen[1]) - killed:.2f} s"
         assert self.status(leader)["epoch"] == epoch + 1, "not exactly one new epoch"
 
     def assert_exclusive(self):
         """Only different parts of one start may overlap, and epochs rise. Reports each problem once."""
         since, self.checked_until = self.checked_until, now()
-        spans = sorted((span, part) for machine in self.machines for part in self.shape.parts
-                       for span in self.spans(machine, part))
+        spans = sorted(
+            (span, part)
+            for machine in self.machines
+            for part in self.shape.parts
+            for span in self.spans(machine, part)
+        )
         for (a, a_part), (b, b_part) in itertools.combinations(spans, 2):
             known, which = "-" not in (a.epoch, b.epoch), f"{a_part} {a} and {b_part} {b}"
             if a.host != b.host or a_part == b_part or (known and a.epoch != b.epoch):

@@ -1,6 +1,7 @@
 """Booted Debian containers, each with its own systemd, network address and disk.
 
 They need root, overlayfs and cgroup v2, which may be mounted beside v1."""
+
 import os
 import pathlib
 import signal
@@ -10,13 +11,37 @@ import time
 ADDRESS = "10.78.0."
 RELEASE = os.environ.get("GALERA_LEASE_FLEET_RELEASE", "bookworm")
 # The machines reach no mirror, so they need the package's libraries beforehand.
-LIBRARIES = {"bullseye": ("libconfig9", "libcurl4", "libmicrohttpd12"),
-             "bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"),
-             "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64")}
-PACKAGES = ("systemd", "systemd-sysv", "dbus", "iproute2", "procps", "mariadb-server", "galera-4", "rsync",
-            "libpam-systemd", "libmariadb3", "libsystemd0", "libjansson4", "libsmartcols1", "openssl",
-            "openssh-client", "openssh-server", "haproxy", "curl", "cron", "at", "monit", "supervisor",
-            "beanstalkd", *LIBRARIES[RELEASE])
+LIBRARIES = {
+    "bullseye": ("libconfig9", "libcurl4", "libmicrohttpd12"),
+    "bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"),
+    "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64"),
+}
+PACKAGES = (
+    "systemd",
+    "systemd-sysv",
+    "dbus",
+    "iproute2",
+    "procps",
+    "mariadb-server",
+    "galera-4",
+    "rsync",
+    "libpam-systemd",
+    "libmariadb3",
+    "libsystemd0",
+    "libjansson4",
+    "libsmartcols1",
+    "openssl",
+    "openssh-client",
+    "openssh-server",
+    "haproxy",
+    "curl",
+    "cron",
+    "at",
+    "monit",
+    "supervisor",
+    "beanstalkd",
+    *LIBRARIES[RELEASE],
+)
 BOOT_S = 180  # a busy host; an idle one needs 5
 DEBIAN = pathlib.Path(__file__).resolve().parent.parent / "lib/debian"
 
@@ -31,8 +56,9 @@ def is_of_release(root):
 
 def make_base(directory):
     """Makes the base system that all machines start from."""
-    assert not directory.exists() or is_of_release(directory), \
+    assert not directory.exists() or is_of_release(directory), (
         f"{directory} is not {RELEASE}: set GALERA_LEASE_FLEET_BASE to another directory"
+    )
     command(str(DEBIAN), "make", str(directory), RELEASE, *PACKAGES)
 
 
@@ -57,15 +83,34 @@ class Machine:
         for part in ("upper", "work", "root"):
             (self.dir / part).mkdir(parents=True)
         # volatile: no fsync waits for the host's disk, which all machines share. A power cut keeps the cache.
-        command("mount", "-t", "overlay", self.label, "-o",
-                f"volatile,lowerdir={self.fleet.base},upperdir={self.dir}/upper,"
-                f"workdir={self.dir}/work", str(self.root))
+        command(
+            "mount",
+            "-t",
+            "overlay",
+            self.label,
+            "-o",
+            f"volatile,lowerdir={self.fleet.base},upperdir={self.dir}/upper,workdir={self.dir}/work",
+            str(self.root),
+        )
         (self.root / "etc/hostname").write_text(self.name + "\n")
         (self.root / "etc/machine-id").write_text("")
         bridge, port = self.fleet.bridge, f"p{self.name}"
         command("ip", "netns", "add", self.label)
-        command("ip", "-n", bridge, "link", "add", port, "type", "veth", "peer", "name", "host0", "netns",
-                self.label)
+        command(
+            "ip",
+            "-n",
+            bridge,
+            "link",
+            "add",
+            port,
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "host0",
+            "netns",
+            self.label,
+        )
         command("ip", "-n", bridge, "link", "set", port, "master", "br0", "up")
         command("ip", "-n", self.label, "link", "set", "lo", "up")
         command("ip", "-n", self.label, "addr", "add", self.address + "/24", "dev", "host0")
@@ -91,8 +136,9 @@ class Machine:
         """The pid of the machine's init, as this host sees it. None if the machine is off."""
         if not self.nspawn or self.nspawn.poll() is not None:
             return None
-        for pid in pathlib.Path(
-                f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
+        for pid in (
+            pathlib.Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split()
+        ):
             try:
                 status = pathlib.Path(f"/proc/{pid}/status").read_text()
             except OSError:  # it has just ended
@@ -108,19 +154,42 @@ class Machine:
         with open(self.dir / "console", "ab") as console:
             # With --keep-unit, nspawn creates the machine's cgroups below its own.
             self.nspawn = subprocess.Popen(
-                ["sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"', str(self.cgroup), "systemd-nspawn",
-                 "--quiet", "--boot", "--directory", str(self.root), "--machine", self.label, "--register=no",
-                 "--keep-unit", f"--network-namespace-path=/run/netns/{self.label}", "--resolv-conf=off",
-                 "--timezone=off", "--link-journal=no", "--console=pipe"],
-                env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}, stdin=subprocess.DEVNULL,
-                stdout=console, stderr=console, start_new_session=True)
+                [
+                    "sh",
+                    "-c",
+                    'echo 0 >"$0/cgroup.procs" && exec "$@"',
+                    str(self.cgroup),
+                    "systemd-nspawn",
+                    "--quiet",
+                    "--boot",
+                    "--directory",
+                    str(self.root),
+                    "--machine",
+                    self.label,
+                    "--register=no",
+                    "--keep-unit",
+                    f"--network-namespace-path=/run/netns/{self.label}",
+                    "--resolv-conf=off",
+                    "--timezone=off",
+                    "--link-journal=no",
+                    "--console=pipe",
+                ],
+                env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
+                stdin=subprocess.DEVNULL,
+                stdout=console,
+                stderr=console,
+                start_new_session=True,
+            )
 
     def wait_up(self):
         end = time.monotonic() + BOOT_S
-        while self.run("systemctl is-system-running",
-                       check=False).stdout.strip() not in ("running", "degraded"):
-            assert time.monotonic() < end, \
+        while self.run("systemctl is-system-running", check=False).stdout.strip() not in (
+            "running",
+            "degraded",
+        ):
+            assert time.monotonic() < end, (
                 f"{self.name} does not come up: {(self.dir / 'console').read_text(errors='replace')[-2000:]}"
+            )
             time.sleep(0.1)
 
     def run(self, text, check=True, timeout=180):
@@ -131,13 +200,17 @@ class Machine:
             return subprocess.CompletedProcess(text, 255, "", "off")
         # Enter a cgroup of the machine, so that the command's children belong to the machine.
         scope = self.cgroup / "payload/visitor.scope"
-        enter = (f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n '
-                 '-p -C -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin '
-                 'HOME=/root TERM=dumb LANG=C.UTF-8 sh -c "$0"')
-        done = subprocess.run(["sh", "-c", enter, text], capture_output=True, text=True, timeout=timeout,
-                              check=False)
-        assert not check or done.returncode == 0, \
+        enter = (
+            f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n '
+            "-p -C -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "
+            'HOME=/root TERM=dumb LANG=C.UTF-8 sh -c "$0"'
+        )
+        done = subprocess.run(
+            ["sh", "-c", enter, text], capture_output=True, text=True, timeout=timeout, check=False
+        )
+        assert not check or done.returncode == 0, (
             f"{self.name}: {text}: exit {done.returncode}\n{done.stdout}{done.stderr}"
+        )
         return done
 
     def off(self):

@@ -1,4 +1,5 @@
 """The product as its users get it: the Debian package, and the install section of README.md."""
+
 import pathlib
 import shutil
 import subprocess
@@ -17,31 +18,50 @@ def install_section():
         if code:
             blocks[-1].append(line.strip())
         last_was_code = code
-    assert len(blocks) == 3, \
+    assert len(blocks) == 3, (
         f"README.md: the install section has {len(blocks)} blocks of commands, and not three: {blocks}"
+    )
     return blocks
 
 
 def build(directory):
     """Runs the section's build command, with another output directory."""
     shutil.rmtree(directory, ignore_errors=True)
-    subprocess.run(["sh", "-c", f'{install_section()[0][0]} "$0"', str(directory)], cwd=ROOT, check=True,
-                   stdout=subprocess.DEVNULL)
+    subprocess.run(
+        ["sh", "-c", f'{install_section()[0][0]} "$0"', str(directory)],
+        cwd=ROOT,
+        check=True,
+        stdout=subprocess.DEVNULL,
+    )
     return next(directory.glob("galera-lease_*.deb"))
 
 
 def install_from_clone(directory, prefix):
     """Commits the working tree to a new repository, and builds a clone. Returns the installation's root."""
     origin = directory / "origin"
-    subprocess.run(["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin],
-                   cwd=ROOT, check=True)
+    subprocess.run(
+        ["sh", "-c", 'tests/lint/list-sources | rsync -pt --files-from=- ./ "$0"', origin],
+        cwd=ROOT,
+        check=True,
+    )
     git = ["git", "-C", origin, "-c", "user.name=test", "-c", "user.email=test@test.invalid"]
-    for args in ([*git, "init", "--quiet"], [*git, "add", "."],
-                 [*git, "commit", "--quiet", "--message=snapshot"],
-                 ["git", "clone", "--quiet", origin.as_uri(), "src"],
-                 ["meson", "setup", "build", "src",
-                  "-Dtests=false", "-Ddebug=false", "-Doptimization=g", f"--prefix={prefix}"],
-                 ["meson", "install", "-C", "build", "--destdir", directory / "root"]):
+    for args in (
+        [*git, "init", "--quiet"],
+        [*git, "add", "."],
+        [*git, "commit", "--quiet", "--message=snapshot"],
+        ["git", "clone", "--quiet", origin.as_uri(), "src"],
+        [
+            "meson",
+            "setup",
+            "build",
+            "src",
+            "-Dtests=false",
+            "-Ddebug=false",
+            "-Doptimization=g",
+            f"--prefix={prefix}",
+        ],
+        ["meson", "install", "-C", "build", "--destdir", directory / "root"],
+    ):
         subprocess.run(["nice", *args], cwd=directory, check=True, stdout=subprocess.DEVNULL)
     return directory / "root"
 
@@ -51,8 +71,13 @@ def next_version(package, directory):
     tree, later = directory / "tree", directory / "galera-lease_later.deb"
     subprocess.run(["dpkg-deb", "-R", str(package), str(tree)], check=True)
     control = tree / "DEBIAN/control"
-    control.write_text("".join(line if not line.startswith("Version: ") else line.replace("\n", "+later1\n")
-                               for line in control.read_text().splitlines(keepends=True)))
-    subprocess.run(["dpkg-deb", "--root-owner-group", "-b", str(tree), str(later)], check=True,
-                   stdout=subprocess.DEVNULL)
+    control.write_text(
+        "".join(
+            line if not line.startswith("Version: ") else line.replace("\n", "+later1\n")
+            for line in control.read_text().splitlines(keepends=True)
+        )
+    )
+    subprocess.run(
+        ["dpkg-deb", "--root-owner-group", "-b", str(tree), str(later)], check=True, stdout=subprocess.DEVNULL
+    )
     return later

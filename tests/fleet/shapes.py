@@ -1,4 +1,5 @@
 """The shapes of controllers that galera-lease supports: the rows of the table in test_table.py."""
+
 import dataclasses
 import pathlib
 
@@ -57,45 +58,70 @@ def target(name, grace=FOREVER):
 
 def with_workers(name):
     unit = f"{name}.service"
-    workers = {f"{name}-part.service": worker(f"{name}.part", f"PartOf={unit}\nAfter={unit}"),
-               f"{name}-bound.service": worker(f"{name}.bound", f"BindsTo={unit}\nAfter={unit}")}
+    workers = {
+        f"{name}-part.service": worker(f"{name}.part", f"PartOf={unit}\nAfter={unit}"),
+        f"{name}-bound.service": worker(f"{name}.bound", f"BindsTo={unit}\nAfter={unit}"),
+    }
     main = worker(f"{name}.main", f"Wants={' '.join(workers)}", 0) + "ExecReload=/bin/true\n" + AT_BOOT
     return Shape(name, [unit, *workers], {unit: main, **workers}, ("main", "part", "bound"), reload=unit)
 
 
 def timer(name, settings="OnCalendar=*:*:*", job=FOREVER):
     """JOB is the grace period and the duration of the work."""
-    files = {f"{name}.timer": f"[Install]\nWantedBy=timers.target\n[Timer]\nAccuracySec=10ms\n{settings}\n",
-             f"{name}.service": "[Unit]\nStartLimitIntervalSec=0\n"
-                                f"[Service]\nType=oneshot\nExecStart={WORK} {name}.main {job}\n"}
+    files = {
+        f"{name}.timer": f"[Install]\nWantedBy=timers.target\n[Timer]\nAccuracySec=10ms\n{settings}\n",
+        f"{name}.service": "[Unit]\nStartLimitIntervalSec=0\n"
+        f"[Service]\nType=oneshot\nExecStart={WORK} {name}.main {job}\n",
+    }
     return Shape(name, list(files), files, on_demand=True)
 
 
 def client(server, name):
-    return {f"/usr/local/lib/{name}-client.py": pathlib.Path(__file__).with_name("client.py").read_text(),
-            f"{name}-client.service": f"{AT_BOOT}[Service]\nExecStart=/usr/bin/python3 "
-                                      f"/usr/local/lib/{name}-client.py {server} {name}.main\n"}
+    return {
+        f"/usr/local/lib/{name}-client.py": pathlib.Path(__file__).with_name("client.py").read_text(),
+        f"{name}-client.service": f"{AT_BOOT}[Service]\nExecStart=/usr/bin/python3 "
+        f"/usr/local/lib/{name}-client.py {server} {name}.main\n",
+    }
 
 
 def beanstalkd(name):
-    return Shape(name, ["beanstalkd.socket", "beanstalkd.service"], client("beanstalkd", name),
-                 options="--unit beanstalkd.service", on_demand=True, client=f"{name}-client.service")
+    return Shape(
+        name,
+        ["beanstalkd.socket", "beanstalkd.service"],
+        client("beanstalkd", name),
+        options="--unit beanstalkd.service",
+        on_demand=True,
+        client=f"{name}-client.service",
+    )
 
 
 def cron(name):
     """Without crond.reboot, the next cron runs its @reboot jobs again. So no test waits for a full minute."""
-    jobs = (f"@reboot root rm /run/crond.reboot; {WORK} {name}.job {FOREVER}\n"
-            f"@reboot root su worker -c '{WORK} {name}.su {FOREVER}'\n")
-    return Shape(name, ["cron.service"], {f"/etc/cron.d/{name}": jobs}, ("job", "su"),
-                 prepare="rm -f /run/crond.reboot")
+    jobs = (
+        f"@reboot root rm /run/crond.reboot; {WORK} {name}.job {FOREVER}\n"
+        f"@reboot root su worker -c '{WORK} {name}.su {FOREVER}'\n"
+    )
+    return Shape(
+        name,
+        ["cron.service"],
+        {f"/etc/cron.d/{name}": jobs},
+        ("job", "su"),
+        prepare="rm -f /run/crond.reboot",
+    )
 
 
 def monit(name):
     """It has only a SysV script. The service that it starts stays in its cgroup, and survives its death."""
     start = f"/sbin/start-stop-daemon -S -b -m -p /run/{name}-work.pid -x {WORK} -- {name}.main"
     rule = f'check process work with pidfile /run/{name}-work.pid\n    start program = "{start}"\n'
-    return Shape(name, ["monit.service"], {f"/etc/monit/conf.d/{name}": rule}, options="--unit monit",
-                 main="cat /run/monit.pid", reload="monit.service")
+    return Shape(
+        name,
+        ["monit.service"],
+        {f"/etc/monit/conf.d/{name}": rule},
+        options="--unit monit",
+        main="cat /run/monit.pid",
+        reload="monit.service",
+    )
 
 
 ENGINE = f"""#!/bin/sh
@@ -109,16 +135,21 @@ esac
 
 def container(name):
     engine = f"/opt/{name}/docker"
-    files = {f"{name}.service": f"{AT_BOOT}[Service]\nExecStart={engine} run {name}\n"
-                                f"ExecStop={engine} stop {name}\nRestart=always\n",
-             f"{name}.slice": "[Slice]\n"}
-    return Shape(name, list(files), {**files, engine: ENGINE},
-                 options=f"--unit {name}.service --unit {name}.slice --accept-risk")
+    files = {
+        f"{name}.service": f"{AT_BOOT}[Service]\nExecStart={engine} run {name}\n"
+        f"ExecStop={engine} stop {name}\nRestart=always\n",
+        f"{name}.slice": "[Slice]\n",
+    }
+    return Shape(
+        name,
+        list(files),
+        {**files, engine: ENGINE},
+        options=f"--unit {name}.service --unit {name}.slice --accept-risk",
+    )
 
 
 BUS_FILES = {
-    "/etc/dbus-1/system.d/vendor.conf":
-        '<busconfig><policy user="root"><allow own="test.Vendor"/></policy></busconfig>\n',
+    "/etc/dbus-1/system.d/vendor.conf": '<busconfig><policy user="root"><allow own="test.Vendor"/></policy></busconfig>\n',
     "/usr/local/sbin/own-name": """#!/usr/bin/python3
 import ctypes, os, sys
 systemd, bus = ctypes.CDLL("libsystemd.so.0"), ctypes.c_void_p()
@@ -126,7 +157,8 @@ assert systemd.sd_bus_open_system(ctypes.byref(bus)) >= 0
 assert systemd.sd_bus_request_name(bus, b"test.Vendor", ctypes.c_uint64(0)) >= 0
 os.set_inheritable(systemd.sd_bus_get_fd(bus), True)
 os.execv(sys.argv[1], sys.argv[1:])
-"""}
+""",
+}
 # The exec of the main process is slow, because systemd first changes the owner of all files to User=.
 SLOW_EXEC = "User=worker\nStateDirectory=startpre\nExecStartPre=+/bin/chown root /var/lib/startpre"
 HAPROXY = """frontend work
@@ -137,34 +169,69 @@ HAPROXY = """frontend work
 "%[date(0,us)] %[env(INVOCATION_ID)] %[env(GALERA_LEASE_EPOCH)]"
 """
 
-SHAPES = {shape.name: shape for shape in (
-    daemon("simple"),
-    daemon("exec", "Type=exec\nKillMode=process"),
-    daemon("idle", "Type=idle\nKillMode=mixed", stop_timeout=12),  # systemd delays its ExecStop=, too
-    daemon("forking", "Type=forking\nKillMode=mixed\nSlice=vendor-apps.slice\nPIDFile=/run/forking.pid",
-           "{} & echo $! >/run/forking.pid"),
-    daemon("nopidfile", "Type=forking\nKillMode=mixed", "{} &"),
-    # systemd escapes the dash in the name of the template's slice.
-    daemon("notify", "Type=notify\nNotifyAccess=all\nKillMode=mixed", "systemd-notify --ready; exec {}",
-           unit="my-app@one.service"),
-    daemon("bus", "Type=dbus\nBusName=test.Vendor\nKillMode=none", "exec own-name {}", files=BUS_FILES,
-           prepare="systemctl reload dbus"),
-    daemon("oneshot", "Type=oneshot\nRemainAfterExit=yes\nRestart=no\nKillMode=mixed",
-           "{} & echo $! >/run/oneshot.pid", main="cat /run/oneshot.pid"),
-    daemon("startpre", f"KillMode=mixed\n{SLOW_EXEC}",
-           prepare="mkdir -p /var/lib/startpre && cd /var/lib/startpre && seq 5000 | xargs touch"),
-    daemon("alias", "KillMode=mixed\n[Install]\nAlias=nickname.service", options="--unit nickname.service",
-           undo_alias=True),
-    daemon("dotted", "KillMode=mixed", unit="app2.1.service", options="--unit app2.1"),
-    target("target"),
-    with_workers("workers"),
-    timer("timer"),
-    container("container"),
-    cron("cron"),
-    Shape("supervisor", ["supervisor.service"], reload="supervisor.service",
-          files={"/etc/supervisor/conf.d/work.conf": f"[program:work]\ncommand={WORK} supervisor.main\n"}),
-    monit("monit"),
-    beanstalkd("beanstalkd"),
-    Shape("haproxy", ["haproxy.service"], reload="haproxy.service", client="haproxy-client.service",
-          files={"/etc/haproxy/haproxy.cfg": HAPROXY, **client("haproxy", "haproxy")}),
-)}
+SHAPES = {
+    shape.name: shape
+    for shape in (
+        daemon("simple"),
+        daemon("exec", "Type=exec\nKillMode=process"),
+        daemon("idle", "Type=idle\nKillMode=mixed", stop_timeout=12),  # systemd delays its ExecStop=, too
+        daemon(
+            "forking",
+            "Type=forking\nKillMode=mixed\nSlice=vendor-apps.slice\nPIDFile=/run/forking.pid",
+            "{} & echo $! >/run/forking.pid",
+        ),
+        daemon("nopidfile", "Type=forking\nKillMode=mixed", "{} &"),
+        # systemd escapes the dash in the name of the template's slice.
+        daemon(
+            "notify",
+            "Type=notify\nNotifyAccess=all\nKillMode=mixed",
+            "systemd-notify --ready; exec {}",
+            unit="my-app@one.service",
+        ),
+        daemon(
+            "bus",
+            "Type=dbus\nBusName=test.Vendor\nKillMode=none",
+            "exec own-name {}",
+            files=BUS_FILES,
+            prepare="systemctl reload dbus",
+        ),
+        daemon(
+            "oneshot",
+            "Type=oneshot\nRemainAfterExit=yes\nRestart=no\nKillMode=mixed",
+            "{} & echo $! >/run/oneshot.pid",
+            main="cat /run/oneshot.pid",
+        ),
+        daemon(
+            "startpre",
+            f"KillMode=mixed\n{SLOW_EXEC}",
+            prepare="mkdir -p /var/lib/startpre && cd /var/lib/startpre && seq 5000 | xargs touch",
+        ),
+        daemon(
+            "alias",
+            "KillMode=mixed\n[Install]\nAlias=nickname.service",
+            options="--unit nickname.service",
+            undo_alias=True,
+        ),
+        daemon("dotted", "KillMode=mixed", unit="app2.1.service", options="--unit app2.1"),
+        target("target"),
+        with_workers("workers"),
+        timer("timer"),
+        container("container"),
+        cron("cron"),
+        Shape(
+            "supervisor",
+            ["supervisor.service"],
+            reload="supervisor.service",
+            files={"/etc/supervisor/conf.d/work.conf": f"[program:work]\ncommand={WORK} supervisor.main\n"},
+        ),
+        monit("monit"),
+        beanstalkd("beanstalkd"),
+        Shape(
+            "haproxy",
+            ["haproxy.service"],
+            reload="haproxy.service",
+            client="haproxy-client.service",
+            files={"/etc/haproxy/haproxy.cfg": HAPROXY, **client("haproxy", "haproxy")},
+        ),
+    )
+}

@@ -1,4 +1,5 @@
 """Small steps that fixtures and tests share."""
+
 import contextlib
 import re
 import time
@@ -22,14 +23,18 @@ def write(machine, path, text, mode=0o644):
 def switch_over(leader, successor, lease="cmon"):
     """Waits until the successor's heartbeat has reached the leader's database node."""
     follows = re.compile(rf"(?m)^f .* {successor.name} .*Accepting heartbeats")
-    wait_for(f"{successor.name} as follower",
-             lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout), 60)
+    wait_for(
+        f"{successor.name} as follower",
+        lambda: follows.search(leader.run(f"galera-lease list --lease {lease}", check=False).stdout),
+        60,
+    )
     leader.run(f"galera-lease switchover --lease {lease} --to {successor.name}")
 
 
 @contextlib.contextmanager
 def changes_of(machine):
     """Yields a set. After the block, it holds the files and processes that changed."""
+
     def snapshot():
         files = "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n'"
         found = machine.run(f"{files}; systemctl show -p InvocationID galera-lease@cmon")

@@ -1,4 +1,5 @@
 """The commands of docs/clustercontrol.md, on a stand-in for cmon."""
+
 import concurrent.futures
 import contextlib
 import itertools
@@ -19,8 +20,10 @@ from steps import switch_over, wait_for, write
 PAGE = (product.ROOT / "docs/clustercontrol.md").read_text()
 OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
-PAGE_FILES = ("/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
-              "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf")
+PAGE_FILES = (
+    "/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
+    "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf"
+)
 HOLD = "while [ -e /run/held ]; do sleep 0.1; done"
 SLOW_SSH = f'#!/bin/sh\n{HOLD}\nexec /usr/bin/ssh "$@"\n'
 numbers = itertools.count(1)
@@ -29,8 +32,18 @@ numbers = itertools.count(1)
 def read_page():
     text = re.sub(r"(?ms)^```.*?^```", "", PAGE)
     blocks = [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^ {4}.*\n)+", text)]
-    names = ("stop_new_host", "ping", "first_host", "other_host", "list", "haproxy", "accept_older_files",
-             "stop", "upgrade", "start")
+    names = (
+        "stop_new_host",
+        "ping",
+        "first_host",
+        "other_host",
+        "list",
+        "haproxy",
+        "accept_older_files",
+        "stop",
+        "upgrade",
+        "start",
+    )
     assert len(blocks) == len(names), f"the page has other blocks of commands: {blocks}"
     return dict(zip(names, blocks))
 
@@ -79,12 +92,17 @@ def running(machine):
 class Site(Hosts):
     def wait_same(self):
         """All hosts have the leader's clusters, and their sidecars have seen that."""
+
         def same():
             leader = self.leader()
             listed = self.machines[0].run("galera-lease list", check=False).stdout
-            return (leader and all(clusters(m) == clusters(leader) for m in self.machines)
-                    and listed.count("Accepting heartbeats.\n") == 2 and "leader's" not in listed
-                    and not any(status(m).get("drift", True) for m in self.machines))
+            return (
+                leader
+                and all(clusters(m) == clusters(leader) for m in self.machines)
+                and listed.count("Accepting heartbeats.\n") == 2
+                and "leader's" not in listed
+                and not any(status(m).get("drift", True) for m in self.machines)
+            )
 
         wait_for("the same files on all hosts", same, 60)
         return self.leader(), *self.followers()
@@ -92,8 +110,11 @@ class Site(Hosts):
     def wait_interface(self, client, leader, version=None):
         def answers():
             words = get(client, "https://127.0.0.1:8443/").stdout.split()
-            return (words[:1] == [leader.name] and version in (None, words[1])
-                    and [f"cmon_{n}.cnf" for n in words[2:]] == clusters(leader))
+            return (
+                words[:1] == [leader.name]
+                and version in (None, words[1])
+                and [f"cmon_{n}.cnf" for n in words[2:]] == clusters(leader)
+            )
 
         wait_for(f"{leader.name} behind HAProxy", answers, 30)
 
@@ -138,6 +159,7 @@ class Site(Hosts):
 
     def restore(self):
         """Restores the README's lease."""
+
         def clean(machine):
             machine.run("systemctl stop haproxy; systemctl disable --now cmon-files", check=False)
             stand_in.remove(machine)
@@ -206,10 +228,20 @@ def wait_healthy(leader):
 
 def wait_switchover(leader, successor, extra=""):
     """A switchover is refused until the leader has seen that the successor's files match."""
-    wait_for("a match in the list", lambda: re.search(
-        rf"(?m) {successor.name} .*Accepting heartbeats.$", leader.run("galera-lease list").stdout), 30)
-    wait_for("a switchover", lambda: leader.run(f"galera-lease switchover --to {successor.name} {extra}",
-                                                check=False).returncode == 0, 30)
+    wait_for(
+        "a match in the list",
+        lambda: re.search(
+            rf"(?m) {successor.name} .*Accepting heartbeats.$", leader.run("galera-lease list").stdout
+        ),
+        30,
+    )
+    wait_for(
+        "a switchover",
+        lambda: (
+            leader.run(f"galera-lease switchover --to {successor.name} {extra}", check=False).returncode == 0
+        ),
+        30,
+    )
 
 
 @contextlib.contextmanager
@@ -238,6 +270,7 @@ def test_documented_setup_fails_over(site):
     assert site.wait_same()[0] is first
     assert [running(m) for m in site.machines] == [4, 0, 0]
     for machine in others:
+
         def text(path, on=machine):
             return (on.root / path).read_text()
 
@@ -245,9 +278,17 @@ def test_documented_setup_fails_over(site):
             assert text(path) == text(path, first).replace(first.address, machine.address)
             assert (machine.root / path).stat().st_mode & 0o777 == 0o600
         assert sorted(text("etc/default/cmon").split()) == [
-            f"INSTALLED_ON={first.name}", f'RPC_BIND_ADDRESSES="127.0.0.1,{machine.address}"']
-        for path in ("etc/s9s.conf", "var/lib/cmon/cmon.data", f"{stand_in.TLS[1:]}.key", stand_in.CLOUD,
-                     "root/.s9s/admin.key", "root/.ssh/id_rsa"):
+            f"INSTALLED_ON={first.name}",
+            f'RPC_BIND_ADDRESSES="127.0.0.1,{machine.address}"',
+        ]
+        for path in (
+            "etc/s9s.conf",
+            "var/lib/cmon/cmon.data",
+            f"{stand_in.TLS[1:]}.key",
+            stand_in.CLOUD,
+            "root/.s9s/admin.key",
+            "root/.ssh/id_rsa",
+        ):
             assert text(path) == text(path, first)
         assert f"of-{machine.name}" in backups(machine, "cmon.cnf")[0].read_text()
         assert (machine.root / "var/backups/cmon-files").stat().st_mode & 0o777 == 0o700
@@ -288,8 +329,10 @@ def test_old_files_do_not_spread(site):
         leader.run("systemctl start galera-lease@cmon")
     site.wait_same()
     assert added not in clusters(leader) and backups(leader, added)
-    accepted.run("sed -i 's/^require_match = false/require_match = true/' /etc/galera-lease/cmon.conf && "
-                 "systemctl restart galera-lease@cmon")
+    accepted.run(
+        "sed -i 's/^require_match = false/require_match = true/' /etc/galera-lease/cmon.conf && "
+        "systemctl restart galera-lease@cmon"
+    )
 
 
 @pytest.mark.full
@@ -332,8 +375,11 @@ def test_copy_and_start_exclude_each_other(site):
     lock = f"flock /run/cmon-files.lock sh -c 'touch /run/locked; {HOLD}' >/dev/null 2>&1 &"
     with held_copy(site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;") as copy:
         wait_switchover(leader, successor, "--no-wait")
-        wait_for("a start that waits",
-                 lambda: "condition" in successor.run("systemctl show -p SubState cmon").stdout, 30)
+        wait_for(
+            "a start that waits",
+            lambda: "condition" in successor.run("systemctl show -p SubState cmon").stdout,
+            30,
+        )
         with pytest.raises(AssertionError, match="cmon: not within"):
             wait_for("cmon", lambda: controller(successor) != "0", 2)
     assert "the leader has changed" in copy.errors

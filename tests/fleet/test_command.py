@@ -1,4 +1,5 @@
 """A controller that is a command, not a unit."""
+
 from leases import now
 from shapes import WORK, Shape
 from steps import wait_for

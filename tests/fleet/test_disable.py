@@ -1,4 +1,5 @@
 """disable blocks a host while others may lead. The last member retires the lease and keeps its controller."""
+
 import pytest
 from conftest import UNIT, assert_blocked, assert_free, controller
 from steps import changes_of, wait_for, write
@@ -115,9 +116,12 @@ def test_nothing_starts_while_lease_is_stopped(hosts):
 @pytest.mark.full
 def test_wanted_unit_stays_blocked_after_boot(hosts):
     machine = hosts.followers()[0]
-    write(machine, "etc/systemd/system/ui.service",
-          "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n"
-          "[Install]\nWantedBy=multi-user.target\n")
+    write(
+        machine,
+        "etc/systemd/system/ui.service",
+        "[Unit]\nWants=cmon.service\n[Service]\nExecStart=sleep infinity\n"
+        "[Install]\nWantedBy=multi-user.target\n",
+    )
     machine.run("systemctl enable --now ui; galera-lease disable")
     machine.reboot()
     machine.wait_up()

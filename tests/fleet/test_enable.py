@@ -1,12 +1,15 @@
 """enable converges, honours or refuses each option, and warns where two controllers may run."""
+
 import pytest
 from conftest import DROP_IN, assert_blocked, controller
 from steps import changes_of, wait_for, write
 
 ENABLE = "galera-lease enable --unit cmon.service"
 CA = "/etc/mysql/tls/ca.pem"
-OTHER_CA = ("cd /root; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "
-            "-subj /CN=other -keyout key.pem -out cert.pem; cat key.pem cert.pem >other.pem")
+OTHER_CA = (
+    "cd /root; umask 077; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes "
+    "-subj /CN=other -keyout key.pem -out cert.pem; cat key.pem cert.pem >other.pem"
+)
 
 
 def test_dry_run_and_second_run_change_nothing(hosts):
@@ -27,12 +30,20 @@ def test_options_are_honoured_or_refused(hosts):
     machine, other = hosts.followers()
     machine.run(OTHER_CA)
     with changes_of(machine) as changed:
-        for options in (f"--tls-ca {CA} --endpoint {other.address}:3306",
-                        "--change-password --accept-cluster",
-                        "--socket /run/mysqld/mysqld.sock --user root --account-host %"):
+        for options in (
+            f"--tls-ca {CA} --endpoint {other.address}:3306",
+            "--change-password --accept-cluster",
+            "--socket /run/mysqld/mysqld.sock --user root --account-host %",
+        ):
             assert machine.run(f"{ENABLE} {options}").stdout.startswith("Nothing to change"), options
-        for options in ("--tls-ca /root/other.pem", "--no-tls", "--endpoint 192.0.2.1", "--accept-risk",
-                        f"--no-tls --tls-ca {CA}", "--password-file /none"):
+        for options in (
+            "--tls-ca /root/other.pem",
+            "--no-tls",
+            "--endpoint 192.0.2.1",
+            "--accept-risk",
+            f"--no-tls --tls-ca {CA}",
+            "--password-file /none",
+        ):
             refused = machine.run(f"{ENABLE} {options}", check=False)
             assert refused.returncode == 2 and options.split()[0] in refused.stderr, refused
         for verb in ("enable", "disable"):
@@ -58,15 +69,18 @@ def test_second_lease_gets_its_own_ca(hosts):
     write(machine, "etc/systemd/system/queue.service", "[Service]\nExecStart=sleep infinity\n")
     try:
         output = machine.run(f"{OTHER_CA}; galera-lease enable --unit queue.service --tls-ca /root/other.pem")
-        assert ("queue.service does not run here" in output.stderr
-                and "This host will start it" in output.stderr)
+        assert (
+            "queue.service does not run here" in output.stderr and "This host will start it" in output.stderr
+        )
         machine.run("openssl verify -CAfile /etc/galera-lease/ca.pem /etc/mysql/tls/server.pem")
         machine.run("grep queue-ca.pem /etc/galera-lease/queue.conf; ! grep -r PRIVATE /etc/galera-lease")
         machine.run("galera-lease disable --lease queue")
         assert machine.run("galera-lease enable --lease cmon").stdout.startswith("Nothing to change")
     finally:
-        machine.run("systemctl disable --now galera-lease@queue; systemctl stop queue; "
-                    "rm -rf /etc/galera-lease/queue* /etc/systemd/system/queue.service*")
+        machine.run(
+            "systemctl disable --now galera-lease@queue; systemctl stop queue; "
+            "rm -rf /etc/galera-lease/queue* /etc/systemd/system/queue.service*"
+        )
 
 
 def test_duplicate_member_name_is_refused(hosts):

@@ -1,4 +1,5 @@
 """enable and disable are killed with -9 between any two of their steps."""
+
 import itertools
 import shutil
 
@@ -20,8 +21,10 @@ def interrupted():
         machines.append(machine)
         for step in itertools.count():
             call, when = step // 2 + 1, ("before", "after")[step % 2]
-            ended = machine.run(f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; "
-                                "exit $ended", check=False).returncode
+            ended = machine.run(
+                f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; exit $ended",
+                check=False,
+            ).returncode
             if ended != KILLED:
                 assert ended == 0 and call > 1, (call, when, ended)
                 return

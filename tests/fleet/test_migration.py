@@ -1,4 +1,5 @@
 """R15 with systemd: a unit that changes its schema while it starts."""
+
 import pytest
 import shapes
 import write_stall
@@ -12,11 +13,16 @@ MIGRATION_S = 20
 def test_unit_migrates_beyond_promote_budget(install, fleet):
     first, second, third = fleet.machines
     migration = write_stall.migration("mariadb", f"ssh {third.address} mariadb", MIGRATION_S)
-    program = ("#!/bin/sh\n[ -e /var/log/migrations ] || exit 0\necho begin >>/var/log/migrations\n"
-               f"{migration}echo end >>/var/log/migrations\n")
+    program = (
+        "#!/bin/sh\n[ -e /var/log/migrations ] || exit 0\necho begin >>/var/log/migrations\n"
+        f"{migration}echo end >>/var/log/migrations\n"
+    )
     first.run("mariadb -e 'CREATE DATABASE IF NOT EXISTS stall'")
-    lease = install(shapes.daemon("migrating", "ExecStartPre=/usr/local/sbin/migrate",
-                                  files={"/usr/local/sbin/migrate": program}))
+    lease = install(
+        shapes.daemon(
+            "migrating", "ExecStartPre=/usr/local/sbin/migrate", files={"/usr/local/sbin/migrate": program}
+        )
+    )
     lease.adopt()
     config = (second.root / lease.config).read_text()
     write(second, lease.config, config + f'promote_budget = "{BUDGET_S}s";\n')

@@ -1,4 +1,5 @@
 """What the Debian package's scripts do to a running controller."""
+
 import shutil
 import subprocess
 
@@ -121,8 +122,10 @@ def test_reinstalled_host_rejoins(hosts):
     leader, machine = hosts.leader(), hosts.followers()[0]
     machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
     try:
-        machine.run("cd && dpkg --install build-deb/galera-lease_*.deb "
-                    f"&& scp -rp {leader.address}:/etc/galera-lease /etc/")
+        machine.run(
+            "cd && dpkg --install build-deb/galera-lease_*.deb "
+            f"&& scp -rp {leader.address}:/etc/galera-lease /etc/"
+        )
         output = machine.run("galera-lease enable").stdout
         hosts.wait_complete()
     finally:
@@ -151,17 +154,21 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
         machine.run(f"{program} disable")
         assert_blocked(machine)
     finally:
-        machine.run("systemctl disable --now galera-lease@cmon; "
-                    "rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service")
+        machine.run(
+            "systemctl disable --now galera-lease@cmon; "
+            "rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service"
+        )
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
     hosts.wait_complete()
 
 
 def test_purge_keeps_operator_files(hosts):
     machine = hosts.followers()[0]
-    own = {"/etc/galera-lease/queue-hook": "#!/bin/sh\n",
-           "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",
-           "/etc/galera-lease/queue.cfg": 'password_file = "/etc/galera-lease/password";\n'}
+    own = {
+        "/etc/galera-lease/queue-hook": "#!/bin/sh\n",
+        "/var/lib/galera-lease/cmon/process.conf": "LOG=/x\n",
+        "/etc/galera-lease/queue.cfg": 'password_file = "/etc/galera-lease/password";\n',
+    }
     for path, text in own.items():
         write(machine, path[1:], text)
     try:

@@ -1,4 +1,5 @@
 """enable refuses a shape whose stop it cannot prove. check reports the same after a later edit."""
+
 import dataclasses
 
 import pytest
@@ -34,21 +35,43 @@ def loose_target(name):
 
 # A shape, then the texts that its refusal must contain: the unit, the reason and the advice.
 RISKY = [
-    *((service(f"by-{engine}", f"ExecStart=/usr/bin/{engine} run app"), f"by-{engine}.service", "slice")
-      for engine in ("docker", "podman", "nerdctl", "docker-compose", "systemd-run")),
-    (service("stack", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/docker compose up -d"),
-     "stack.service", "docker", "slice"),
-    (service("wrapped", "ExecStart=/opt/wrapped", {"/opt/wrapped": "#!/bin/sh\nexec docker run app\n"}),
-     "wrapped.service", "docker", "slice"),
+    *(
+        (service(f"by-{engine}", f"ExecStart=/usr/bin/{engine} run app"), f"by-{engine}.service", "slice")
+        for engine in ("docker", "podman", "nerdctl", "docker-compose", "systemd-run")
+    ),
+    (
+        service("stack", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/docker compose up -d"),
+        "stack.service",
+        "docker",
+        "slice",
+    ),
+    (
+        service("wrapped", "ExecStart=/opt/wrapped", {"/opt/wrapped": "#!/bin/sh\nexec docker run app\n"}),
+        "wrapped.service",
+        "docker",
+        "slice",
+    ),
     (through_su("login"), "login.service", "User="),
     (service("switch", "ExecStart=/sbin/runuser -l worker -c 'sleep 60'"), "switch.service", "User="),
     (service("pam", "User=worker\nPAMName=login\nExecStart=/bin/sleep 60"), "pam.service", "PAMName="),
-    (service("empty", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"),
-     "empty.service", "RemainAfterExit="),
-    (units("group", "--unit group.service --unit group.slice", service=IDLE, slice="[Slice]\n"),
-     "group.slice"),
-    (Shape("inetd", ["inetd.socket"], {"inetd.socket": "[Socket]\nListenStream=/run/inetd\nAccept=yes\n",
-                                       "inetd@.service": IDLE}), "inetd.socket", "Accept="),
+    (
+        service("empty", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"),
+        "empty.service",
+        "RemainAfterExit=",
+    ),
+    (
+        units("group", "--unit group.service --unit group.slice", service=IDLE, slice="[Slice]\n"),
+        "group.slice",
+    ),
+    (
+        Shape(
+            "inetd",
+            ["inetd.socket"],
+            {"inetd.socket": "[Socket]\nListenStream=/run/inetd\nAccept=yes\n", "inetd@.service": IDLE},
+        ),
+        "inetd.socket",
+        "Accept=",
+    ),
     (units("spool", path="[Path]\nPathExists=/run/spool\n", service=IDLE), "spool.path"),
     (service("lxc", IDLE, LXC), "lxc.service", "LoadCredential="),
     (shapes.timer("eager", "OnCalendar=daily\n[Unit]\nRequires=eager.service"), "eager.timer", "Requires="),
@@ -57,8 +80,11 @@ IMPOSSIBLE = [
     (job_without_timer("report"), "report.service", "report.timer"),
     (loose_target("loose"), "loose-b.service", "--unit", "--exclude-unit"),
     (units("db", "--unit db.service --unit mariadb.service", service=IDLE), "mariadb.service", "database"),
-    (units("self", "--unit self.service --unit galera-lease@self.service", service=IDLE),
-     "galera-lease@self.service", "sidecar"),
+    (
+        units("self", "--unit self.service --unit galera-lease@self.service", service=IDLE),
+        "galera-lease@self.service",
+        "sidecar",
+    ),
     (units("srv", mount="[Mount]\nWhat=tmpfs\nWhere=/srv\nType=tmpfs\n"), "srv.mount"),
 ]
 
@@ -73,7 +99,8 @@ def snapshot(lease):
         "find /etc/galera-lease /etc/systemd/system /etc/needrestart -printf '%p %T@\\n' | sort; "
         "ls /run/galera-lease /var/lib/galera-lease; "
         f"systemctl show -p ActiveState,InvocationID {lease.shape.units[0]} {lease.sidecar}; "
-        "mariadb -Ne 'SELECT name FROM galera_lease.lease'").stdout
+        "mariadb -Ne 'SELECT name FROM galera_lease.lease'"
+    ).stdout
 
 
 def assert_refused(lease, words, options=""):
@@ -158,9 +185,14 @@ def test_accepted_su_warns_and_is_fenced(install):
 
 @pytest.mark.full
 def test_accepted_detached_unit_is_stopped_by_exec_stop(install):
-    lease = install(service("detached", f"Type=oneshot\nRemainAfterExit=yes\n"
-                                        f"ExecStart=systemd-run -r -u away {WORK} detached.main\n"
-                                        "ExecStop=sh -c 'sleep 0.6; systemctl stop away'"))
+    lease = install(
+        service(
+            "detached",
+            f"Type=oneshot\nRemainAfterExit=yes\n"
+            f"ExecStart=systemd-run -r -u away {WORK} detached.main\n"
+            "ExecStop=sh -c 'sleep 0.6; systemctl stop away'",
+        )
+    )
     lease.shape.options = "--unit detached.service --accept-risk"
     lease.adopt(stop_timeout=10)
     assert_hands_over(lease)
@@ -174,8 +206,10 @@ def test_check_finds_later_edits(install):
         "PAMName=": {edit: "[Service]\nPAMName=login\n"},
         "docker": {edit: "[Service]\nExecStart=\nExecStart=/usr/bin/docker run app\n"},
         "LoadCredential=": {edit: "[Service]\nLoadCredential=\n"},
-        "extra.service": {"edited.target.d/extra.conf": "[Unit]\nWants=extra.service\n",
-                          "extra.service": "[Unit]\nPartOf=edited.target\n" + IDLE},
+        "extra.service": {
+            "edited.target.d/extra.conf": "[Unit]\nWants=extra.service\n",
+            "extra.service": "[Unit]\nPartOf=edited.target\n" + IDLE,
+        },
     }.items():
         lease.put(files)
         for machine in lease.machines:

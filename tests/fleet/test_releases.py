@@ -1,4 +1,5 @@
 """Three hosts run the released version as its own manual says, and get this package."""
+
 import re
 import shutil
 import subprocess
@@ -22,12 +23,16 @@ def sample(machine, machines):
     """The released sample configuration, with the settings that every user must change."""
     text = released.FIRST.source("packaging/galera-lease.conf.sample")
     others = [m.address for m in machines if m is not machine]
-    values = {"address": f'"{machine.address}"',
-              "endpoints": f'("unix:/run/mysqld/mysqld.sock", "{others[0]}:3306", "{others[1]}:3306")',
-              "tls_ca": '"/etc/mysql/tls/ca.pem"', "ttl": '"10s"'}
+    values = {
+        "address": f'"{machine.address}"',
+        "endpoints": f'("unix:/run/mysqld/mysqld.sock", "{others[0]}:3306", "{others[1]}:3306")',
+        "tls_ca": '"/etc/mysql/tls/ca.pem"',
+        "ttl": '"10s"',
+    }
     for name, value in values.items():
-        text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _, new=f"{name} = {value};": new, text,
-                              count=1)
+        text, found = re.subn(
+            rf"(?m)^(# )?{name} = .*?;", lambda _, new=f"{name} = {value};": new, text, count=1
+        )
         assert found == 1, name
     return text
 
@@ -42,14 +47,22 @@ def released_hosts(fleet):
         write(machine, f"etc/systemd/system/{SERVICE}.service", unit())
         write(machine, "etc/galera-lease/cmon.conf", sample(machine, hosts.machines))
         write(machine, "etc/galera-lease/password", "0123456789abcdef\n", 0o600)
-        write(machine, "var/lib/galera-lease/cmon/process.conf",
-              'COMMAND="/usr/local/sbin/vendor --gentle"\n', 0o600)
+        write(
+            machine,
+            "var/lib/galera-lease/cmon/process.conf",
+            'COMMAND="/usr/local/sbin/vendor --gentle"\n',
+            0o600,
+        )
     hosts.machines[0].run("galera-lease init --lease cmon --socket /run/mysqld/mysqld.sock")
     yield hosts
     hosts.purge()  # first: the sidecars still use the old hooks
     hosts.on_all(
-        lambda m: m.run(f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
-                        "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +", check=False))
+        lambda m: m.run(
+            f"systemctl disable --now {SERVICE}; rm -f /etc/systemd/system/{SERVICE}.service; "
+            "find /usr/local -name '*galera-lease*' -prune -exec rm -rf {} +",
+            check=False,
+        )
+    )
     hosts.renew()
 
 
@@ -70,8 +83,9 @@ def old(released_hosts):
 
 def migrate(machine):
     """Follows MAINTENANCE in the manual."""
-    machine.run(f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease "
-                "&& /usr/bin/galera-lease enable")
+    machine.run(
+        f"systemctl disable --now {SERVICE} && rm /usr/local/bin/galera-lease && /usr/bin/galera-lease enable"
+    )
 
 
 def test_rolling_upgrade_causes_one_handover(old):

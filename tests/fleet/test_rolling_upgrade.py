@@ -1,4 +1,5 @@
 """Three hosts go from the latest release to this package, with the steps of galera-lease(1)."""
+
 import shutil
 
 import activity

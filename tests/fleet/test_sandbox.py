@@ -1,4 +1,5 @@
 """The sidecar's unit in the sandbox that enable gives it."""
+
 import re
 
 import pytest
@@ -31,12 +32,12 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
     successor, third = hosts.followers()
     good = (successor.root / CONFIG).read_text()
     try:
-        restart_with(successor, good + 'http_listen = "127.0.0.1:80";\n'
-                     'state_dir = "/root/lease";\n')
+        restart_with(successor, good + 'http_listen = "127.0.0.1:80";\nstate_dir = "/root/lease";\n')
         hosts.wait_complete()
         assert successor.run('ps -o user= -p "$(pgrep -xf galera-lease-http)"').stdout == "nobody\n"
-        assert successor.run(f'ps -o nice= -p "$(systemctl show -P MainPID {SERVICE})"').stdout == \
-            successor.run("nice -n -10 nice 2>/dev/null").stdout.rjust(4)
+        assert successor.run(
+            f'ps -o nice= -p "$(systemctl show -P MainPID {SERVICE})"'
+        ).stdout == successor.run("nice -n -10 nice 2>/dev/null").stdout.rjust(4)
         assert " 503 " in successor.run(LEADER).stdout
         third.run(f"systemctl stop {SERVICE}")  # a priority does not guarantee the win
         leader.run(f"systemctl kill --kill-who=main -s STOP {SERVICE}")
@@ -60,6 +61,7 @@ def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
         start = follower.run(f"systemctl show -P ExecMainPID {SERVICE}").stdout.strip()
         log = follower.run(f"journalctl --boot _PID={start}").stdout
         return "Run galera-lease enable again" in log
+
     try:
         restart_with(follower, f"{good}{edit}\n")
         wait_for("the advice", advice, 10)

@@ -1,4 +1,5 @@
 """Seeded random sequences of enable, disable, remove, reboot, stop and start, against a model."""
+
 import random
 import time
 
@@ -78,8 +79,10 @@ class Model:
             wait_for("members that can lead", lambda: self.electable() == {m.name for m in self.members}, 90)
 
     def electable(self):
-        query = ("SELECT name FROM controllers "
-                 "WHERE lease = 'cmon' AND priority > 0 AND standing IN ('leader', 'follower')")
+        query = (
+            "SELECT name FROM controllers "
+            "WHERE lease = 'cmon' AND priority > 0 AND standing IN ('leader', 'follower')"
+        )
         return set(self.hosts.machines[0].run(f'mariadb galera_lease -Ne "{query}"').stdout.split())
 
     def restore(self):
@@ -90,13 +93,20 @@ class Model:
         self.hosts.wait_complete()
 
 
-@pytest.mark.parametrize("seed, length", [(10, 8), *(pytest.param(seed, 25, marks=pytest.mark.full)
-                                                     for seed in (1, 9, 12))])
+@pytest.mark.parametrize(
+    "seed, length", [(10, 8), *(pytest.param(seed, 25, marks=pytest.mark.full) for seed in (1, 9, 12))]
+)
 def test_random_sequence_matches_model(hosts, seed, length):
     hosts.also_without_lease = True
     model, rng = Model(hosts), random.Random(seed)
-    weights = {model.enable: 5, model.disable: 4, model.remove: 2, model.purge: 2, model.reboot: 1,
-               model.stop_or_start: 1}
+    weights = {
+        model.enable: 5,
+        model.disable: 4,
+        model.remove: 2,
+        model.purge: 2,
+        model.reboot: 1,
+        model.stop_or_start: 1,
+    }
     for _ in range(length):
         [step] = rng.choices(list(weights), list(weights.values()))
         machine = rng.choice(hosts.machines)

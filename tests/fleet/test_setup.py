@@ -1,4 +1,5 @@
 """A new user makes a running controller highly available, without stopping it."""
+
 import concurrent.futures
 import json
 
@@ -17,17 +18,23 @@ def test_readme_install_gives_working_config(hosts, fleet):
     for machine in hosts.machines:
         effective = machine.run("galera-lease run --print-config").stdout
         assert f'address = "{machine.address}"' in effective
-        peers = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1:][:2]
-        assert 'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"'
-                                                                           for a in peers) + ")" in effective
+        peers = [m.address for m in hosts.machines * 2][hosts.machines.index(machine) + 1 :][:2]
+        assert (
+            'endpoints = ("unix:/run/mysqld/mysqld.sock", ' + ", ".join(f'"{a}:3306"' for a in peers) + ")"
+            in effective
+        )
         assert " 0 failed" in machine.run("galera-lease check", check=False).stdout
 
 
 def test_haproxy_example_follows_leader(hosts):
     """HAProxy runs the package's example. The sidecar's page stands in for the controller's user
     interface."""
-    hosts.on_all(lambda m: m.run("""echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf """
-                                 "&& systemctl restart galera-lease@cmon"))
+    hosts.on_all(
+        lambda m: m.run(
+            """echo 'http_listen = "0.0.0.0:8008";' >>/etc/galera-lease/cmon.conf """
+            "&& systemctl restart galera-lease@cmon"
+        )
+    )
     hosts.wait_complete()
     leader, (successor, client) = hosts.leader(), hosts.followers()
 
@@ -36,8 +43,9 @@ def test_haproxy_example_follows_leader(hosts):
         return {row[2]: row[0] for row in map(str.split, lines[1:4])}
 
     def get(path):
-        return client.run(f"curl --silent --fail --max-time 5 http://127.0.0.1:8080{path}",
-                          check=False).stdout
+        return client.run(
+            f"curl --silent --fail --max-time 5 http://127.0.0.1:8080{path}", check=False
+        ).stdout
 
     def reaches(machine):
         status = json.loads(get("/status.json") or "{}")
@@ -66,8 +74,12 @@ def test_killed_first_enable_can_be_repeated(bare):
     assert 'controller_unit = "cmon.service"' in planned and "galera-lease@cmon" in planned
     assert not (first.root / "etc/galera-lease").exists()
 
-    ends = [first.run(f"timeout -s KILL {seconds} galera-lease enable --unit cmon.service",
-                      check=False).returncode for seconds in KILLED_AFTER_S]
+    ends = [
+        first.run(
+            f"timeout -s KILL {seconds} galera-lease enable --unit cmon.service", check=False
+        ).returncode
+        for seconds in KILLED_AFTER_S
+    ]
     assert ends[0] == 137, ends
     first.run("galera-lease enable --unit cmon.service")
     assert bare.wait_leader(30) is first and controller(first) == pid
@@ -96,7 +108,8 @@ def test_only_one_of_two_first_enables_succeeds(bare):
     password.write_text("Gl-left-behind\n")
     password.chmod(0o600)
     refused = second.run(enable, check=False)
-    assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr, \
+    assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr, (
         refused.stderr
+    )
     bare.join([m for m in bare.machines if m is not first], first)
     bare.wait_complete()

@@ -1,4 +1,5 @@
 """enable warns about write stalls, and disable does not treat a live member as dead."""
+
 import concurrent.futures
 import time
 

@@ -1,4 +1,5 @@
 """enable must predict how this systemd treats the gate. Each test first probes that without galera-lease."""
+
 import pytest
 from shapes import WORK, Shape
 from steps import write
@@ -6,11 +7,20 @@ from steps import write
 
 def probe(machine, settings):
     """Starts a unit with these settings. Returns whether its ExecStartPre= has run."""
-    write(machine, "etc/systemd/system/probe.service", f"[Service]\nType=oneshot\n{settings}\n"
-          "ExecStartPre=/bin/touch /run/probe\nExecStart=/bin/true\n")
-    return machine.run("systemctl daemon-reload; systemctl start probe; "
-                       "rm /etc/systemd/system/probe.service; systemctl daemon-reload; "
-                       "systemctl reset-failed probe; rm /run/probe", check=False).returncode == 0
+    write(
+        machine,
+        "etc/systemd/system/probe.service",
+        f"[Service]\nType=oneshot\n{settings}\nExecStartPre=/bin/touch /run/probe\nExecStart=/bin/true\n",
+    )
+    return (
+        machine.run(
+            "systemctl daemon-reload; systemctl start probe; "
+            "rm /etc/systemd/system/probe.service; systemctl daemon-reload; "
+            "systemctl reset-failed probe; rm /run/probe",
+            check=False,
+        ).returncode
+        == 0
+    )
 
 
 def service(name, settings):

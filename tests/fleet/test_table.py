@@ -3,6 +3,7 @@
 All selected shapes run at once, each with its own lease. A slow fault happens once, for its whole column.
 Each cell then checks its own lease. Any selection of cells can run alone.
 """
+
 import contextlib
 import re
 import time
@@ -38,6 +39,7 @@ class Table:
 
     def share(self, column, lease, leader, fault):
         """Runs FAULT once, with the leases of the column on LEADER. A broken lease fails only its cell."""
+
         def prepare(one):
             self.adopt(one)
             if one.settle()[0] is not leader:
@@ -95,8 +97,10 @@ def reload(table, lease):
     def fault(leases):
         epochs = {one: one.status(leader)["epoch"] for one in leases}
         leader.run("systemctl daemon-reload")
-        done = {one: leader.run(f"systemctl reload {one.sidecar} {one.shape.reload}", check=False)
-                for one in leases}
+        done = {
+            one: leader.run(f"systemctl reload {one.sidecar} {one.shape.reload}", check=False)
+            for one in leases
+        }
         time.sleep(CHECK_INTERVAL_S + 1)
         return epochs, done
 
@@ -129,6 +133,7 @@ def cut(table, lease):
 
 def follower_rebooted(table, lease):
     """The units are enabled there, so the boot tries to start them."""
+
     def fault(leases):
         epochs, begin = {one: one.status(table.first)["epoch"] for one in leases}, now()
         table.second.reboot()
@@ -146,8 +151,10 @@ def sidecar_killed(table, lease):
     leader, no_restart = table.first, "/run/systemd/system/galera-lease@.service.d"
 
     def fault(leases):
-        leader.run(f"mkdir {no_restart} && printf '[Service]\\nRestart=no\\n' >{no_restart}/test.conf && "
-                   "systemctl daemon-reload")
+        leader.run(
+            f"mkdir {no_restart} && printf '[Service]\\nRestart=no\\n' >{no_restart}/test.conf && "
+            "systemctl daemon-reload"
+        )
         try:
             for one in leases:
                 kill(leader, one.status(leader)["pid"])
@@ -174,8 +181,9 @@ def table(fleet, request):
     table.hosts.assert_exclusive()
 
 
-@pytest.mark.parametrize("shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full)
-                                   for name in SHAPES])
+@pytest.mark.parametrize(
+    "shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full) for name in SHAPES]
+)
 @pytest.mark.parametrize("column", COLUMNS)
 def test_cell(table, column, shape):
     lease = table.leases[shape]

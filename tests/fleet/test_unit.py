@@ -1,4 +1,5 @@
 """A vendor's systemd unit as the controller. It runs only on the leader, whatever else starts or stops it."""
+
 import os
 import signal
 import time
@@ -85,8 +86,11 @@ def test_guardian_fences_when_systemd_hangs(hosts):
     os.kill(pid1, signal.SIGSTOP)
     try:
         leader.set_link(False)
-        successor = wait_for("another leader", lambda: next(
-            (m for m in hosts.machines if m is not leader and hosts.role(m) == "leader"), None), 60)
+        successor = wait_for(
+            "another leader",
+            lambda: next((m for m in hosts.machines if m is not leader and hosts.role(m) == "leader"), None),
+            60,
+        )
         wait_started(successor, 1)
     finally:
         os.kill(pid1, signal.SIGCONT)
@@ -101,8 +105,11 @@ def test_orphan_is_fenced_despite_config_error(hosts):
     config.write_text(good + "nonsense = 1;\n")
     # Freeze the sidecar first, or it starts another guardian. The brackets keep pkill from matching its own
     # shell.
-    leader.run("pkill -STOP -f 'galera-lease [r]un'; pkill -KILL -f 'galera-lease-guardian [0-9]'; "
-               "pkill -KILL -f 'galera-lease [r]un'", check=False)
+    leader.run(
+        "pkill -STOP -f 'galera-lease [r]un'; pkill -KILL -f 'galera-lease-guardian [0-9]'; "
+        "pkill -KILL -f 'galera-lease [r]un'",
+        check=False,
+    )
     assert hosts.wait_leader(30, other_than=leader)
     config.write_text(good)
     leader.run("systemctl restart galera-lease@cmon")

@@ -1,4 +1,5 @@
 """Sets of units, beyond test_table.py: jobs, timers, sockets, crashes, the database and disable."""
+
 import re
 import time
 
@@ -49,8 +50,9 @@ def test_worker_gets_stop_timeout(install):
 def test_timer_fires_at_most_once_per_period(install, persistent):
     """The lease moves from A to B to A. Each new leader has missed a run that the other host has done."""
     period = 6
-    lease = install(shapes.timer(f"once-{persistent}", f"OnCalendar=*:*:0/{period}\nPersistent={persistent}",
-                                 job="0 0"))
+    lease = install(
+        shapes.timer(f"once-{persistent}", f"OnCalendar=*:*:0/{period}\nPersistent={persistent}", job="0 0")
+    )
     stamps = "/var/lib/systemd/timers"  # the timer ran there before galera-lease was installed
     lease.second.run(f"mkdir -p {stamps} && touch -d yesterday {stamps}/stamp-{lease.name}.timer")
     lease.adopt(works=False)
@@ -78,8 +80,9 @@ def test_follower_client_does_not_break_socket(install):
 
 def test_worker_may_exit_and_restart_itself(install):
     shape = shapes.with_workers("recycle")
-    shape.files["recycle-part.service"] = shapes.worker("recycle.part", "PartOf=recycle.service", 0) + \
-        "Restart=always\n"
+    shape.files["recycle-part.service"] = (
+        shapes.worker("recycle.part", "PartOf=recycle.service", 0) + "Restart=always\n"
+    )
     lease = install(shape)
     lease.adopt()
     lease.move_to(lease.second)
@@ -114,8 +117,10 @@ def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     needs = f"KillMode=mixed\n[Unit]\n{relation}=mariadb.service\nAfter=mariadb.service"
     lease = install(shapes.daemon(relation.lower(), needs))
     lease.adopt()
-    lease.first.run("systemd-run -p Requires=mariadb.service -p After=mariadb.service "
-                    "-p 'ExecStop=/bin/sleep 3' sleep infinity")
+    lease.first.run(
+        "systemd-run -p Requires=mariadb.service -p After=mariadb.service "
+        "-p 'ExecStop=/bin/sleep 3' sleep infinity"
+    )
     crash = f"(sleep 1; kill -KILL {lease.main_pid(lease.first)}) &" if relation == "Wants" else ""
     before = now()
     try:
@@ -150,8 +155,13 @@ def test_start_leaves_stopped_service_stopped(install, relation):
 
 
 def test_crash_loop_is_reported_with_exit_status(install):
-    lease = install(Shape("flaky", ["flaky.service"], {
-        "flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"}))
+    lease = install(
+        Shape(
+            "flaky",
+            ["flaky.service"],
+            {"flaky.service": f"[Service]\nExecStart=/bin/sh -c '{WORK} flaky.main 0 2; exit 42'\n"},
+        )
+    )
     lease.enable()
     lease.join()
 
@@ -164,9 +174,17 @@ def test_crash_loop_is_reported_with_exit_status(install):
             wait_for(f"the warning of {verb} on {machine.name}", lambda: reports(machine, verb), 60)
 
 
-@pytest.mark.parametrize("shape", [shapes.with_workers("frozen"), *(
-    pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
-    for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container))], ids=lambda s: s.name)
+@pytest.mark.parametrize(
+    "shape",
+    [
+        shapes.with_workers("frozen"),
+        *(
+            pytest.param(make(f"frozen-{make.__name__}"), marks=pytest.mark.full)
+            for make in (shapes.timer, shapes.cron, shapes.beanstalkd, shapes.container)
+        ),
+    ],
+    ids=lambda s: s.name,
+)
 def test_fence_works_with_init_frozen(install, shape):
     """Fences the adopted set, then one that the sidecar has started. Nothing restarts when systemd thaws."""
     lease = install(shape)
@@ -175,10 +193,24 @@ def test_fence_works_with_init_frozen(install, shape):
         lease.fence(leader)
 
 
-@pytest.mark.parametrize("shape", [shapes.target("freed"), *(
-    pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.full)
-    for make in (shapes.timer, shapes.monit, shapes.beanstalkd, shapes.cron, shapes.with_workers,
-                 shapes.container))], ids=lambda s: s.name)
+@pytest.mark.parametrize(
+    "shape",
+    [
+        shapes.target("freed"),
+        *(
+            pytest.param(make(f"freed-{make.__name__}"), marks=pytest.mark.full)
+            for make in (
+                shapes.timer,
+                shapes.monit,
+                shapes.beanstalkd,
+                shapes.cron,
+                shapes.with_workers,
+                shapes.container,
+            )
+        ),
+    ],
+    ids=lambda s: s.name,
+)
 def test_disable_frees_every_member(install, shape):
     """The leader hands over, and is blocked. The last member keeps the set running, without a restart."""
     lease = install(shape)

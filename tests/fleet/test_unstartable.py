@@ -1,4 +1,5 @@
 """R11: a member whose units cannot start is not elected. The printed remedy makes it healthy again."""
+
 import json
 import re
 import time
@@ -17,18 +18,42 @@ FOLLOWS = "Accepting heartbeats."
 # Columns: the damage to a standby, the text in list, the remedy, and its commands (None: the remedy is a
 # command).
 CAUSES = {
-    "masked": (f"mv {UNIT} {SHIPPED} && systemctl mask cmon", "cmon.service is masked",
-               "systemctl unmask cmon.service", None),
-    "no_program": (f"mv {VENDOR} /root", f"cmon.service runs {VENDOR}, which is missing",
-                   f"install {VENDOR} on this host", f"mv /root/vendor {VENDOR}"),
-    "not_executable": (f"chmod -x {VENDOR}", f"{VENDOR}, which is not executable",
-                       "make it executable", f"chmod +x {VENDOR}"),
-    "not_installed": (f"mv {UNIT} /root && {RELOAD}", "cmon.service is not installed",
-                      f"install the unit and run {RELOAD}", f"mv /root/cmon.service {UNIT} && {RELOAD}"),
-    "bad_setting": (f"sed -i s/^ExecStart/#ExecStart/ {UNIT} && {RELOAD}", "cmon.service has a bad setting",
-                    "systemctl status cmon.service", f"sed -i s/^#ExecStart/ExecStart/ {UNIT} && {RELOAD}"),
-    "no_drop_in": (f"rm {UNIT}.d/zz-galera-lease.conf && {RELOAD}", "drop-in for cmon.service is missing",
-                   "galera-lease enable", None),
+    "masked": (
+        f"mv {UNIT} {SHIPPED} && systemctl mask cmon",
+        "cmon.service is masked",
+        "systemctl unmask cmon.service",
+        None,
+    ),
+    "no_program": (
+        f"mv {VENDOR} /root",
+        f"cmon.service runs {VENDOR}, which is missing",
+        f"install {VENDOR} on this host",
+        f"mv /root/vendor {VENDOR}",
+    ),
+    "not_executable": (
+        f"chmod -x {VENDOR}",
+        f"{VENDOR}, which is not executable",
+        "make it executable",
+        f"chmod +x {VENDOR}",
+    ),
+    "not_installed": (
+        f"mv {UNIT} /root && {RELOAD}",
+        "cmon.service is not installed",
+        f"install the unit and run {RELOAD}",
+        f"mv /root/cmon.service {UNIT} && {RELOAD}",
+    ),
+    "bad_setting": (
+        f"sed -i s/^ExecStart/#ExecStart/ {UNIT} && {RELOAD}",
+        "cmon.service has a bad setting",
+        "systemctl status cmon.service",
+        f"sed -i s/^#ExecStart/ExecStart/ {UNIT} && {RELOAD}",
+    ),
+    "no_drop_in": (
+        f"rm {UNIT}.d/zz-galera-lease.conf && {RELOAD}",
+        "drop-in for cmon.service is missing",
+        "galera-lease enable",
+        None,
+    ),
 }
 
 
@@ -47,8 +72,9 @@ def wait_healthy(machine):
         assert time.monotonic() < end, done.stdout
 
 
-@pytest.mark.parametrize("cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full)
-                                   for c in CAUSES])
+@pytest.mark.parametrize(
+    "cause", [pytest.param(c, marks=() if c == "masked" else pytest.mark.full) for c in CAUSES]
+)
 def test_remedy_makes_member_electable(hosts, cause):
     damage, message, remedy, commands = CAUSES[cause]
     leader, standby = hosts.leader(), hosts.followers()[0]
@@ -66,8 +92,9 @@ def test_remedy_makes_member_electable(hosts, cause):
         wait_comment(leader, standby, FOLLOWS)
         wait_healthy(standby)
     finally:
-        standby.run(f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}",
-                    check=False)
+        standby.run(
+            f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}", check=False
+        )
     wait_comment(leader, standby, FOLLOWS)
     assert hosts.leader() is leader
 
@@ -96,8 +123,10 @@ PROVIDED = {
     "bound": ("BindReadOnlyPaths=/usr/local/sbin:/media\nExecStart=/media/work", {}),
     "rooted": ("RootDirectory=/usr/local\nBindPaths=/var/log/work\nExecStart=/sbin/work", {}),
     "required": ("ExecStart=/srv/required/work", {"srv-required.mount": mount("required")}),
-    "fetched": ("ExecStart=/run/fetched",
-                {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"}),
+    "fetched": (
+        "ExecStart=/run/fetched",
+        {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"},
+    ),
 }
 NEEDS = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.service\nAfter=fetch.service"}
 

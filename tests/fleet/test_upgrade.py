@@ -2,6 +2,7 @@
 
 Each test has its own lease, which the released package has set up.
 """
+
 import shutil
 
 import pytest
@@ -12,13 +13,23 @@ from steps import wait_for
 
 DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in", "old-last")
 # enable would refuse it today, because the script names a container engine.
-RISKY = shapes.Shape("old-risk", ["old-risk.service"], {
-    "old-risk.service": "[Service]\nExecStart=/opt/old-risk\n",
-    "/opt/old-risk": f"#!/bin/sh\ndocker run --detach cache\nexec {shapes.WORK} old-risk.main\n"})
+RISKY = shapes.Shape(
+    "old-risk",
+    ["old-risk.service"],
+    {
+        "old-risk.service": "[Service]\nExecStart=/opt/old-risk\n",
+        "/opt/old-risk": f"#!/bin/sh\ndocker run --detach cache\nexec {shapes.WORK} old-risk.main\n",
+    },
+)
 # Today its workers would have to be members.
-PARTIAL = shapes.Shape("old-part", ["old-part.service", "old-worker.service"], {
-    "old-part.service": shapes.worker("old-part.main", "Wants=old-worker.service", 0),
-    "old-worker.service": "[Unit]\nPartOf=old-part.service\n[Service]\nExecStart=/bin/sleep infinity\n"})
+PARTIAL = shapes.Shape(
+    "old-part",
+    ["old-part.service", "old-worker.service"],
+    {
+        "old-part.service": shapes.worker("old-part.main", "Wants=old-worker.service", 0),
+        "old-worker.service": "[Unit]\nPartOf=old-part.service\n[Service]\nExecStart=/bin/sleep infinity\n",
+    },
+)
 
 
 @pytest.fixture(scope="module")
@@ -40,8 +51,9 @@ def upgraded(fleet, package, released_package):
         for lease in leases.values():
             lease.install().start_by_hand()
             lease.enable()
-            shutil.copytree(first.root / "etc/galera-lease", second.root / "etc/galera-lease",
-                            dirs_exist_ok=True)
+            shutil.copytree(
+                first.root / "etc/galera-lease", second.root / "etc/galera-lease", dirs_exist_ok=True
+            )
             lease.join()
             # The released hook starts it, and writes its records. A released leader refuses a new member
             # until it has seen two heartbeats.

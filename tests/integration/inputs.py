@@ -1,4 +1,5 @@
 """Helpers for the bad-input tests: a valid configuration to modify, and a call of --check-config."""
+
 import os
 
 import pytest
@@ -18,8 +19,15 @@ NOBODY = 65534
 def config_text(**changes):
     """Like VALID_CONFIG, with changed values. None omits an option."""
     settings = {
-        "name": '"a"', "endpoints": '("unix:/s")', "user": '"u"', "promote": f'"{HOOK}"', "demote":
-        f'"{HOOK}"', "fence": f'"{HOOK}"', "check": f'"{HOOK}"', "member": '"m"'} | changes
+        "name": '"a"',
+        "endpoints": '("unix:/s")',
+        "user": '"u"',
+        "promote": f'"{HOOK}"',
+        "demote": f'"{HOOK}"',
+        "fence": f'"{HOOK}"',
+        "check": f'"{HOOK}"',
+        "member": '"m"',
+    } | changes
     return "; ".join(f"{k} = {v}" for k, v in settings.items() if v is not None) + ";\n"
 
 

@@ -1,4 +1,5 @@
 """Tests what a starting sidecar remembers from its previous run. These tests need no database."""
+
 import os
 import re
 import subprocess
@@ -15,14 +16,16 @@ def write_state(path):
     boot = open("/proc/sys/kernel/random/boot_id", encoding="ascii").read().strip()
     at = [
         time.clock_gettime_ns(c)
-        for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)]
-    text = ((
+        for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)
+    ]
+    text = (
         f"galera-lease state 1\nboot {boot}\nepoch_seen 7\nnonce {'ab' * 16}\nepoch 7\nremaining_ns "
         f"{int(STORED_S * 1e9)}\n"
-        f"at {at[0]} {at[1]} {at[2]}\n"))
-    total = 0xcbf29ce484222325
+        f"at {at[0]} {at[1]} {at[2]}\n"
+    )
+    total = 0xCBF29CE484222325
     for byte in text.encode():
-        total = (total ^ byte) * 0x100000001b3 % 2 ** 64
+        total = (total ^ byte) * 0x100000001B3 % 2**64
     path.write_text(f"{text}sum {total:016x}\n")
     return at[0] / 1e9
 
@@ -34,14 +37,18 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
         (tmp_path / directory).mkdir()
     # The sidecar reads this after the state file, and blocks until the test opens it.
     os.mkfifo(tmp_path / "run/incarnation")
-    (tmp_path
-     / "conf").write_text(VALID_CONFIG
-                          + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-                          f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n')
+    (tmp_path / "conf").write_text(
+        VALID_CONFIG + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
+        f'ttl = "6s"; libexec_dir = "{BUILD}/sidecar/guardian";\n'
+    )
     written = write_state(tmp_path / "state/state")
     log, trace = tmp_path / "log", tmp_path / "trace"
-    process = subprocess.Popen([BINARY, "run", "--config", str(tmp_path / "conf"), "--trace", str(trace)],
-                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=log.open("wb"))
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(tmp_path / "conf"), "--trace", str(trace)],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=log.open("wb"),
+    )
     try:
         end = time.monotonic() + 10
         while "event=state " not in log.read_text():
@@ -51,8 +58,11 @@ def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
         time.sleep(DELAY_S)
         resumed_at = time.clock_gettime(time.CLOCK_BOOTTIME)
         os.close(os.open(tmp_path / "run/incarnation", os.O_WRONLY))
-        while not (start_line := re.search(r"^start .*remaining=([\d.]+)s",
-                                     trace.read_text() if trace.exists() else "", re.M)):
+        while not (
+            start_line := re.search(
+                r"^start .*remaining=([\d.]+)s", trace.read_text() if trace.exists() else "", re.M
+            )
+        ):
             assert time.monotonic() < end + DELAY_S and process.poll() is None, log.read_text()
             time.sleep(0.01)
     finally:
@@ -66,9 +76,11 @@ def previous_incarnation(directory, wrapper=()):
     trace = directory / "trace"
     trace.unlink(missing_ok=True)
     process = subprocess.Popen(
-        [*wrapper, BINARY, "run", "--config",
-         str(directory / "conf"), "--trace",
-         str(trace)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        [*wrapper, BINARY, "run", "--config", str(directory / "conf"), "--trace", str(trace)],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
     end = time.monotonic() + 10
     try:
         while not (start_line := re.search(r"^start .*$", trace.read_text() if trace.exists() else "", re.M)):
@@ -84,17 +96,22 @@ def previous_incarnation(directory, wrapper=()):
 def test_incarnation_of_another_boot_is_ignored(tmp_path):
     """A persistent run_dir is part of the disk image. A clone must not take the name of the running original
     (R10)."""
-    (tmp_path
-     / "conf").write_text(VALID_CONFIG
-                          + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
-                          f'libexec_dir = "{BUILD}/sidecar/guardian";\n')
+    (tmp_path / "conf").write_text(
+        VALID_CONFIG + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; '
+        f'libexec_dir = "{BUILD}/sidecar/guardian";\n'
+    )
     (tmp_path / "boot").write_text("01234567-89ab-cdef-0123-456789abcdef\n")
     assert previous_incarnation(tmp_path) == []
     first = (tmp_path / "run/incarnation").read_bytes()[-16:].hex()
     assert previous_incarnation(tmp_path) == [first]
     other = [
-        "unshare", "--mount", "sh", "-c",
-        f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"', "sh"]
+        "unshare",
+        "--mount",
+        "sh",
+        "-c",
+        f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"',
+        "sh",
+    ]
     assert previous_incarnation(tmp_path, other) == []
     (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # an older version's format, without a boot id
     assert previous_incarnation(tmp_path) == []

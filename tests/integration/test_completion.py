@@ -1,4 +1,5 @@
 """Tests the bash completion in a real bash."""
+
 import os
 import re
 import subprocess
@@ -8,21 +9,26 @@ from program import BINARY, ROOT, run
 
 SCRIPT = ROOT / "packaging/completion/galera-lease"
 # Calls the completion as bash does on Tab: with the command, the current word and the previous word.
-COMPLETE_SCRIPT = '''
+COMPLETE_SCRIPT = """
 source "$SCRIPT"
 [ "$(complete -p galera-lease)" = "complete -F _galera_lease galera-lease" ] || exit 9
 COMP_WORDS=("$@")
 COMP_CWORD=$(($# - 1))
 _galera_lease galera-lease "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
 printf '%s\\n' "${COMPREPLY[@]}"
-'''
+"""
 
 
 def complete(*words, script=SCRIPT, cwd=None):
     """The completions of the last word."""
-    done = subprocess.run(["bash", "--norc", "-c", COMPLETE_SCRIPT, "bash", "galera-lease", *words], capture_output=True,
-                          text=True, timeout=20, cwd=cwd,
-                          env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)})
+    done = subprocess.run(
+        ["bash", "--norc", "-c", COMPLETE_SCRIPT, "bash", "galera-lease", *words],
+        capture_output=True,
+        text=True,
+        timeout=20,
+        cwd=cwd,
+        env={"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "SCRIPT": str(script)},
+    )
     assert (done.returncode, done.stderr) == (0, "")
     return sorted(line for line in done.stdout.splitlines() if line)
 
@@ -59,8 +65,9 @@ def test_file_names_are_completed(tmp_path):
     assert complete("init", "--socket", str(tmp_path / "a."), cwd=tmp_path) == [str(tmp_path / "a.conf")]
     assert complete("replay", "a.", cwd=tmp_path) == ["a.conf"]
     # Times, names and reasons are not completed.
-    assert complete("hold", "--for", "", cwd=tmp_path) == complete("switchover", "--to", "",
-                                                                   cwd=tmp_path) == []
+    assert (
+        complete("hold", "--for", "", cwd=tmp_path) == complete("switchover", "--to", "", cwd=tmp_path) == []
+    )
 
 
 def test_lease_names_are_completed(tmp_path):

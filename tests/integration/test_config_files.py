@@ -1,5 +1,6 @@
 """Tests the files that a configuration names (hooks, passwords, certificates): each possible state, and its
 message."""
+
 import os
 
 import pytest
@@ -116,18 +117,29 @@ HOOKS = [
     (hook_link_to_writable_file, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_link_in_writable_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
     (hook_link_through_writable_directory, "DIR/hook", "the folder DIR/open can be written by others"),
-    (hook_directory_link_in_writable_directory, "DIR/open/way/hook", "the folder DIR/open can be written by others"),
-    (hook_foreign_link_in_sticky_directory, "DIR/sticky/hook",
-     "the link DIR/sticky/hook belongs to another user"),
+    (
+        hook_directory_link_in_writable_directory,
+        "DIR/open/way/hook",
+        "the folder DIR/open can be written by others",
+    ),
+    (
+        hook_foreign_link_in_sticky_directory,
+        "DIR/sticky/hook",
+        "the link DIR/sticky/hook belongs to another user",
+    ),
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
     (hook_empty_directory, "DIR/hook", "the folder DIR/hook holds no hook"),
     (hook_directory_with_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
     (hook_directory_with_backup_and_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
-    (hook_directory_with_only_a_backup, "DIR/hook",
-     "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
-     "rename it if it is the hook, else move it out of the folder")]
+    (
+        hook_directory_with_only_a_backup,
+        "DIR/hook",
+        "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
+        "rename it if it is the hook, else move it out of the folder",
+    ),
+]
 
 
 @pytest.mark.parametrize("prepare, path, reason", HOOKS, ids=[h[0].__name__ for h in HOOKS])
@@ -136,8 +148,11 @@ def test_unsafe_hook_is_refused(directory, prepare, path, reason):
     message = f"CONF:1: demote: hook refused: {reason}"
     assert check(directory, config_text(demote=f'\n"{path}"')) == (2, [message])
     code, out, err = run("run", "--config", str(directory / "x.conf"))
-    assert (code, out, err.replace(str(directory / "x.conf"), "CONF").replace(str(directory),
-                                                                           "DIR")) == (2, "", message + "\n")
+    assert (code, out, err.replace(str(directory / "x.conf"), "CONF").replace(str(directory), "DIR")) == (
+        2,
+        "",
+        message + "\n",
+    )
 
 
 @needs_root  # only a sticky directory of root is safe
@@ -150,15 +165,31 @@ def test_safe_hooks_are_accepted(directory):
     (directory / "many/20-two").symlink_to("../sticky/../link")
     write(directory / "many/.20-two.swp", 0o600)  # hidden files are not hooks
     (directory / "way").symlink_to(directory / "many")
-    for path in ("DIR/safe", "DIR/link", "DIR/sticky/link", "DIR/many", "DIR/way", "DIR/way/20-two",
-                 "DIR//many/../safe"):
+    for path in (
+        "DIR/safe",
+        "DIR/link",
+        "DIR/sticky/link",
+        "DIR/many",
+        "DIR/way",
+        "DIR/way/20-two",
+        "DIR//many/../safe",
+    ):
         assert check(directory, config_text(check=f'"{path}"')) == (0, []), path
 
 
 SKIPPED_ADVICE = "so it does not run: delete it or move it out of the folder"
 BACKUPS = [
-    "10-hook~", "10-hook.bak", "10-hook.orig", "10-hook.dpkg-old", "10-hook.dpkg-dist", "10-hook.rpmsave",
-    "10-hook.rpmnew", "#10-hook#", "10-hook.swp", "10-hook (copy)"]
+    "10-hook~",
+    "10-hook.bak",
+    "10-hook.orig",
+    "10-hook.dpkg-old",
+    "10-hook.dpkg-dist",
+    "10-hook.rpmsave",
+    "10-hook.rpmnew",
+    "#10-hook#",
+    "10-hook.swp",
+    "10-hook (copy)",
+]
 
 
 @pytest.mark.parametrize("name", BACKUPS)
@@ -216,11 +247,18 @@ def password_with_tab(d):
 
 
 UNUSABLE = "contains no usable password: one line of at most 255 printable characters"
-PASSWORDS = [(password_missing, "cannot be read: does it exist, and may this user read it?"),
-             (password_group_readable, PRIVATE_RULE), (password_world_readable, PRIVATE_RULE),
-             (password_of_another_user, PRIVATE_RULE), (password_link_to_readable_file, PRIVATE_RULE),
-             (password_directory, PRIVATE_RULE), (password_fifo, PRIVATE_RULE), (password_empty, UNUSABLE),
-             (password_too_long, UNUSABLE), (password_with_tab, UNUSABLE)]
+PASSWORDS = [
+    (password_missing, "cannot be read: does it exist, and may this user read it?"),
+    (password_group_readable, PRIVATE_RULE),
+    (password_world_readable, PRIVATE_RULE),
+    (password_of_another_user, PRIVATE_RULE),
+    (password_link_to_readable_file, PRIVATE_RULE),
+    (password_directory, PRIVATE_RULE),
+    (password_fifo, PRIVATE_RULE),
+    (password_empty, UNUSABLE),
+    (password_too_long, UNUSABLE),
+    (password_with_tab, UNUSABLE),
+]
 
 
 @pytest.mark.parametrize("prepare, reason", PASSWORDS, ids=[p[0].__name__ for p in PASSWORDS])
@@ -234,7 +272,11 @@ def test_unusable_password_file_is_refused(directory, prepare, reason):
         assert (code, out) == (2, "")
         assert err == f"{directory}/x.conf: password_file: {directory}/password {reason}\n"
     code, out, err = run("run", "--config", str(directory / "x.conf"))
-    assert (code, out, err) == (2, "", f"{directory}/x.conf:2: password_file: {directory}/password {reason}\n")
+    assert (code, out, err) == (
+        2,
+        "",
+        f"{directory}/x.conf:2: password_file: {directory}/password {reason}\n",
+    )
 
 
 @pytest.mark.parametrize("prepare, reason", PASSWORDS, ids=[p[0].__name__ for p in PASSWORDS])

@@ -1,4 +1,5 @@
 """The texts of the dashboard. Node.js runs the page's script, without its first request."""
+
 import json
 import pathlib
 import subprocess
@@ -15,27 +16,32 @@ def call(function, argument):
     return json.loads(subprocess.check_output(["node"], input=program, text=True))
 
 
-@pytest.mark.parametrize("since, expected", [
-    (None, "Epoch 10 is the current one."),
-    ("2026-01-02 03:04:05", "Epoch 10 began at 03:04:05 UTC (5 min ago)."),
-])
+@pytest.mark.parametrize(
+    "since, expected",
+    [
+        (None, "Epoch 10 is the current one."),
+        ("2026-01-02 03:04:05", "Epoch 10 began at 03:04:05 UTC (5 min ago)."),
+    ],
+)
 def test_verdict_names_the_epoch(since, expected):
     assert "".join(filter(None, call("verdict", LEADER_STATUS | {"since": since})[2])) == expected
 
 
-@pytest.mark.parametrize("explanation, expected", [
-    ("it took the free lease", "leader (it took the free lease)"),
-    ("", "leader"),
-])
+@pytest.mark.parametrize(
+    "explanation, expected", [("it took the free lease", "leader (it took the free lease)"), ("", "leader")]
+)
 def test_role_text_explains_the_reason(explanation, expected):
     assert call("roleText", {"status": {"role": "leader"}, "role_explanation": explanation}) == expected
 
 
-@pytest.mark.parametrize("reason, explanation, who, expected", [
-    ("free", "it took the free lease", "", "free (it took the free lease)"),
-    ("none", "", "", ""),
-    ("new disk", "", "ops@x", "new disk, asked by ops@x"),
-])
+@pytest.mark.parametrize(
+    "reason, explanation, who, expected",
+    [
+        ("free", "it took the free lease", "", "free (it took the free lease)"),
+        ("none", "", "", ""),
+        ("new disk", "", "ops@x", "new disk, asked by ops@x"),
+    ],
+)
 def test_event_text_explains_the_reason(reason, explanation, who, expected):
     assert call("reasonText", {"reason": reason, "explanation": explanation, "who": who}) == expected
 
@@ -48,4 +54,6 @@ def test_unknown_alarms_are_not_shown_as_none():
 
 def test_alarm_name_is_not_looked_up_in_the_prototype():
     alarm = {"what": "constructor", "member": "m1", "at": LEADER_STATUS["now"], "reason": "none"}
-    assert "function" not in json.dumps(call("notices", LEADER_STATUS | {"alarms": [alarm], "history_read_s": 0}))
+    assert "function" not in json.dumps(
+        call("notices", LEADER_STATUS | {"alarms": [alarm], "history_read_s": 0})
+    )

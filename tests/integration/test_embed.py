@@ -1,4 +1,5 @@
 """sql/embed.py: how the build splits, names and digests the statements of sql/."""
+
 import pathlib
 import runpy
 import types
@@ -10,14 +11,19 @@ embed = types.SimpleNamespace(**runpy.run_path(str(pathlib.Path(__file__).parent
 REPLACE = "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost"
 
 
-@pytest.mark.parametrize("sql, name", [
-    (f"{REPLACE} SQL SECURITY DEFINER VIEW galera_lease.leader AS\nSELECT 1", "VIEW leader"),
-    (f"{REPLACE}\nPROCEDURE galera_lease.hold(IN a TEXT)\n", "PROCEDURE hold"),
-    (f"{REPLACE} TRIGGER galera_lease.moves AFTER UPDATE ON galera_lease.lease", "TRIGGER moves"),
-    ("GRANT UPDATE (a, b)\n    ON galera_lease.lease TO x", "UPDATE ON galera_lease.lease TO x"),
-    ("CREATE USER IF NOT EXISTS galera_lease_owner@localhost\n    IDENTIFIED",
-     "USER galera_lease_owner@localhost"),
-])
+@pytest.mark.parametrize(
+    "sql, name",
+    [
+        (f"{REPLACE} SQL SECURITY DEFINER VIEW galera_lease.leader AS\nSELECT 1", "VIEW leader"),
+        (f"{REPLACE}\nPROCEDURE galera_lease.hold(IN a TEXT)\n", "PROCEDURE hold"),
+        (f"{REPLACE} TRIGGER galera_lease.moves AFTER UPDATE ON galera_lease.lease", "TRIGGER moves"),
+        ("GRANT UPDATE (a, b)\n    ON galera_lease.lease TO x", "UPDATE ON galera_lease.lease TO x"),
+        (
+            "CREATE USER IF NOT EXISTS galera_lease_owner@localhost\n    IDENTIFIED",
+            "USER galera_lease_owner@localhost",
+        ),
+    ],
+)
 def test_part_is_named_after_its_object(sql, name):
     assert embed.classify(sql).name == name
 

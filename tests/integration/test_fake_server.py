@@ -1,4 +1,5 @@
 """A fake server on loopback asks for the password in clear text, and must not get it."""
+
 import concurrent.futures
 import contextlib
 import os
@@ -26,12 +27,20 @@ def packet(number, payload):
 def serve(listener, plugin, capabilities):
     """Greets, then switches to PLUGIN, then denies access. Returns all that the client has sent."""
     flags = capabilities | PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
-    greeting = (b"\x0a10.11.14-MariaDB\0" + bytes(4) + b"12345678\0"
-                + struct.pack("<HBHHB", flags & 0xffff, 45, 2, flags >> 16, 21)
-                + bytes(10) + b"123456789012\0mysql_native_password\0")
+    greeting = (
+        b"\x0a10.11.14-MariaDB\0"
+        + bytes(4)
+        + b"12345678\0"
+        + struct.pack("<HBHHB", flags & 0xFFFF, 45, 2, flags >> 16, 21)
+        + bytes(10)
+        + b"123456789012\0mysql_native_password\0"
+    )
     data = b"\x05Password:" if plugin == b"dialog" else b"12345678901234567890\0"
-    answers = (packet(0, greeting), packet(2, b"\xfe" + plugin + b"\0" + data),
-               packet(4, b"\xff" + struct.pack("<H", 1045) + b"#28000Access denied"))
+    answers = (
+        packet(0, greeting),
+        packet(2, b"\xfe" + plugin + b"\0" + data),
+        packet(4, b"\xff" + struct.pack("<H", 1045) + b"#28000Access denied"),
+    )
     received = b""
     with contextlib.suppress(OSError), listener.accept()[0] as client:
         for answer in answers:
@@ -45,8 +54,14 @@ def run_against_fake_server(command, plugin, environment=None, capabilities=0):
     with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
         received = pool.submit(serve, listener, plugin, capabilities)
         try:
-            done = subprocess.run(command(listener.getsockname()[1]), env=os.environ | (environment or {}),
-                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30)
+            done = subprocess.run(
+                command(listener.getsockname()[1]),
+                env=os.environ | (environment or {}),
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                timeout=30,
+            )
         finally:
             listener.shutdown(socket.SHUT_RDWR)
     assert done.returncode != 0
@@ -60,16 +75,20 @@ def list_verb(directory, tls=False):
         (directory / "x.conf").write_text(
             f'name = "x"; endpoints = ("127.0.0.1:{port}"); password_file = "{directory}/password";\n'
             f'run_dir = "{directory}/run"; user = "lease"; controller_command = "/bin/true";\n'
-            + (f'tls_ca = "{Authority(directory).certificate}";\n' if tls else ""))
+            + (f'tls_ca = "{Authority(directory).certificate}";\n' if tls else "")
+        )
         return [BINARY, "list", "--config", directory / "x.conf"]
+
     return command
 
 
 @pytest.mark.parametrize("plugin", [b"mysql_clear_password", b"dialog"])
 def test_mariadb_client_sends_clear_password(plugin):
     """The control for the other tests."""
+
     def client(port):
         return ["mariadb", "--no-defaults", "--skip-ssl", "-h127.0.0.1", f"-P{port}", b"-p" + PASSWORD]
+
     assert PASSWORD in run_against_fake_server(client, plugin)[1]
 
 
@@ -84,18 +103,24 @@ def test_password_is_not_sent_in_clear(tmp_path, plugin):
 def test_old_connector_does_not_connect_without_tls(tmp_path):
     message, received = run_against_fake_server(list_verb(tmp_path), b"mysql_clear_password", OLD_CONNECTOR)
     assert received == b""
-    assert "TCP without TLS is refused" in message and "do: use the server's unix socket, or set tls_ca" in message
+    assert (
+        "TCP without TLS is refused" in message
+        and "do: use the server's unix socket, or set tls_ca" in message
+    )
 
 
 def test_old_connector_demands_tls_on_loopback(tmp_path):
-    message, received = run_against_fake_server(list_verb(tmp_path, tls=True), b"mysql_clear_password", OLD_CONNECTOR)
+    message, received = run_against_fake_server(
+        list_verb(tmp_path, tls=True), b"mysql_clear_password", OLD_CONNECTOR
+    )
     assert PASSWORD not in received
     assert "the server does not support it" in message
 
 
 def test_refused_login_names_mysql_and_keeps_its_advice(tmp_path):
     """A proxy for MariaDB may greet as MySQL, too."""
-    message, _ = run_against_fake_server(list_verb(tmp_path, tls=not CONNECTOR_RESTRICTS_AUTH), b"mysql_native_password",
-                   capabilities=MYSQL)
+    message, _ = run_against_fake_server(
+        list_verb(tmp_path, tls=not CONNECTOR_RESTRICTS_AUTH), b"mysql_native_password", capabilities=MYSQL
+    )
     assert "a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported" in message
     assert ("do: check user and" if CONNECTOR_RESTRICTS_AUTH else "do: check the server's") in message

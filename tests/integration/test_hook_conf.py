@@ -3,6 +3,7 @@ file, or give a clear error.
 
 Scripts replace ip, arping and mariadb, and keep the address or the scheduler's state in a file. The hook
 `process` starts a real controller, which logs how it was called."""
+
 import pathlib
 import shutil
 import subprocess
@@ -62,8 +63,12 @@ class Host:
         self.addresses.write_text("")
         self.called = directory / "called"
         tools = {
-            "ip": IP, "mariadb": MARIADB, "arping": "#!/bin/sh\n", "sleep": "#!/bin/sh\n", "controller":
-            CONTROLLER}
+            "ip": IP,
+            "mariadb": MARIADB,
+            "arping": "#!/bin/sh\n",
+            "sleep": "#!/bin/sh\n",
+            "controller": CONTROLLER,
+        }
         for tool, text in tools.items():
             (directory / tool).write_text(text)
             (directory / tool).chmod(0o755)
@@ -74,22 +79,39 @@ class Host:
         """(exit code, output)"""
         bash = f"{self.dir}/bash:" if shell == BASH else ""  # for hooks that call "sh"
         environment = {
-            "PATH": f"{bash}{self.dir}:/usr/bin:/bin", "LANG": "C.UTF-8", "TOOLS": str(self.dir),
-            "GALERA_LEASE_NAME": "cmon", "GALERA_LEASE_MEMBER": "node1", "GALERA_LEASE_HOOK": kind,
-            "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"), "GALERA_LEASE_RUNDIR": str(self.dir),
-            "GALERA_LEASE_STATEDIR": str(self.dir), "GALERA_LEASE_BUDGET_MS": "3000"}
+            "PATH": f"{bash}{self.dir}:/usr/bin:/bin",
+            "LANG": "C.UTF-8",
+            "TOOLS": str(self.dir),
+            "GALERA_LEASE_NAME": "cmon",
+            "GALERA_LEASE_MEMBER": "node1",
+            "GALERA_LEASE_HOOK": kind,
+            "GALERA_LEASE_LIBEXECDIR": str(BUILD / "sidecar/guardian"),
+            "GALERA_LEASE_RUNDIR": str(self.dir),
+            "GALERA_LEASE_STATEDIR": str(self.dir),
+            "GALERA_LEASE_BUDGET_MS": "3000",
+        }
         # kills what the hook runs, too
         command = ["timeout", "-s", "KILL", "20", *shell.split(), str(HOOK_DIR / self.name)]
-        done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False)
+        done = subprocess.run(
+            command,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
         return done.returncode, done.stdout.replace(str(self.conf), "CONF").replace(str(self.dir), "DIR")
 
     def is_running(self):
         """Whether the resource that promote starts is up."""
         if self.name == "process":
             return self.controller_is_running()
-        return "10.0.0.100/24" in self.addresses.read_text(
-        ) if self.name == "floating-ip" else self.server.read_text() == "ON 0\n"
+        return (
+            "10.0.0.100/24" in self.addresses.read_text()
+            if self.name == "floating-ip"
+            else self.server.read_text() == "ON 0\n"
+        )
 
     def controller_is_running(self):
         """Whether the recorded process is alive. If so, asserts that it got the expected arguments."""
@@ -110,8 +132,10 @@ class Host:
 
 
 VALID_CONFIG = {
-    "floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', "event-scheduler":
-    'SOCKET="DIR/mysqld.sock"\n', "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n'}
+    "floating-ip": 'ADDRESS="10.0.0.100/24"\nINTERFACE="eth0"\n',
+    "event-scheduler": 'SOCKET="DIR/mysqld.sock"\n',
+    "process": 'COMMAND="DIR/controller --in foreground"\nLOG="DIR/own.log"\n',
+}
 
 
 def make_host(directory, hook):
@@ -132,7 +156,11 @@ def parametrize_fixture(fixture, cases):
 def cases_of(forms, for_each_hook):
     """All hooks share the code that reads the file (hooks/conf.sh), so one hook is enough for most
     forms."""
-    return [(hook, form) for form in forms for hook in (VALID_CONFIG if form in for_each_hook else ["floating-ip"])]
+    return [
+        (hook, form)
+        for form in forms
+        for hook in (VALID_CONFIG if form in for_each_hook else ["floating-ip"])
+    ]
 
 
 @pytest.fixture
@@ -194,10 +222,14 @@ def test_equivalent_spelling_is_accepted(equivalent_host):
 
 UNREADABLE = {  # the variant, and the expected text in the last line of output
     "directory": ("directory", "CONF cannot be read: Is a directory"),
-    "utf16": (lambda t: t.encode("utf-16"), "CONF cannot be read: it is not plain text, but maybe UTF-16: "
-                                            "save it as UTF-8"),
-    "utf16_without_mark": (lambda t: t.encode("utf-16-be"),
-                           "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8"),
+    "utf16": (
+        lambda t: t.encode("utf-16"),
+        "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8",
+    ),
+    "utf16_without_mark": (
+        lambda t: t.encode("utf-16-be"),
+        "CONF cannot be read: it is not plain text, but maybe UTF-16: save it as UTF-8",
+    ),
     "quote_not_closed": (b'VALIDX="a\n', "CONF cannot be understood: line "),
     "if_not_closed": (b"VALIDif true; then\n", "CONF cannot be understood: line "),
     "typographic_quotes": (b"VALID(\n", "CONF cannot be understood: line "),
@@ -210,52 +242,89 @@ NOT_SET = ' (is its name misspelt, or is there a blank beside the "="?). '
 NO_ADDRESS = f'CONF: ADDRESS "" is not an IPv4 address with a prefix length, like 10.0.0.100/24{NOT_SET}'
 INVALID = {
     "floating-ip": {
-        "missing": (None, "CONF cannot be read: No such file or directory"), "empty": (b"", NO_ADDRESS),
-        "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "blanks":
-        (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS), "no_interface":
-        (b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n',
-         f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}'), "option_as_interface":
-        (b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n',
-         'CONF: INTERFACE "-all" is not a valid interface name'),}, "event-scheduler": {
-             "misspelt": (b'SOKET="DIR/mysqld.sock"\n',
-                          "CONF: line 1 seems meant for SOCKET, but does not set it"),
-             "misspelt_after_another": (b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
-                                        "CONF: line 2 seems meant for SOCKET, but does not set it"), "blanks":
-             (b'SOCKET = "DIR/mysqld.sock"\n', "CONF: line 1 seems meant for SOCKET, but does not set it"),
-             "lower_case": (b'socket="DIR/mysqld.sock"\n',
-                               "CONF: line 1 seems meant for SOCKET, but does not set it"), "empty":
-             (b'SOCKET=""\n', "CONF: SOCKET is empty"), "no_such_socket":
-             (b'SOCKET="/nowhere/mysqld.sok"\n',
-              "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
-              "it is misspelt, or its server has not run yet"),}, "process":
-    {
-        "missing": (None, "CONF cannot be read: No such file or directory"), "empty":
-        (b"", "CONF does not set COMMAND. "), "empty_value":
-        (b'\nCOMMAND=""\n', "CONF does not set COMMAND, although line 2 seems to try. "), "misspelt":
-        (b'# one\nCOMAND="/bin/sleep 600"\n', "CONF does not set COMMAND, although line 2 seems to try. "),
-        "blanks": (b'COMMAND = "/bin/sleep 600"\n',
-                   "CONF does not set COMMAND, although line 1 seems to try. "), "no_such_program":
-        (b'\nCOMMAND="/usr/sbin/cmmon --nodaemon"\n',
-         "CONF: line 2: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable. "),
-        "no_such_name": (b"COMMAND=cmmon\n",
-                         "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. "),
-        "not_executable": (b"COMMAND=/etc/passwd\n",
-                           "CONF: line 1: COMMAND: there is no program /etc/passwd, or"),
-        "directory_as_program": (b"COMMAND=/usr/sbin\n",
-                                   "CONF: line 1: COMMAND: there is no program /usr/sbin, or"),
-        "no_quotes_and_more":
-        (b"# one\nCOMMAND=env A=b /bin/sleep 1 & LOG=/dev/null\n",
-         "CONF cannot be understood: line 2: COMMAND: a value with blanks needs quotes around it. "),
-        "no_quotes_and_a_substitution":
-        (b"COMMAND=/bin/sleep $(echo 600)\n",
-         "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. "),
-        "cr_from_another_file":
-        (b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
-         "CONF: line 3: COMMAND contains a carriage return: "
-         "a file that CONF reads has Windows line endings. "
-         ),}}
+        "missing": (None, "CONF cannot be read: No such file or directory"),
+        "empty": (b"", NO_ADDRESS),
+        "misspelt": (b'ADRESS="10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
+        "blanks": (b'ADDRESS = "10.0.0.100/24"\nINTERFACE="eth0"\n', NO_ADDRESS),
+        "no_interface": (
+            b'ADDRESS="10.0.0.100/24"\nINTERFACE=""\n',
+            f'CONF: INTERFACE "" is not a valid interface name{NOT_SET}',
+        ),
+        "option_as_interface": (
+            b'ADDRESS="10.0.0.100/24"\nINTERFACE="-all"\n',
+            'CONF: INTERFACE "-all" is not a valid interface name',
+        ),
+    },
+    "event-scheduler": {
+        "misspelt": (
+            b'SOKET="DIR/mysqld.sock"\n',
+            "CONF: line 1 seems meant for SOCKET, but does not set it",
+        ),
+        "misspelt_after_another": (
+            b'DEFAULTS_FILE=/dev/null\nMYSQL_SOCK="DIR/mysqld.sock"\n',
+            "CONF: line 2 seems meant for SOCKET, but does not set it",
+        ),
+        "blanks": (
+            b'SOCKET = "DIR/mysqld.sock"\n',
+            "CONF: line 1 seems meant for SOCKET, but does not set it",
+        ),
+        "lower_case": (
+            b'socket="DIR/mysqld.sock"\n',
+            "CONF: line 1 seems meant for SOCKET, but does not set it",
+        ),
+        "empty": (b'SOCKET=""\n', "CONF: SOCKET is empty"),
+        "no_such_socket": (
+            b'SOCKET="/nowhere/mysqld.sok"\n',
+            "CONF: no server has ever answered at SOCKET /nowhere/mysqld.sok: "
+            "it is misspelt, or its server has not run yet",
+        ),
+    },
+    "process": {
+        "missing": (None, "CONF cannot be read: No such file or directory"),
+        "empty": (b"", "CONF does not set COMMAND. "),
+        "empty_value": (b'\nCOMMAND=""\n', "CONF does not set COMMAND, although line 2 seems to try. "),
+        "misspelt": (
+            b'# one\nCOMAND="/bin/sleep 600"\n',
+            "CONF does not set COMMAND, although line 2 seems to try. ",
+        ),
+        "blanks": (
+            b'COMMAND = "/bin/sleep 600"\n',
+            "CONF does not set COMMAND, although line 1 seems to try. ",
+        ),
+        "no_such_program": (
+            b'\nCOMMAND="/usr/sbin/cmmon --nodaemon"\n',
+            "CONF: line 2: COMMAND: there is no program /usr/sbin/cmmon, or it is not executable. ",
+        ),
+        "no_such_name": (
+            b"COMMAND=cmmon\n",
+            "CONF: line 1: COMMAND: there is no program cmmon, or it is not executable. ",
+        ),
+        "not_executable": (
+            b"COMMAND=/etc/passwd\n",
+            "CONF: line 1: COMMAND: there is no program /etc/passwd, or",
+        ),
+        "directory_as_program": (
+            b"COMMAND=/usr/sbin\n",
+            "CONF: line 1: COMMAND: there is no program /usr/sbin, or",
+        ),
+        "no_quotes_and_more": (
+            b"# one\nCOMMAND=env A=b /bin/sleep 1 & LOG=/dev/null\n",
+            "CONF cannot be understood: line 2: COMMAND: a value with blanks needs quotes around it. ",
+        ),
+        "no_quotes_and_a_substitution": (
+            b"COMMAND=/bin/sleep $(echo 600)\n",
+            "CONF cannot be understood: line 1: COMMAND: a value with blanks needs quotes around it. ",
+        ),
+        "cr_from_another_file": (
+            b"\nX=$(printf '600\\r')\nCOMMAND=\"/bin/sleep $X\"\n",
+            "CONF: line 3: COMMAND contains a carriage return: "
+            "a file that CONF reads has Windows line endings. ",
+        ),
+    },
+}
 BROKEN_FILES = cases_of(UNREADABLE, ["directory", "exits"]) + [
-    (hook, form) for hook in VALID_CONFIG for form in INVALID[hook]]
+    (hook, form) for hook in VALID_CONFIG for form in INVALID[hook]
+]
 
 
 @pytest.fixture
@@ -283,14 +352,21 @@ def test_broken_file_starts_nothing_and_never_reports_stopped(broken_host):
     assert not broken_host.is_running() and broken_host.addresses.read_text() == ""
 
 
-@parametrize_fixture("broken_host", [
-    case for case in BROKEN_FILES
-    if case[1] in ["missing", "misspelt", "directory", "quote_not_closed", "unset_variable", "exits"]])
+@parametrize_fixture(
+    "broken_host",
+    [
+        case
+        for case in BROKEN_FILES
+        if case[1] in ["missing", "misspelt", "directory", "quote_not_closed", "unset_variable", "exits"]
+    ],
+)
 def test_controller_is_stopped_although_its_file_broke(broken_host):
     """The state that promote stored is enough to find and stop the controller. Then the lease can be
     released."""
     stop, shell = ("fence", BASH) if broken_host.name == "event-scheduler" else ("demote", DASH)
-    expected = broken_host.expected if broken_host.name != "process" else ""  # process stops without a configuration
+    expected = (
+        broken_host.expected if broken_host.name != "process" else ""
+    )  # process stops without a configuration
     broken_host.conf.write_text(broken_host.config_text)
     assert broken_host.run("promote") == (0, "")
     write_variant(broken_host, broken_host.variant)
@@ -317,8 +393,11 @@ MISREAD = {  # the hook, a line after its valid file, and the error of check-con
     "blanks_and_a_login": ("event-scheduler", "DEFAULTS_FILE = DIR/my.cnf", BLANKS),
     "log_empty": ("process", "LOG=", "LOG is empty: name a file, or /dev/null"),
     "log_is_a_directory": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
-    "log_in_missing_directory": ("process", "LOG=DIR/no/log", "LOG: the folder of DIR/no/log: No such file or "
-                                                          "directory"),
+    "log_in_missing_directory": (
+        "process",
+        "LOG=DIR/no/log",
+        "LOG: the folder of DIR/no/log: No such file or directory",
+    ),
     "in_a_comment": ("process", 'LOG="DIR/voilà" # “the”\u00a0LOG=', None),
 }
 
@@ -330,8 +409,9 @@ def test_line_that_the_shell_misreads_is_refused(tmp_path, form):
         host.conf.write_bytes((host.config_text + line.replace("DIR", str(tmp_path))).encode())
         code, message = host.run("check-config")
         number = len(host.config_text.splitlines()) + 1
-        assert (code, message.splitlines()[-1:]) == ((1, [f"CONF: line {number}: {expected}"]) if expected else
-                                                  (0, []))
+        assert (code, message.splitlines()[-1:]) == (
+            (1, [f"CONF: line {number}: {expected}"]) if expected else (0, [])
+        )
 
 
 COMMANDS = {
@@ -344,10 +424,10 @@ COMMANDS = {
     # Valid shell syntax has the same meaning as in the shell.
     "two_on_a_line": b'LOG=/nowhere/log\nCOMMAND=DIR/controller\\ --in\\ foreground LOG="DIR/own log"\n',
     "a_default": b"COMMAND=${CMD:-DIR/controller --in foreground}\n",
-    "a_substitution": b"COMMAND=\"DIR/controller $(echo \"--in foreground\")\"; LOG=/dev/null\n",
+    "a_substitution": b'COMMAND="DIR/controller $(echo "--in foreground")"; LOG=/dev/null\n',
     "two_lines": b'COMMAND="DIR/controller \\\n  --in foreground"  # it\'s the one\n',
-    "ulimit_and_include":
-    b'. /etc/os-release\nulimit -n 100 && COMMAND="DIR/controller --in foreground"\n',}
+    "ulimit_and_include": b'. /etc/os-release\nulimit -n 100 && COMMAND="DIR/controller --in foreground"\n',
+}
 
 
 @pytest.mark.parametrize("form", COMMANDS)
@@ -387,7 +467,9 @@ def test_last_output_of_dead_controller_is_logged_once(tmp_path):
         while (result := host.run("check")) == (RUNNING, ""):
             assert time.monotonic() < until
         assert result == (
-            STOPPED, "the controller has ended. The last line in DIR/controller.log: the password is wrong\n")
+            STOPPED,
+            "the controller has ended. The last line in DIR/controller.log: the password is wrong\n",
+        )
         assert host.run("check") == (STOPPED, "")
         for stop in ("demote", "fence"):
             host.conf.write_text(host.config_text)
@@ -398,9 +480,26 @@ def test_last_output_of_dead_controller_is_logged_once(tmp_path):
 
 
 ADDRESSES = [
-    "10.0.0.070/24", "010.0.0.1", "10.0.0.00", "10.0.0.100/024", "10.0.0.256", "10.0.0.1000", "10.0.0.100/33",
-    "10.0.0.100/", "/24", "10.0.0", "10.0.0.1.2", "10.0.0.1.", "10..0.1", "10.0.0.1/24/", "10.0/0.1/24",
-    "fd00::1/64", "10.0.0.100 ", "vip", "10.0.0.*"]
+    "10.0.0.070/24",
+    "010.0.0.1",
+    "10.0.0.00",
+    "10.0.0.100/024",
+    "10.0.0.256",
+    "10.0.0.1000",
+    "10.0.0.100/33",
+    "10.0.0.100/",
+    "/24",
+    "10.0.0",
+    "10.0.0.1.2",
+    "10.0.0.1.",
+    "10..0.1",
+    "10.0.0.1/24/",
+    "10.0/0.1/24",
+    "fd00::1/64",
+    "10.0.0.100 ",
+    "vip",
+    "10.0.0.*",
+]
 
 
 @pytest.mark.parametrize("address", ADDRESSES)
@@ -409,7 +508,9 @@ def test_invalid_address_is_refused(tmp_path, address):
     host.conf.write_text(f'ADDRESS="{address}"\nINTERFACE=eth0\n')
     zero = ": a number may not begin with 0" if address in ADDRESSES[:4] else ""
     shown = address if "/" in address else f"{address}/32"
-    message = f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
+    message = (
+        f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
+    )
     assert host.run("promote") == (1, f"{message}{STARTS_NOTHING}\n")
     assert host.run("check") == (1, f"{message}{STATE_UNKNOWN} this host has the address\n")
 
@@ -422,6 +523,7 @@ def test_valid_address_is_accepted(tmp_path, address):
 
 
 # ---- a server that is down or has changed
+
 
 @pytest.fixture
 def scheduler_host(tmp_path):
@@ -444,8 +546,10 @@ def test_scheduler_is_stopped_although_new_login_fails(scheduler_host):
     assert scheduler_host.run("promote") == (0, "")
     scheduler_host.conf.write_text(f'SOCKET="{scheduler_host.server}"\nDEFAULTS_FILE=/nowhere\n')
     code, message = scheduler_host.run("check")
-    assert (code == RUNNING
-            and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in message)
+    assert (
+        code == RUNNING
+        and "with DEFAULTS_FILE /nowhere the server says: Could not open required defaults file" in message
+    )
     assert scheduler_host.run("demote")[0] == 0 and scheduler_host.server.read_text() == "OFF 0\n"
     assert scheduler_host.run("check")[0] == STOPPED
     assert scheduler_host.run("promote")[0] == 1 and scheduler_host.server.read_text() == "OFF 0\n"
@@ -473,6 +577,8 @@ def test_refused_login_at_new_server_is_not_stopped(scheduler_host):
     assert scheduler_host.run("check") == (STOPPED, "")
     (scheduler_host.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
     scheduler_host.conf.write_text(f'SOCKET="{scheduler_host.dir}/second.sock"\n')
-    assert scheduler_host.run("check") == (1,
-                                   "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
-                                   "So the hook cannot tell whether events run here (CONF)\n")
+    assert scheduler_host.run("check") == (
+        1,
+        "the server at DIR/second.sock says: ERROR 1045 (28000): Access denied. "
+        "So the hook cannot tell whether events run here (CONF)\n",
+    )

@@ -1,4 +1,5 @@
 """The HTTP process: its privileges and its life cycle. No database is needed."""
+
 import ctypes
 import http.client
 import os
@@ -52,15 +53,21 @@ class Sidecar:
 
     def start(self, *prefix, extra_config="", user=0):
         (self.dir / "conf").write_text(
-            VALID_CONFIG.replace(str(HOOK_DIR), str(self.dir)) + extra_config +
-            f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
-            f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n')
+            VALID_CONFIG.replace(str(HOOK_DIR), str(self.dir))
+            + extra_config
+            + f'state_dir = "{self.dir}/state"; run_dir = "{self.dir}/run"; libexec_dir = "{self.dir}";\n'
+            f'cgroup = "off"; password_file = "{self.dir}/password"; http_listen = "127.0.0.1:80";\n'
+        )
         for path in (self.dir, *self.dir.iterdir()):
             os.chown(path, user, user)
         with open(self.dir / "log", "w") as log, open(self.dir / "password") as inherited:
             self.process = subprocess.Popen(
-                [*prefix, self.dir / "galera-lease", "run", "--config", self.dir / "conf"], stderr=log,
-                stdin=subprocess.DEVNULL, pass_fds=[inherited.fileno()], env=os.environ | {"PWD2": SECRET})
+                [*prefix, self.dir / "galera-lease", "run", "--config", self.dir / "conf"],
+                stderr=log,
+                stdin=subprocess.DEVNULL,
+                pass_fds=[inherited.fileno()],
+                env=os.environ | {"PWD2": SECRET},
+            )
         return self
 
     def issue(self, name):
@@ -86,10 +93,15 @@ class Sidecar:
 
     def child(self, other_than=None):
         """The pid of the HTTP process, once it answers."""
+
         def find_pid():
-            output = subprocess.run(["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
-                                  capture_output=True, text=True).stdout.split()
+            output = subprocess.run(
+                ["pgrep", "-P", str(self.process.pid), "-xf", "galera-lease-http"],
+                capture_output=True,
+                text=True,
+            ).stdout.split()
             return output and int(output[0]) != other_than and self.get("/leader") and int(output[0])
+
         return wait_for("the HTTP process", find_pid)
 
     def end(self):
@@ -143,8 +155,15 @@ def test_dedicated_account_is_preferred(sidecar):
 
 
 def test_unprivileged_sidecar_confines_http_process(sidecar):
-    sidecar.start("setpriv", f"--reuid={OTHER}", f"--regid={OTHER}", "--clear-groups",
-                  "--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service", user=OTHER)
+    sidecar.start(
+        "setpriv",
+        f"--reuid={OTHER}",
+        f"--regid={OTHER}",
+        "--clear-groups",
+        "--inh-caps=+net_bind_service",
+        "--ambient-caps=+net_bind_service",
+        user=OTHER,
+    )
     assert_confined(sidecar.child(), OTHER)
 
 
@@ -158,11 +177,14 @@ def test_http_process_inherits_nothing(sidecar):
     os.kill(pid, signal.SIGSTOP)  # or it may close a connection during the check
     wait_for("its stop", lambda: status(pid)["State"][0] == "T")
     open_files = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
-    assert {name for name in open_files if not name.startswith(("anon_inode:[event", "socket:"))} == {"/dev/null"}
+    assert {name for name in open_files if not name.startswith(("anon_inode:[event", "socket:"))} == {
+        "/dev/null"
+    }
     assert SECRET.encode() not in pathlib.Path(f"/proc/{pid}/environ").read_bytes()
     # "mw": it could make the mapping writable.
-    shared = re.findall(r"memfd:galera-lease-(\w+).*?VmFlags:([^\n]*)",
-                        pathlib.Path(f"/proc/{pid}/smaps").read_text(), re.S)
+    shared = re.findall(
+        r"memfd:galera-lease-(\w+).*?VmFlags:([^\n]*)", pathlib.Path(f"/proc/{pid}/smaps").read_text(), re.S
+    )
     assert sorted(name for name, _ in shared) == ["board", "page"]
     assert not any({"wr", "mw"} & set(flags.split()) for _, flags in shared)
 
@@ -194,8 +216,11 @@ def test_stopped_sidecar_is_reported(sidecar):
     wait_for("the hang in /health", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
 
 
-@pytest.mark.parametrize("reports", [[b"short"], [bytes(9)], [b"\xff" * 8], [bytes(8)] * 100],
-                         ids=["short", "long", "unknown", "too-many"])
+@pytest.mark.parametrize(
+    "reports",
+    [[b"short"], [bytes(9)], [b"\xff" * 8], [bytes(8)] * 100],
+    ids=["short", "long", "unknown", "too-many"],
+)
 def test_malformed_report_ends_only_the_http_process(sidecar, reports):
     pid = sidecar.start().child()
     pidfd = os.pidfd_open(pid)

@@ -1,5 +1,6 @@
 """Problems that stop a sidecar from starting, or its guardian from running. Each is reported once, with the
 path and a hint."""
+
 import os
 import re
 import shutil
@@ -22,8 +23,8 @@ def sidecar(tmp_path):
     shutil.copy(BUILD / "sidecar/guardian/galera-lease-process", libexec)
     config = tmp_path / "x.conf"
     config.write_text(
-        VALID_CONFIG +
-        f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = '
+        VALID_CONFIG
+        + f'state_dir = "{tmp_path}/state"; run_dir = "{tmp_path}/run"; cgroup = "off"; libexec_dir = '
         f'"{libexec}";\n'
     )
     return config, libexec
@@ -42,15 +43,22 @@ def small_run_dir(sidecar):
 
 def start_errors(config):
     """The log, without times, of a sidecar that refuses to start because of a configuration error."""
-    done = subprocess.run([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=20)
+    done = subprocess.run(
+        [BINARY, "run", "--config", str(config)],
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=20,
+    )
     assert done.returncode == 2, done.stderr
     return [re.sub(r"^ts=\S+ ", "", line) for line in done.stderr.splitlines() if "level=error" in line]
 
 
 def missing_program_line(path, error):
-    return (f'level=error event=libexec lease=a path={path} error="{error}" '
-            'msg="The sidecar cannot start without this program" hint="Install it again, or fix libexec_dir"')
+    return (
+        f'level=error event=libexec lease=a path={path} error="{error}" '
+        'msg="The sidecar cannot start without this program" hint="Install it again, or fix libexec_dir"'
+    )
 
 
 @pytest.mark.parametrize("name", [GUARDIAN, LAUNCHER])
@@ -65,7 +73,8 @@ def test_wrong_libexec_dir_prevents_the_start(sidecar):
     config, libexec = sidecar
     libexec.rename(libexec.parent / "elsewhere")
     assert start_errors(config) == [
-        missing_program_line(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)]
+        missing_program_line(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)
+    ]
 
 
 def test_non_executable_helper_prevents_the_start(sidecar):
@@ -74,16 +83,21 @@ def test_non_executable_helper_prevents_the_start(sidecar):
     assert start_errors(config) == [missing_program_line(libexec / GUARDIAN, "Permission denied")]
 
 
-@pytest.mark.parametrize("text, expected", [
-    ("#!/bin/sh\nexit 7\n", 'status="exit 7" msg="The guardian ended'),
-    ("#!/bin/sh\nkill -9 $$\n", 'status="signal 9" msg="The guardian ended'),
-    ("#!/nonexistent\n", 'error="No such file or directory" msg="Cannot start the guardian')])
+@pytest.mark.parametrize(
+    "text, expected",
+    [
+        ("#!/bin/sh\nexit 7\n", 'status="exit 7" msg="The guardian ended'),
+        ("#!/bin/sh\nkill -9 $$\n", 'status="signal 9" msg="The guardian ended'),
+        ("#!/nonexistent\n", 'error="No such file or directory" msg="Cannot start the guardian'),
+    ],
+)
 def test_crashing_guardian_does_not_flood_the_log(sidecar, text, expected):
     """It is started ten times a second, and the log stays readable."""
     config, libexec = sidecar
     (libexec / GUARDIAN).write_text(text)
-    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
-                               stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
+    )
     time.sleep(2)
     process.kill()
     lines = [line for line in process.communicate()[1].splitlines() if "event=guardian" in line]
@@ -96,8 +110,9 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
     sidecar that may be the leader."""
     config, directory = sidecar[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
-    process = subprocess.Popen([BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL,
-                               stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
+    )
     try:
         while not (directory / "status.json").exists():
             time.sleep(0.01)
@@ -108,17 +123,25 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
         code, _, output = run("status", "--config", str(config))
         assert code == 1 and f"run_dir {directory} is full" in output and "hangs" not in output, output
         checked = run("check", "--json", "--config", str(config))[1]
-        assert ("run_dir is full" in checked and "free some space there" in checked
-                and "restart it" not in checked), checked
+        assert (
+            "run_dir is full" in checked
+            and "free some space there" in checked
+            and "restart it" not in checked
+        ), checked
         (directory / "controller.log").write_bytes(b"")
         time.sleep(2)
         assert run("status", "--config", str(config))[0] == 0
     finally:
         process.terminate()
         lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=status " in line]
-    assert len(lines) == 1 and "level=warning" in lines[0] and f"path={directory}/status.json" in lines[0], lines
-    assert "No space left" in lines[0] and "The lease is not affected" in lines[
-        0] and "Free some space in run_dir" in lines[0], lines
+    assert len(lines) == 1 and "level=warning" in lines[0] and f"path={directory}/status.json" in lines[0], (
+        lines
+    )
+    assert (
+        "No space left" in lines[0]
+        and "The lease is not affected" in lines[0]
+        and "Free some space in run_dir" in lines[0]
+    ), lines
 
 
 @needs_root
@@ -127,19 +150,29 @@ def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
             log.write(b"x" * 4096)
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
-                               stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(sidecar[0])],
+        stdin=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     time.sleep(2)
     assert process.poll() is None, process.communicate()[1]
     process.terminate()
     output = process.communicate(timeout=20)[1]
-    assert f'path={small_run_dir}/owner error="No space left on device"' in output and "event=end" in output, output
+    assert (
+        f'path={small_run_dir}/owner error="No space left on device"' in output and "event=end" in output
+    ), output
 
 
 def test_unwritten_history_is_counted_at_exit(sidecar):
     """The sidecar exits without waiting for the unreachable database."""
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
-                               stderr=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(sidecar[0])],
+        stdin=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     for line in process.stderr:
         if "event=stopped " in line:
             break
@@ -149,8 +182,8 @@ def test_unwritten_history_is_counted_at_exit(sidecar):
     lines = [line for line in process.communicate(timeout=20)[1].splitlines() if "event=history " in line]
     assert time.monotonic() - started < 1.5
     assert len(lines) == 1 and re.search(
-        'level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ',
-        lines[0]), lines
+        'level=warning event=history lease=a dropped=[1-9][0-9]* msg="The sidecar ends before ', lines[0]
+    ), lines
 
 
 def test_trace_overwrites_no_other_file(sidecar):
@@ -171,9 +204,11 @@ def test_full_trace_disk_does_not_prevent_the_start(sidecar):
     subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", str(directory)], check=True)
     try:
         process = subprocess.Popen(
-            [BINARY, "run", "--config",
-             str(config), "--trace", str(directory / "trace")], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
-            text=True)
+            [BINARY, "run", "--config", str(config), "--trace", str(directory / "trace")],
+            stdin=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         output = []
         for line in process.stderr:
             output.append(line)
@@ -183,19 +218,26 @@ def test_full_trace_disk_does_not_prevent_the_start(sidecar):
     finally:
         subprocess.run(["umount", str(directory)], check=True)
     (trace,) = [line for line in output if "event=trace " in line]
-    assert ('error="No space left on device" msg="Cannot write the trace. The lease is not affected"'
-            in trace), trace
+    assert (
+        'error="No space left on device" msg="Cannot write the trace. The lease is not affected"' in trace
+    ), trace
 
 
 def test_exit_runs_no_exit_handlers(sidecar):
     """A hanging thread is left running, so exit handlers must not free what it uses."""
     environment = os.environ | {
-        "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"), "ASAN_OPTIONS":
-        os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"),
+        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
+    }
     done = subprocess.run([BINARY, "version"], capture_output=True, text=True, env=environment, timeout=20)
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
-    process = subprocess.Popen([BINARY, "run", "--config", str(sidecar[0])], stdin=subprocess.DEVNULL,
-                               stderr=subprocess.PIPE, text=True, env=environment)
+    process = subprocess.Popen(
+        [BINARY, "run", "--config", str(sidecar[0])],
+        stdin=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=environment,
+    )
     output = ""
     for line in process.stderr:
         output += line

@@ -1,4 +1,5 @@
 """The version of a build and of its package, and the order in which dpkg puts them."""
+
 import json
 import pathlib
 import re
@@ -76,10 +77,13 @@ def test_shallow_clone_warns(clone, tmp_path):
     assert done.stdout.startswith("1.2.3+git0.") and "git fetch --unshallow" in done.stderr
 
 
-@pytest.mark.parametrize("name, releases, suffixes", [
-    ("debian", ["11", "12", "13", ""], ["deb11u1", "deb12u1", "deb13u1", "unstable"]),
-    ("ubuntu", ["22.04", "24.04"], ["ubuntu22.04.1", "ubuntu24.04.1"]),
-])
+@pytest.mark.parametrize(
+    "name, releases, suffixes",
+    [
+        ("debian", ["11", "12", "13", ""], ["deb11u1", "deb12u1", "deb13u1", "unstable"]),
+        ("ubuntu", ["22.04", "24.04"], ["ubuntu22.04.1", "ubuntu24.04.1"]),
+    ],
+)
 def test_package_names_its_distribution(tmp_path, name, releases, suffixes):
     tree = make_source_tree(tmp_path)
     versions = [package_version(tree, f'ID={name}\nVERSION_ID="{release}"\n') for release in releases]

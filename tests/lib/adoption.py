@@ -1,4 +1,5 @@
 """A controller that runs without a lease, and asks to be adopted."""
+
 import os
 import pathlib
 import subprocess

@@ -1,5 +1,6 @@
 """Prints every ARP announcement (sender and target are one address) that reaches this host: kind, address,
 MAC."""
+
 import socket
 
 ETH_P_ARP = 0x0806

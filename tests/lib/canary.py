@@ -2,6 +2,7 @@
 loop: it sleeps briefly, replaces a small file, and starts a program without waiting. Its longest round shows
 how long any process may be delayed here. Like the sidecar, it does not count the time that it waited for a
 CPU."""
+
 import os
 import pathlib
 import subprocess
@@ -27,8 +28,9 @@ class Canary:
     def __init__(self, directory):
         self.started, self.pressure_at_start = time.monotonic(), pressure()
         self.file = pathlib.Path(directory) / "canary"
-        self.process = subprocess.Popen([sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE)
+        self.process = subprocess.Popen(
+            [sys.executable, __file__, str(self.file)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
 
     def stop(self):
         """Stops the canary and returns its longest round in seconds. Returns infinity if a sabotaged test has

@@ -1,4 +1,5 @@
 """Temporary certificates and their authority, created with the openssl command."""
+
 import datetime
 import subprocess
 
@@ -26,15 +27,44 @@ class Authority:
         directory.mkdir(mode=0o755, exist_ok=True)
         self.key = directory / f"{name}.key"
         self.certificate = directory / f"{name}.pem"
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
-                "-days", days, "-keyout", self.key, "-out", self.certificate,
-                "-addext", "keyUsage=critical,keyCertSign", "-subj", f"/CN=galera-lease test {name}")
+        openssl(
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-days",
+            days,
+            "-keyout",
+            self.key,
+            "-out",
+            self.certificate,
+            "-addext",
+            "keyUsage=critical,keyCertSign",
+            "-subj",
+            f"/CN=galera-lease test {name}",
+        )
 
     def issue(self, certificate, key, subject, address=None, days=365):
         """Writes both files. With days < 0, the certificate has expired."""
         request = self.dir / "request"
-        openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
-                "-keyout", key, "-out", request, "-subj", f"/CN={subject}")
+        openssl(
+            "req",
+            "-new",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-keyout",
+            key,
+            "-out",
+            request,
+            "-subj",
+            f"/CN={subject}",
+        )
         extensions = self.dir / "extensions"
         extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
         # Only this openssl command can make an expired certificate in every version.
@@ -42,8 +72,27 @@ class Authority:
         signing.write_text(SIGNING.format(self.dir))
         (self.dir / "index").touch()
         now = datetime.datetime.now(datetime.timezone.utc)
-        begins, ends = (f"{now + datetime.timedelta(days=d):%Y%m%d%H%M%SZ}"
-                        for d in (min(days - 1, -1), days))
-        openssl("ca", "-batch", "-notext", "-config", signing, "-cert", self.certificate, "-keyfile",
-                self.key, "-startdate", begins, "-enddate", ends, "-extfile", extensions, "-in", request,
-                "-out", certificate)
+        begins, ends = (
+            f"{now + datetime.timedelta(days=d):%Y%m%d%H%M%SZ}" for d in (min(days - 1, -1), days)
+        )
+        openssl(
+            "ca",
+            "-batch",
+            "-notext",
+            "-config",
+            signing,
+            "-cert",
+            self.certificate,
+            "-keyfile",
+            self.key,
+            "-startdate",
+            begins,
+            "-enddate",
+            ends,
+            "-extfile",
+            extensions,
+            "-in",
+            request,
+            "-out",
+            certificate,
+        )

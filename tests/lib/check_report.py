@@ -1,4 +1,5 @@
 """The result of `galera-lease check --json`."""
+
 import json
 
 
@@ -13,8 +14,14 @@ class CheckReport:
         self.code, self.findings, self.text = done.returncode, answer["findings"], done.stdout
 
     def has_finding(self, level, topic, text, where="", fix=""):
-        return any(f["level"] == level and f["topic"] == topic and text in f["text"] and where in f["where"]
-                   and fix in f["fix"] for f in self.findings)
+        return any(
+            f["level"] == level
+            and f["topic"] == topic
+            and text in f["text"]
+            and where in f["where"]
+            and fix in f["fix"]
+            for f in self.findings
+        )
 
     def problems(self):
         return [f for f in self.findings if f["level"] in ("WARN", "FAIL")]

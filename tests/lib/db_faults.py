@@ -1,4 +1,5 @@
 """Faults inside the database, and a probe for their effect on other writers."""
+
 import contextlib
 import threading
 import time
@@ -8,12 +9,28 @@ import pymysql
 from sidecars import wait_for
 from sql_session import Session
 
-CREATE_BRAKE = ("CREATE DATABASE IF NOT EXISTS app",
-                "CREATE TABLE IF NOT EXISTS app.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB")
-DDL_COMMANDS = ("create_db", "create_table", "create_user", "create_role", "create_view", "create_function",
-                "create_procedure", "create_trigger", "alter_user", "grant", "grant_role")
-DDL_COUNT = ("SELECT SUM(variable_value) FROM information_schema.global_status "
-             "WHERE variable_name IN ({})".format(", ".join(f"'Com_{name}'" for name in DDL_COMMANDS)))
+CREATE_BRAKE = (
+    "CREATE DATABASE IF NOT EXISTS app",
+    "CREATE TABLE IF NOT EXISTS app.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB",
+)
+DDL_COMMANDS = (
+    "create_db",
+    "create_table",
+    "create_user",
+    "create_role",
+    "create_view",
+    "create_function",
+    "create_procedure",
+    "create_trigger",
+    "alter_user",
+    "grant",
+    "grant_role",
+)
+DDL_COUNT = (
+    "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
+        ", ".join(f"'Com_{name}'" for name in DDL_COMMANDS)
+    )
+)
 
 
 def create_brake(node):
@@ -27,17 +44,27 @@ def applier_held(lab, index):
     """Blocks the node's only applier with a table lock. Commits of other nodes are ordered, but not applied
     there."""
     node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
-    waiting = ("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
-               "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'")
+    waiting = (
+        "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
+        "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'"
+    )
     # Apply the pending write sets first: DDL in the applier would break the lock.
-    assert brake("SET wsrep_sync_wait = 1", "SELECT COUNT(*) FROM app.brake", "SET wsrep_sync_wait = 0",
-                 "LOCK TABLES app.brake WRITE") == ()
+    assert (
+        brake(
+            "SET wsrep_sync_wait = 1",
+            "SELECT COUNT(*) FROM app.brake",
+            "SET wsrep_sync_wait = 0",
+            "LOCK TABLES app.brake WRITE",
+        )
+        == ()
+    )
     try:
         other.query("INSERT INTO app.brake VALUES ()")
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
-        assert node.query(waiting,
-                          ())[0][0] == 1, "the applier was not held all the time: this test has shown nothing"
+        assert node.query(waiting, ())[0][0] == 1, (
+            "the applier was not held all the time: this test has shown nothing"
+        )
     finally:
         brake.connection.close()
 
@@ -63,8 +90,10 @@ def kill_sessions(nodes):
 @contextlib.contextmanager
 def update_trigger(group, table, condition, action):
     """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
-    group.lab.nodes[0].query(f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} "
-                             f"FOR EACH ROW IF {condition} THEN {action}; END IF")
+    group.lab.nodes[0].query(
+        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} "
+        f"FOR EACH ROW IF {condition} THEN {action}; END IF"
+    )
     try:
         yield
     finally:

@@ -1,4 +1,5 @@
 """Full disks, and edited state files."""
+
 import os
 import re
 import subprocess
@@ -24,13 +25,13 @@ def fill_disk(directory):
 
 def with_checksum(text):
     """Appends the checksum line to a state file's text."""
-    total = 0xcbf29ce484222325
+    total = 0xCBF29CE484222325
     for byte in text.encode():
-        total = (total ^ byte) * 0x100000001b3 % 2 ** 64
+        total = (total ^ byte) * 0x100000001B3 % 2**64
     return f"{text}sum {total:016x}\n"
 
 
 def change_boot_id(file):
     """Makes a state file look as after a reboot: its deadline belongs to another boot's clock."""
     text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
-    file.write_text(with_checksum(text[:text.index("sum ")]))
+    file.write_text(with_checksum(text[: text.index("sum ")]))

@@ -1,10 +1,30 @@
 """Merges the logs of a group into one sequence of events, and compares them with the history."""
+
 import re
 
 ROLES = {"promoting": "promoting", "leader": "leading", "demoting": "demoting", "fenced": "fenced"}
-EVENTS = ("acquired", "released", "stopped", "lost", "rogue", "regression", "no-row", "unstopped", "double",
-          "hold", "unhold", "fenced", "starting", "started", "start-timeout", "crashed", "not-adopted",
-          "stalled", "stall-ended", "stall-timeout")
+EVENTS = (
+    "acquired",
+    "released",
+    "stopped",
+    "lost",
+    "rogue",
+    "regression",
+    "no-row",
+    "unstopped",
+    "double",
+    "hold",
+    "unhold",
+    "fenced",
+    "starting",
+    "started",
+    "start-timeout",
+    "crashed",
+    "not-adopted",
+    "stalled",
+    "stall-ended",
+    "stall-timeout",
+)
 LINE = re.compile(r"^ts=(\S+) level=\w+ event=(\S+) (.*)$")
 
 
@@ -34,20 +54,29 @@ def log_events(member):
 
 def merged_events(group):
     """The events of all members, sorted by time, in the form "m1 leading free 1"."""
-    lines = [(at, m.name, what, reason, epoch) for m in group.members
-             for at, what, reason, epoch, _ in log_events(m)]
-    return [f"{name} {what} {reason} {epoch}"
-            for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])]
+    lines = [
+        (at, m.name, what, reason, epoch)
+        for m in group.members
+        for at, what, reason, epoch, _ in log_events(m)
+    ]
+    return [
+        f"{name} {what} {reason} {epoch}"
+        for _, name, what, reason, epoch in sorted(lines, key=lambda entry: entry[0])
+    ]
 
 
 def history_events(group):
     """The history events of each sidecar run, in that run's order: (member, [(what, reason)])."""
     node = group.lab.nodes[0]
-    if not node.causal("SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' "
-                       "AND table_name = 'event'"):
+    if not node.causal(
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name = 'event'"
+    ):
         return []  # this test has its own server, and no earlier test has used the cluster
-    rows = node.causal("SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s "
-                       "AND origin IS NOT NULL ORDER BY origin, number", (group.lease,))
+    rows = node.causal(
+        "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s "
+        "AND origin IS NOT NULL ORDER BY origin, number",
+        (group.lease,),
+    )
     by_run = {}
     for origin, member, what, reason in rows:
         by_run.setdefault((origin, member), []).append((what, reason))
@@ -62,10 +91,14 @@ def first_missing(sequence, lines):
         who, *expected = part.split()
         for line in rest:
             name, *fields = line.split(" ")
-            member_matches = who == "*" or (names[who] == name if who in names
-                                            else name not in names.values())
-            if (member_matches and len(fields) == len(expected)
-                    and all(w in ("*", s) for w, s in zip(expected, fields))):
+            member_matches = who == "*" or (
+                names[who] == name if who in names else name not in names.values()
+            )
+            if (
+                member_matches
+                and len(fields) == len(expected)
+                and all(w in ("*", s) for w, s in zip(expected, fields))
+            ):
                 if who != "*":
                     names[who] = name
                 break
@@ -90,7 +123,8 @@ def contradictions(group):
     for member in group.members:
         if member.log.exists():  # else it logs elsewhere
             logs.setdefault(member.name, []).append(
-                [(what, reason) for _, what, reason, _, in_history in log_events(member) if in_history])
+                [(what, reason) for _, what, reason, _, in_history in log_events(member) if in_history]
+            )
     found = []
     for member, events in history_events(group):
         first = [first_unlogged(events, log) for log in logs.get(member, [])]

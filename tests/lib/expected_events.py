@@ -4,11 +4,22 @@ A sequence is a text of steps, "MEMBER EVENT REASON EPOCH; ...". Other events ma
 member that matches the first step with an L, O is another member, and "*" matches anything. A test can expect
 several parallel sequences: a new leader may take the lease before the old leader's release is confirmed.
 """
+
 import pytest
 
 # Each test in these modules must name its events.
-FAULT_MODULES = ("test_sidecar", "test_cluster", "test_faults", "test_manual_edits", "test_disk",
-                 "test_roles", "test_endpoints", "test_history", "test_hold", "test_eligibility")
+FAULT_MODULES = (
+    "test_sidecar",
+    "test_cluster",
+    "test_faults",
+    "test_manual_edits",
+    "test_disk",
+    "test_roles",
+    "test_endpoints",
+    "test_history",
+    "test_hold",
+    "test_eligibility",
+)
 
 LEADS = "L acquired free 1; L promoting free 1; L leading free 1"
 UNDISTURBED = LEADS + "; L demoting shutdown *"

@@ -1,4 +1,5 @@
 """MariaDB servers beside the lab's cluster: one without Galera, or a cluster of one node."""
+
 import pathlib
 import shutil
 import signal
@@ -11,10 +12,16 @@ import pytest
 from lab import sh
 from sidecars import wait_for
 
-GALERA = ("--wsrep-on=ON", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--wsrep-new-cluster",
-          "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW",
-          "--innodb-autoinc-lock-mode=2", "--wsrep-node-address=127.0.0.1",
-          "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
+GALERA = (
+    "--wsrep-on=ON",
+    "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+    "--wsrep-new-cluster",
+    "--wsrep-cluster-address=gcomm://",
+    "--binlog-format=ROW",
+    "--innodb-autoinc-lock-mode=2",
+    "--wsrep-node-address=127.0.0.1",
+    "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681",
+)
 PASSWORD = "Gl-0a1b2c3d4e5f"  # has every character class that password plugins require
 
 
@@ -31,11 +38,26 @@ class ExtraServer:
 
     def start(self, *extra):
         self.process = subprocess.Popen(
-            [*self.node.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
-             f"--tmpdir={self.dir}", f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
-             f"--log-error={self.dir}/error.log", "--skip-networking", "--innodb-buffer-pool-size=32M",
-             "--innodb-log-file-size=16M", *extra], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL, start_new_session=True)
+            [
+                *self.node.inside(),
+                "mariadbd",
+                "--no-defaults",
+                "--user=mysql",
+                f"--datadir={self.dir}/data",
+                f"--tmpdir={self.dir}",
+                f"--socket={self.socket}",
+                f"--pid-file={self.dir}/pid",
+                f"--log-error={self.dir}/error.log",
+                "--skip-networking",
+                "--innodb-buffer-pool-size=32M",
+                "--innodb-log-file-size=16M",
+                *extra,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
         wait_for("the plain server", self.is_up, 60)
 
     def is_up(self):
@@ -62,8 +84,12 @@ def plain_server(lab, tmp_path):
 class SingleNodeCluster(ExtraServer):
     def query(self, sql, args=None, **options):
         """Runs as root, in a session with the server's defaults."""
-        with pymysql.connect(**{"unix_socket": str(self.socket), "user": "root",
-                                "autocommit": True} | options) as c, c.cursor() as cursor:
+        with (
+            pymysql.connect(
+                **{"unix_socket": str(self.socket), "user": "root", "autocommit": True} | options
+            ) as c,
+            c.cursor() as cursor,
+        ):
             cursor.execute(sql, args)
             return cursor.fetchall()
 

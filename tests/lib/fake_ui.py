@@ -1,4 +1,5 @@
 """fake_ui.py ADDRESS PORT NAME: an HTTP server that is always up, and answers with its name."""
+
 import http.server
 import sys
 

@@ -2,6 +2,7 @@
 
 It reads the mode before every chunk: pass, silent (accepts, but forwards nothing), garbage (replaces the
 server's bytes with random ones), or reset (half a reply, then RST)."""
+
 import os
 import pathlib
 import select
@@ -37,7 +38,7 @@ def serve(client, path, mode_file):
             elif current == "garbage":
                 client.sendall(os.urandom(len(data)))
             elif current == "reset":
-                client.sendall(data[:len(data) // 2])
+                client.sendall(data[: len(data) // 2])
                 reset(client)
                 return
             else:
@@ -55,6 +56,8 @@ if __name__ == "__main__":
     listener = socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=64)
     print("ready", flush=True)
     while True:
-        threading.Thread(target=serve_quietly,
-                         args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
-                         daemon=True).start()
+        threading.Thread(
+            target=serve_quietly,
+            args=(listener.accept()[0], sys.argv[2], pathlib.Path(sys.argv[3])),
+            daemon=True,
+        ).start()

@@ -1,4 +1,5 @@
 """Freezes a whole process, or freezes a single thread as a debugger does."""
+
 import contextlib
 import ctypes
 import os

@@ -4,6 +4,7 @@ Nodes n1..n3 have the addresses 10.77.X.1..3 on a bridge in the root namespace; 
 Their data directories are copies of a template that is made once for each build. Unix sockets work across
 namespaces, so queries need no nsenter. The host's own MariaDB is never touched. The next run removes the
 namespaces of a run that has crashed."""
+
 import contextlib
 import os
 import pathlib
@@ -19,16 +20,21 @@ import pymysql
 from certificates import Authority
 from freezer import freeze
 
-BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD",
-                                    pathlib.Path(__file__).resolve().parents[2] / "build"))
+BUILD = pathlib.Path(
+    os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build")
+)
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 START_NICE = 10  # nice value of a node until it is synced
-TUNED_TIMEOUTS = ("evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
-                  "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S")
+TUNED_TIMEOUTS = (
+    "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
+    "evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
+)
 # Without evs.inactive_check_period, which can be set only at start.
-DEFAULT_TIMEOUTS = ("evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;"
-                    "evs.install_timeout=PT7.5S;evs.join_retrans_period=PT1S")
+DEFAULT_TIMEOUTS = (
+    "evs.suspect_timeout=PT5S;evs.keepalive_period=PT1S;evs.inactive_timeout=PT15S;"
+    "evs.install_timeout=PT7.5S;evs.join_retrans_period=PT1S"
+)
 
 if pymysql.VERSION < (1,):  # on Debian 11, "with connection" gives a cursor and leaves the connection open
     pymysql.connections.Connection.__enter__ = lambda connection: connection
@@ -58,11 +64,22 @@ class Node:
         """The server arguments that all kinds of start share."""
         # A starting server removes the temporary tables in its tmpdir. In /tmp it would remove those of other
         # running servers.
-        args = [*self.inside(), "mariadbd", "--no-defaults", "--user=mysql", f"--datadir={self.dir}/data",
-                f"--tmpdir={self.dir}", "--binlog-format=ROW", "--default-storage-engine=InnoDB",
-                "--innodb-autoinc-lock-mode=2", "--innodb-buffer-pool-size=64M", "--innodb-log-file-size=16M",
-                "--innodb-flush-log-at-trx-commit=1", "--wsrep-on=ON",
-                "--wsrep-provider=/usr/lib/galera/libgalera_smm.so"]
+        args = [
+            *self.inside(),
+            "mariadbd",
+            "--no-defaults",
+            "--user=mysql",
+            f"--datadir={self.dir}/data",
+            f"--tmpdir={self.dir}",
+            "--binlog-format=ROW",
+            "--default-storage-engine=InnoDB",
+            "--innodb-autoinc-lock-mode=2",
+            "--innodb-buffer-pool-size=64M",
+            "--innodb-log-file-size=16M",
+            "--innodb-flush-log-at-trx-commit=1",
+            "--wsrep-on=ON",
+            "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+        ]
         if self.lab.binlog and binlog:
             args += [f"--log-bin={self.binlog}/b", "--log-slave-updates", f"--server-id={self.index}"]
         return args
@@ -71,25 +88,44 @@ class Node:
         options = (
             f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
         )
-        args = [*self._server(binlog), f"--socket={self.socket}", f"--pid-file={self.dir}/pid",
-                f"--log-error={self.dir}/error.log", f"--bind-address={self.address}",
-                "--port=3306", "--skip-name-resolve", "--performance-schema=off", "--wsrep-sst-method=rsync",
-                f"--wsrep-node-name={self.name}", f"--wsrep-node-address={self.address}",
-                f"--wsrep-sst-receive-address={self.address}:4444", f"--wsrep-provider-options={options}",
-                "--wsrep-cluster-name=lab", "--wsrep-cluster-address=gcomm://"
-                + ("" if bootstrap else ",".join(n.address for n in self.lab.nodes))]
+        args = [
+            *self._server(binlog),
+            f"--socket={self.socket}",
+            f"--pid-file={self.dir}/pid",
+            f"--log-error={self.dir}/error.log",
+            f"--bind-address={self.address}",
+            "--port=3306",
+            "--skip-name-resolve",
+            "--performance-schema=off",
+            "--wsrep-sst-method=rsync",
+            f"--wsrep-node-name={self.name}",
+            f"--wsrep-node-address={self.address}",
+            f"--wsrep-sst-receive-address={self.address}:4444",
+            f"--wsrep-provider-options={options}",
+            "--wsrep-cluster-name=lab",
+            "--wsrep-cluster-address=gcomm://"
+            + ("" if bootstrap else ",".join(n.address for n in self.lab.nodes)),
+        ]
         if tls:  # offered, not required
-            args += [f"--ssl-ca={self.lab.authority.certificate}", f"--ssl-cert={self.dir}/tls.pem",
-                     f"--ssl-key={self.dir}/tls.key"]
+            args += [
+                f"--ssl-ca={self.lab.authority.certificate}",
+                f"--ssl-cert={self.dir}/tls.pem",
+                f"--ssl-key={self.dir}/tls.key",
+            ]
         else:
             args.append("--skip-ssl")  # newer servers would generate a certificate
         if bootstrap:
             args.append("--wsrep-new-cluster")
         if position:
             args.append(f"--wsrep-start-position={position}")
-        self.process = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                        stderr=subprocess.DEVNULL, start_new_session=True,
-                                        preexec_fn=lambda: os.nice(START_NICE))
+        self.process = subprocess.Popen(
+            args,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+            preexec_fn=lambda: os.nice(START_NICE),
+        )
 
     def restore_priority(self):
         """Gives the node normal priority. It starts with a low priority, because a state transfer would
@@ -100,8 +136,9 @@ class Node:
 
     def issue_certificate(self, authority=None, **options):
         """Issues a new certificate. A running server loads it at once."""
-        (authority or self.lab.authority).issue(self.dir / "tls.pem", self.dir / "tls.key", self.name,
-                                                **{"address": self.address} | options)
+        (authority or self.lab.authority).issue(
+            self.dir / "tls.pem", self.dir / "tls.key", self.name, **{"address": self.address} | options
+        )
         sh("chown", "mysql:mysql", f"{self.dir}/tls.pem", f"{self.dir}/tls.key")
         if self.process:
             self.query("FLUSH LOCAL SSL")
@@ -115,8 +152,14 @@ class Node:
         return int((self.dir / "pid").read_text())
 
     def connect(self, **options):
-        return pymysql.connect(unix_socket=str(self.socket), user="root", autocommit=True, connect_timeout=5,
-                               read_timeout=20, **options)
+        return pymysql.connect(
+            unix_socket=str(self.socket),
+            user="root",
+            autocommit=True,
+            connect_timeout=5,
+            read_timeout=20,
+            **options,
+        )
 
     def query(self, sql, args=None):
         with self.connect() as connection, connection.cursor() as cursor:
@@ -143,9 +186,11 @@ class Node:
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
         words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
         pairs = [option.replace(" ", "").split("=") for option in options.split(";")]
-        return [f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} "
-                f"= {words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
-                for name, value in pairs]
+        return [
+            f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} "
+            f"= {words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
+            for name, value in pairs
+        ]
 
     def set_provider(self, options):
         for statement in self.provider_statements(options):
@@ -158,12 +203,17 @@ class Node:
     def synced(self):
         try:
             rows = dict(
-                self.query("SHOW STATUS WHERE Variable_name IN "
-                           "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')"))
+                self.query(
+                    "SHOW STATUS WHERE Variable_name IN "
+                    "('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')"
+                )
+            )
         except pymysql.MySQLError:
             return False
-        return (rows.get("wsrep_cluster_status") == "Primary"
-                and rows.get("wsrep_local_state_comment") == "Synced")
+        return (
+            rows.get("wsrep_cluster_status") == "Primary"
+            and rows.get("wsrep_local_state_comment") == "Synced"
+        )
 
     def cluster_size(self):
         try:
@@ -188,8 +238,14 @@ class Node:
         state = (self.dir / "data" / "grastate.dat").read_text()
         uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
         if int(seqno) < 0:
-            output = sh(*self._server(), "--wsrep-recover", "--wsrep-cluster-address=gcomm://",
-                        "--skip-networking", f"--socket={self.dir}/recover.sock", check=False)
+            output = sh(
+                *self._server(),
+                "--wsrep-recover",
+                "--wsrep-cluster-address=gcomm://",
+                "--skip-networking",
+                f"--socket={self.dir}/recover.sock",
+                check=False,
+            )
             uuid, seqno = re.search(r"Recovered position:?\s*(\S+):(-?\d+)", output).groups()
         return int(seqno), f"{uuid}:{seqno}"
 
@@ -244,8 +300,9 @@ class Lab:
             node.issue_certificate()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
         # specific to this version of lab.py
-        template = self.template = (BUILD
-                                    / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}")
+        template = self.template = (
+            BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
+        )
         if not template.exists():
             self._make_template(template)
         for node in self.nodes:
@@ -264,9 +321,17 @@ class Lab:
         for node in self.nodes[1:]:
             (node.dir / "data").mkdir()
         sh("chown", "-R", "mysql:mysql", *(str(node.dir) for node in self.nodes))
-        sh("env", f"TMPDIR={first.dir}", "mariadb-install-db", "--no-defaults", "--user=mysql",
-           f"--datadir={first.dir}/data", "--skip-test-db", "--force",
-           "--auth-root-authentication-method=socket")
+        sh(
+            "env",
+            f"TMPDIR={first.dir}",
+            "mariadb-install-db",
+            "--no-defaults",
+            "--user=mysql",
+            f"--datadir={first.dir}/data",
+            "--skip-test-db",
+            "--force",
+            "--auth-root-authentication-method=socket",
+        )
         staging = BUILD / f"{template.name}.{self.tag}"
         shutil.copytree(first.dir / "data", staging / "alone")
         first.start(bootstrap=True, binlog=False)
@@ -318,9 +383,11 @@ class Lab:
     def galera_timeouts(self, values):
         """Sets these Galera timeouts on all nodes. A node that restarts meanwhile returns to the lab's
         timeouts."""
+
         def apply(times):
             for node in self.nodes:
                 node.set_provider(times)
+
         apply(values)
         try:
             yield
@@ -337,8 +404,10 @@ class Lab:
         end = time.monotonic() + timeout
         while not self.is_complete():
             if time.monotonic() > end:
-                raise TimeoutError(f"the cluster is not complete within {timeout} s: "
-                                   f"{[node.cluster_size() for node in self.nodes]}")
+                raise TimeoutError(
+                    f"the cluster is not complete within {timeout} s: "
+                    f"{[node.cluster_size() for node in self.nodes]}"
+                )
             time.sleep(0.1)
         for node in self.nodes:
             node.restore_priority()

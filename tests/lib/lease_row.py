@@ -1,4 +1,5 @@
 """A group's lease row and requests. The row's reads are not causal, so they also answer in a write stall."""
+
 from sidecars import wait_for
 
 
@@ -8,8 +9,9 @@ def _node(group):
 
 
 def _value(group, expression):
-    return _node(group).query_retry(f"SELECT {expression} FROM galera_lease.lease WHERE name = %s",
-                                    (group.lease,))[0][0]
+    return _node(group).query_retry(
+        f"SELECT {expression} FROM galera_lease.lease WHERE name = %s", (group.lease,)
+    )[0][0]
 
 
 def is_marked(group):
@@ -17,14 +19,17 @@ def is_marked(group):
 
 
 def pulse(group):
-    sql = ("SELECT auto_increment FROM information_schema.tables "
-           "WHERE table_schema = 'galera_lease' AND table_name = CONCAT('pulse_', MD5(%s))")
+    sql = (
+        "SELECT auto_increment FROM information_schema.tables "
+        "WHERE table_schema = 'galera_lease' AND table_name = CONCAT('pulse_', MD5(%s))"
+    )
     return _node(group).query_retry(sql, (group.lease,))[0][0]
 
 
 def alarms(group):
-    return _node(group).query_retry("SELECT member, what, reason FROM galera_lease.alarms WHERE lease = %s",
-                                    (group.lease,))
+    return _node(group).query_retry(
+        "SELECT member, what, reason FROM galera_lease.alarms WHERE lease = %s", (group.lease,)
+    )
 
 
 def wait_renewals(group, count=3):
@@ -41,10 +46,16 @@ def wait_marked(group):
 def send_request(group, call, *args):
     """Sends a request through SQL. Returns its id."""
     group.lab.nodes[0].query(f"CALL galera_lease.{call}", (group.lease, *args))
-    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
-                                    (group.lease,))[0][0]
+    return group.lab.nodes[0].query(
+        "SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,)
+    )[0][0]
 
 
 def wait_outcome(group, request):
-    return wait_for(f"the outcome of request {request}", lambda: group.lab.nodes[0].query(
-        "SELECT outcome FROM galera_lease.request WHERE id = %s", (request,))[0][0], 15)
+    return wait_for(
+        f"the outcome of request {request}",
+        lambda: group.lab.nodes[0].query(
+            "SELECT outcome FROM galera_lease.request WHERE id = %s", (request,)
+        )[0][0],
+        15,
+    )

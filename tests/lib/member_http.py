@@ -1,4 +1,5 @@
 """Members that serve HTTP, and requests to them."""
+
 import json
 import re
 
@@ -19,8 +20,11 @@ def start_three_with_http(group):
         add_http_member(group, index)
     group.init().start()
     group.wait_leader(10)
-    wait_for("two followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for(
+        "two followers",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
+        10,
+    )
     return group
 
 
@@ -53,5 +57,6 @@ def read_dashboard(member):
 
 def wait_dashboard(member):
     """Waits until the dashboard has also read the history."""
-    return wait_value("the history", lambda: read_dashboard(member),
-                      lambda s: s["history_read_s"] is not None, 5)
+    return wait_value(
+        "the history", lambda: read_dashboard(member), lambda s: s["history_read_s"] is not None, 5
+    )

@@ -1,4 +1,5 @@
 """Steps that many tests take with one member."""
+
 import pathlib
 import shutil
 import signal
@@ -22,8 +23,11 @@ def reload(member, **options):
     member.write_config()
     known = len(member.log_text())
     member.signal(signal.SIGHUP)
-    wait_for("the reload",
-             lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:], 5)
+    wait_for(
+        "the reload",
+        lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:],
+        5,
+    )
     file = member.run / "status.json"
     # A status written after that log line includes the reload. The next heartbeat writes one.
     seen = file.stat().st_mtime_ns

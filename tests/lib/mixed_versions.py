@@ -1,4 +1,5 @@
 """Members of an earlier release beside members of this build."""
+
 import re
 import shutil
 import subprocess
@@ -31,11 +32,18 @@ def sample_config(member, release):
     """The release's sample configuration, with the settings that every user must change, and a fixed ttl."""
     text = release.source("packaging/galera-lease.conf.sample")
     nodes = [member.node, *(n for n in member.group.lab.nodes if n is not member.node)]
-    values = {"name": f'"{member.group.lease}"', "member": f'"{member.name}"',
-              "address": f'"{member.node.address}"',
-              "endpoints": "(" + ", ".join(f'"unix:{n.socket}"' for n in nodes) + ")", "user": '"sidecar"',
-              "password_file": f'"{member.group.dir}/password"', "state_dir": f'"{member.state}"',
-              "run_dir": f'"{member.run}"', "libexec_dir": f'"{member.dir}/libexec"', "ttl": f'"{TTL_S}s"'}
+    values = {
+        "name": f'"{member.group.lease}"',
+        "member": f'"{member.name}"',
+        "address": f'"{member.node.address}"',
+        "endpoints": "(" + ", ".join(f'"unix:{n.socket}"' for n in nodes) + ")",
+        "user": '"sidecar"',
+        "password_file": f'"{member.group.dir}/password"',
+        "state_dir": f'"{member.state}"',
+        "run_dir": f'"{member.run}"',
+        "libexec_dir": f'"{member.dir}/libexec"',
+        "ttl": f'"{TTL_S}s"',
+    }
     for name, value in values.items():
         text, found = re.subn(rf"(?m)^(# )?{name} = .*?;", lambda _: f"{name} = {value};", text, count=1)
         assert found == 1, name
@@ -63,8 +71,13 @@ def add_released(group, index, release, root):
 
 
 def run_verb(member, *args):
-    done = subprocess.run([member.binary, *args, "--config", member.config], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=90)
+    done = subprocess.run(
+        [member.binary, *args, "--config", member.config],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=90,
+    )
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -75,9 +88,10 @@ def run_init(member):
 
 def drop_schema(node):
     node.query_retry("DROP DATABASE IF EXISTS galera_lease")
-    for account in ("USER IF EXISTS galera_lease_owner@localhost",
-                    *(f"ROLE IF EXISTS galera_lease_{role}"
-                      for role in ("reader", "operator", "sidecar", "controller"))):
+    for account in (
+        "USER IF EXISTS galera_lease_owner@localhost",
+        *(f"ROLE IF EXISTS galera_lease_{role}" for role in ("reader", "operator", "sidecar", "controller")),
+    ):
         node.query_retry(f"DROP {account}")
 
 

@@ -1,4 +1,5 @@
 """Sidecars with one rule removed, each built from the current sources and a patch of tests/mutants."""
+
 import pathlib
 import shutil
 import subprocess
@@ -9,8 +10,9 @@ from sidecars import ROOT
 
 def copy_sources(to):
     """Copies the sources without build output. Needs no git."""
-    names = subprocess.run(["tests/lint/list-sources"], cwd=ROOT, capture_output=True, text=True,
-                           check=True).stdout.splitlines()
+    names = subprocess.run(
+        ["tests/lint/list-sources"], cwd=ROOT, capture_output=True, text=True, check=True
+    ).stdout.splitlines()
     for name in names:
         (to / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, to / name, follow_symlinks=False)
@@ -29,8 +31,9 @@ class Mutants:
         source = self.tree / "source"
         if not source.exists():
             copy_sources(source)
-            subprocess.run(["meson", "setup", source / "build", source], check=True,
-                           stdout=subprocess.DEVNULL)
+            subprocess.run(
+                ["meson", "setup", source / "build", source], check=True, stdout=subprocess.DEVNULL
+            )
         return source
 
     def binary(self, name):
@@ -39,8 +42,11 @@ class Mutants:
             source = self._sources()
             patch = ["patch", "-s", "-p1", "-d", source, "-i", ROOT / f"tests/mutants/{name}.patch"]
             subprocess.run(patch, check=True)
-            subprocess.run(["ninja", "-C", source / "build", "sidecar/cli/galera-lease"], check=True,
-                           stdout=subprocess.DEVNULL)
+            subprocess.run(
+                ["ninja", "-C", source / "build", "sidecar/cli/galera-lease"],
+                check=True,
+                stdout=subprocess.DEVNULL,
+            )
             self.built[name] = self.tree / name
             shutil.copy(source / "build/sidecar/cli/galera-lease", self.built[name])
             subprocess.run([*patch, "-R"], check=True)

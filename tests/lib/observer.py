@@ -1,4 +1,5 @@
 """Checks a run from outside. It uses the controllers' ticks and exits, never a sidecar's reports."""
+
 import os
 import select
 import threading
@@ -90,7 +91,7 @@ class Observer:
     def longest_gap_s(self):
         """The longest gap between two controllers. None if there were fewer than two."""
         spans = self.spans()
-        gaps = [after[3] - max(s[4] for s in spans[:i + 1]) for i, after in enumerate(spans[1:])]
+        gaps = [after[3] - max(s[4] for s in spans[: i + 1]) for i, after in enumerate(spans[1:])]
         return round(max(gaps) / 1e9, 3) if gaps else None
 
     def stop(self):
@@ -105,7 +106,7 @@ class Observer:
             if after[2] <= before[2]:
                 problems.append(f"epoch did not rise: {before} then {after}")
         for i, a in enumerate(spans):
-            for b in spans[i + 1:]:
+            for b in spans[i + 1 :]:
                 if b[3] <= a[4] and a[1] != b[1]:
                     problems.append(f"overlap of {(a[4] - b[3]) / 1e6:.1f} ms: {a} and {b}")
         return problems

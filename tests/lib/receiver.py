@@ -13,6 +13,7 @@
 
 LOG gets a line of JSON for each request: path, method, headers (in lower case), body.
 """
+
 import http.server
 import json
 import pathlib
@@ -60,9 +61,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
             seen[self.path] = seen.get(self.path, 0) + 1
             nth = seen[self.path]
             with open(sys.argv[1], "a", encoding="ascii") as log:
-                log.write(json.dumps({"path": self.path, "method": self.command,
-                                      "at": time.monotonic(), "body": body,
-                                      "headers": {k.lower(): v for k, v in self.headers.items()}}) + "\n")
+                log.write(
+                    json.dumps(
+                        {
+                            "path": self.path,
+                            "method": self.command,
+                            "at": time.monotonic(),
+                            "body": body,
+                            "headers": {k.lower(): v for k, v in self.headers.items()},
+                        }
+                    )
+                    + "\n"
+                )
         what, *rest = self.path.split("?")[0].strip("/").split("/")
         if what == "ok":
             self.answer(200)

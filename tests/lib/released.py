@@ -1,4 +1,5 @@
 """The released commits, built from git once and cached in the build directory."""
+
 import fcntl
 import os
 import pathlib
@@ -15,8 +16,9 @@ BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resol
 def installed(build, directory):
     """Installs a build into DIRECTORY, once."""
     if not directory.exists():
-        subprocess.run(["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", directory],
-                       check=True)
+        subprocess.run(
+            ["meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", directory], check=True
+        )
     return directory
 
 
@@ -27,8 +29,11 @@ class Release:
     def git(self, *args):
         done = subprocess.run(["git", "-C", ROOT, *args], capture_output=True)
         if done.returncode != 0:
-            pytest.fail(f"NOT RUN: cannot read the released commit {self.commit}. In a shallow clone: "
-                        f"git fetch --unshallow\n{done.stderr.decode()}", pytrace=False)
+            pytest.fail(
+                f"NOT RUN: cannot read the released commit {self.commit}. In a shallow clone: "
+                f"git fetch --unshallow\n{done.stderr.decode()}",
+                pytrace=False,
+            )
         return done.stdout
 
     def source(self, path):
@@ -46,8 +51,9 @@ class Release:
                 (directory / "src").mkdir(parents=True)
                 sources = self.git("archive", self.commit)
                 subprocess.run(["tar", "-x", "-C", directory / "src"], input=sources, check=True)
-                subprocess.run(["nice", "sh", "-ec", command], cwd=directory, stdout=subprocess.DEVNULL,
-                               check=True)
+                subprocess.run(
+                    ["nice", "sh", "-ec", command], cwd=directory, stdout=subprocess.DEVNULL, check=True
+                )
                 (directory / "done").touch()
         return directory
 

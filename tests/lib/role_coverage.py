@@ -1,4 +1,5 @@
 """Collects the role changes from the system suite's traces, for tests/lib/check-role-coverage."""
+
 import os
 
 from sidecars import BUILD

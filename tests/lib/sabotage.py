@@ -1,5 +1,6 @@
 """Named sabotages of a sidecar. They prove that a test notices the fault. Each is applied when its member
 starts."""
+
 import os
 import shutil
 import subprocess
@@ -15,10 +16,17 @@ def start_outside_supervisors(member):
     orders = member.dir / "orders"
     if not orders.exists():
         os.mkfifo(orders)
-        subprocess.Popen(["/bin/sh", "-c",
-                          f"while read -r epoch <{orders}; "
-                          f"do GALERA_LEASE_EPOCH=$epoch {member.command} & done"], stdin=subprocess.DEVNULL,
-                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+        subprocess.Popen(
+            [
+                "/bin/sh",
+                "-c",
+                f"while read -r epoch <{orders}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done",
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
     member.hook["promote"] = hook_script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n')
 
 
@@ -33,7 +41,8 @@ def fence_does_nothing(member):
     start_outside_supervisors(member)
     member.hook["fence"] = "/bin/true"
     member.hook["check"] = hook_script(
-        member, "lie", 'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n')
+        member, "lie", "case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n"
+    )
 
 
 def guardian_never_fences(member):
@@ -52,24 +61,32 @@ def guardian_starts_once(member):
     shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
     shutil.copy(LIBEXEC / "galera-lease-process", libexec)
     # Later guardians live just long enough for the test to see them.
-    hook_script(member, "libexec/galera-lease-guardian",
-                f'mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\n'
-                f'exec {LIBEXEC}/galera-lease-guardian "$@"\n')
+    hook_script(
+        member,
+        "libexec/galera-lease-guardian",
+        f"mkdir {member.dir}/once 2>/dev/null || {{ sleep 0.2; exit 1; }}\n"
+        f'exec {LIBEXEC}/galera-lease-guardian "$@"\n',
+    )
     member.options["libexec_dir"] = str(libexec)
 
 
 def check_always_agrees(member):
     """The check always reports the expected state, whatever really runs."""
-    member.hook["check"] = hook_script(member, "lie",
-                                       'case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; '
-                                       'follower) exit 3 ;; esac\n'
-                                       'exec %s "$@"\n' % member.hook["check"])
+    member.hook["check"] = hook_script(
+        member,
+        "lie",
+        "case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; "
+        "follower) exit 3 ;; esac\n"
+        'exec %s "$@"\n' % member.hook["check"],
+    )
 
 
 def check_hangs_on_error(member):
-    member.hook["check"] = hook_script(member, "hangs",
-                                       '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\n'
-                                       'exit $code\n' % member.hook["check"])
+    member.hook["check"] = hook_script(
+        member,
+        "hangs",
+        '%s "$@"\ncode=$?\n[ $code != 1 ] || exec sleep 60\nexit $code\n' % member.hook["check"],
+    )
 
 
 def own_node_only(member):

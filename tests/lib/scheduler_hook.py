@@ -1,4 +1,5 @@
 """Runs hooks/event-scheduler without a sidecar."""
+
 import os
 import subprocess
 
@@ -26,9 +27,20 @@ def event_schema(lab):
 def run_scheduler_hook(node, kind, directory, budget_ms=3000, run_dir=None, **conf):
     settings = {"SOCKET": str(node.socket)} | conf
     (directory / "event-scheduler.conf").write_text("".join(f'{k}="{v}"\n' for k, v in settings.items()))
-    environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "GALERA_LEASE_HOOK": kind,
-                   "GALERA_LEASE_STATEDIR": str(directory), "GALERA_LEASE_BUDGET_MS": str(budget_ms)}
+    environment = {
+        "PATH": os.environ["PATH"],
+        "LANG": "C.UTF-8",
+        "GALERA_LEASE_HOOK": kind,
+        "GALERA_LEASE_STATEDIR": str(directory),
+        "GALERA_LEASE_BUDGET_MS": str(budget_ms),
+    }
     if run_dir:  # promote stores per-host state there; some tests share one directory
         environment["GALERA_LEASE_RUNDIR"] = str(run_dir)
-    return subprocess.run([str(SCHEDULER_HOOK)], env=environment, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=20)
+    return subprocess.run(
+        [str(SCHEDULER_HOOK)],
+        env=environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=20,
+    )

@@ -1,4 +1,5 @@
 """Sidecars under test: real processes in their host's namespace, with real hooks."""
+
 import json
 import os
 import pathlib
@@ -54,8 +55,14 @@ def wait_value(what, read, accept, timeout):
 
 
 # Explicit times, as divisors of the ttl. They give an urgent stop more time than the defaults do.
-TTL_DIVISORS = {"renew": 10, "demote_budget": 4, "kill_budget": 10, "margin": 20, "poll": 40,
-                "check_budget": 10}
+TTL_DIVISORS = {
+    "renew": 10,
+    "demote_budget": 4,
+    "kill_budget": 10,
+    "margin": 20,
+    "poll": 40,
+    "check_budget": 10,
+}
 
 
 class Raw(str):
@@ -100,10 +107,22 @@ class Sidecar:
         endpoints = self.endpoints or [f"unix:{nodes[0].socket}"] + [f"{n.address}:3306" for n in nodes[1:]]
         plain = CONNECTOR_RESTRICTS_AUTH or "tls" in self.options
         tls = {"tls": False} if plain else {"tls_ca": str(self.group.lab.authority.certificate)}
-        settings = {"name": self.group.lease, "member": self.name, "address": self.node.address,
-                    "user": "sidecar", "password_file": str(self.group.dir / "password"), **tls,
-                    "state_dir": str(self.state), "run_dir": str(self.run),
-                    "libexec_dir": str(LIBEXEC)} | self.times() | self.hook | self.options
+        settings = (
+            {
+                "name": self.group.lease,
+                "member": self.name,
+                "address": self.node.address,
+                "user": "sidecar",
+                "password_file": str(self.group.dir / "password"),
+                **tls,
+                "state_dir": str(self.state),
+                "run_dir": str(self.run),
+                "libexec_dir": str(LIBEXEC),
+            }
+            | self.times()
+            | self.hook
+            | self.options
+        )
         lines = [f"{k} = {v if isinstance(v, Raw) else json.dumps(v)};" for k, v in settings.items()]
         lines.append(f"endpoints = ({', '.join(json.dumps(e) for e in endpoints)});")
         self.config = self.dir / "config"
@@ -114,19 +133,35 @@ class Sidecar:
             self.group.sabotage(self)
         self.write_config()
         recording = ["--trace", str(self.trace)] if self.trace else []
-        self.process = subprocess.Popen(["nsenter", f"--net=/run/netns/{self.node.ns}", str(self.binary),
-                                         "run", "--config", str(self.config), *recording],
-                                        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                        stderr=open(self.log, "ab"), start_new_session=True,
-                                        env=os.environ | self.environment, cwd=self.cwd)
+        self.process = subprocess.Popen(
+            [
+                "nsenter",
+                f"--net=/run/netns/{self.node.ns}",
+                str(self.binary),
+                "run",
+                "--config",
+                str(self.config),
+                *recording,
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=open(self.log, "ab"),
+            start_new_session=True,
+            env=os.environ | self.environment,
+            cwd=self.cwd,
+        )
         return self
 
     def cli(self, *args, timeout=30, inside=False):
         """Runs a verb. With INSIDE it runs on the member's host, which can reach the TCP endpoints."""
         where = self.node.inside() if inside else []
-        return subprocess.run([*where, str(BINARY), *args[0].split(),
-                               "--config", str(self.config), *args[1:]],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout)
+        return subprocess.run(
+            [*where, str(BINARY), *args[0].split(), "--config", str(self.config), *args[1:]],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=timeout,
+        )
 
     def status(self):
         try:
@@ -160,17 +195,24 @@ class Sidecar:
         """The result of replaying the member's trace. None if the core took no step."""
         if not self.trace or "event=role " not in self.log_text():
             return None
-        done = subprocess.run([str(self.binary), "replay", "--json", str(self.trace)], capture_output=True,
-                              text=True, timeout=60)
+        done = subprocess.run(
+            [str(self.binary), "replay", "--json", str(self.trace)],
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         if done.returncode == 0:
             return json.loads(done.stdout)
         result = json.loads(done.stdout or "{}")
         # A signal can interrupt a write and leave half a line. All earlier lines were compared.
-        if (self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT)
-                and result.get("what") == "the trace is cut off in this line"):
+        if (
+            self.process.returncode in (-signal.SIGKILL, -signal.SIGABRT)
+            and result.get("what") == "the trace is cut off in this line"
+        ):
             return result
-        report = subprocess.run([str(self.binary), "replay", str(self.trace)], capture_output=True, text=True,
-                                timeout=60)
+        report = subprocess.run(
+            [str(self.binary), "replay", str(self.trace)], capture_output=True, text=True, timeout=60
+        )
         raise AssertionError(f"{self.name}: replay: exit {done.returncode}: {report.stdout}{report.stderr}")
 
     def log_text(self):

@@ -1,4 +1,5 @@
 """Leases that tests hold and take over by SQL, without sidecars."""
+
 import pytest
 
 from db_faults import CREATE_BRAKE
@@ -26,9 +27,11 @@ class GuardedLease:
     def statement(self, epoch, holder, expected=None):
         """The statement of a claim. With EXPECTED, it applies only at that epoch."""
         was = "" if expected is None else f" AND epoch = {expected}"
-        return (f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, "
-                f"nonce = UNHEX(MD5(UUID())), holder = '{holder}', state = 'held' "
-                f"WHERE name = '{self.name}'{was}")
+        return (
+            f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, "
+            f"nonce = UNHEX(MD5(UUID())), holder = '{holder}', state = 'held' "
+            f"WHERE name = '{self.name}'{was}"
+        )
 
     def take(self, node, holder):
         """Takes the lease through this node. Like the sidecar, it retries after a deadlock error."""
@@ -53,9 +56,13 @@ class GuardedLease:
 
     def committed_work(self):
         """The committed rows of app.work. All nodes must agree."""
-        seen = [self.root[n]("SET wsrep_sync_wait = 1",
-                             f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what")
-                for n in range(3)]
+        seen = [
+            self.root[n](
+                "SET wsrep_sync_wait = 1",
+                f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what",
+            )
+            for n in range(3)
+        ]
         assert seen[0] == seen[1] == seen[2]
         return list(seen[0])
 
@@ -84,8 +91,9 @@ def protected(lease, lab):
     lease.wait_applied()
     yield lease
     assert lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')") == ()
-    assert lease.root[0]("SELECT COUNT(*) FROM information_schema.triggers "
-                         "WHERE event_object_table = 'job'") == ((0,),)
+    assert lease.root[0](
+        "SELECT COUNT(*) FROM information_schema.triggers WHERE event_object_table = 'job'"
+    ) == ((0,),)
 
 
 @pytest.fixture
@@ -95,21 +103,30 @@ def held_lease(group, lab):
     group.init()
     root = lab.nodes[0].connect()
     for role in ROLES:
-        for sql in ("CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'",
-                    "GRANT galera_lease_{0} TO sql_{0}@localhost",
-                    "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost"):
+        for sql in (
+            "CREATE USER IF NOT EXISTS sql_{0}@localhost IDENTIFIED BY 'secret'",
+            "GRANT galera_lease_{0} TO sql_{0}@localhost",
+            "SET DEFAULT ROLE galera_lease_{0} FOR sql_{0}@localhost",
+        ):
             execute(root, sql.format(role))
-    execute(root,
-            "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), "
-            "holder = 'm1', state = 'held', acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) "
-            f"WHERE name = '{group.lease}'")
-    for name, role, priority, age in (("m1", "leader", 100, 0), ("m2", "follower", 100, 0),
-                                      ("m3", "follower", 0, 3600)):
-        execute(root,
-                "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
-                "seen_at, role, priority, address, port, version, why_not) "
-                f"VALUES ('{group.lease}', '{name}', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL {age} SECOND, "
-                f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.')")
+    execute(
+        root,
+        "UPDATE galera_lease.lease SET epoch = 7, counter = 1, nonce = UNHEX(MD5(UUID())), "
+        "holder = 'm1', state = 'held', acquired_at = UTC_TIMESTAMP(3), renewed_at = UTC_TIMESTAMP(3) "
+        f"WHERE name = '{group.lease}'",
+    )
+    for name, role, priority, age in (
+        ("m1", "leader", 100, 0),
+        ("m2", "follower", 100, 0),
+        ("m3", "follower", 0, 3600),
+    ):
+        execute(
+            root,
+            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
+            "seen_at, role, priority, address, port, version, why_not) "
+            f"VALUES ('{group.lease}', '{name}', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL {age} SECOND, "
+            f"'{role}', {priority}, '10.0.0.1', 9501, '2.3.4', 'Another member holds the lease.')",
+        )
     group.root = root
     yield group
     root.close()

@@ -1,4 +1,5 @@
 """Database sessions whose statements return their rows or their error number."""
+
 import threading
 import time
 
@@ -12,8 +13,9 @@ class Session:
     """A connection. A call returns the rows of its last statement, or the number of the first error."""
 
     def __init__(self, node, user="root"):
-        self.connection = pymysql.connect(unix_socket=str(node.socket), user=user, autocommit=True,
-                                          read_timeout=60)
+        self.connection = pymysql.connect(
+            unix_socket=str(node.socket), user=user, autocommit=True, read_timeout=60
+        )
 
     def __call__(self, *statements):
         for sql in statements:
@@ -27,8 +29,10 @@ class Session:
 
     def in_background(self, *statements):
         """Runs the statements in a thread. The thread has .result when it ends."""
+
         def run():
             thread.result = self(*statements)
+
         thread = threading.Thread(target=run)
         thread.start()
         return thread
@@ -41,8 +45,9 @@ def assert_blocked(thread):
 
 
 def login(node, user):
-    return pymysql.connect(unix_socket=str(node.socket), user=user, password="secret", autocommit=True,
-                           read_timeout=20)
+    return pymysql.connect(
+        unix_socket=str(node.socket), user=user, password="secret", autocommit=True, read_timeout=20
+    )
 
 
 def execute(connection, sql):

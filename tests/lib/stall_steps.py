@@ -1,4 +1,5 @@
 """Steps that the tests of write stalls share."""
+
 from lease_row import alarms, wait_renewals
 from observer import spans
 from sidecars import wait_for

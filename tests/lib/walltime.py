@@ -1,4 +1,5 @@
 """Converts the wall-clock times of logs to CLOCK_BOOTTIME, which the rest of the tests use."""
+
 import time
 
 MIN_STEP_NS = 200_000

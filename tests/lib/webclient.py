@@ -1,4 +1,5 @@
 """An HTTP client whose sockets are in a host's network namespace."""
+
 import ctypes
 import http.client
 import os

@@ -1,4 +1,5 @@
 """Runs receiver.py, and reads the requests that it has received."""
+
 import json
 import pathlib
 import subprocess
@@ -12,9 +13,12 @@ class WebhookSink:
     def __init__(self, directory, node, certificate=None, key=None):
         self.log = directory / f"far-end-{node.index}{'-tls' if certificate else ''}"
         tls_files = [str(certificate), str(key)] if certificate else []
-        self.process = subprocess.Popen([*node.inside(), "/usr/bin/python3", str(RECEIVER), str(self.log),
-                                         *tls_files],
-                                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            [*node.inside(), "/usr/bin/python3", str(RECEIVER), str(self.log), *tls_files],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         self.port = int(self.process.stdout.readline())
         self.scheme = "https" if certificate else "http"
 

@@ -7,6 +7,7 @@
 start() and finish() do the same without a block. A stall ends by itself, at a fixed time of day: a node that
 restarts does not repeat it. Only Alter needs CPU, and its threads get the lowest priority.
 """
+
 import contextlib
 import os
 import threading
@@ -32,12 +33,14 @@ def running(lab):
 def prepare(lab):
     """Creates the tables, once for each cluster."""
     first = running(lab)[0]
-    if not first.causal("SELECT 1 FROM information_schema.tables "
-                        "WHERE table_schema = 'stall' AND table_name = 'witness'"):
+    if not first.causal(
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'stall' AND table_name = 'witness'"
+    ):
         first.query_retry("CREATE DATABASE IF NOT EXISTS stall")
         for table in ("brake", "huge", "witness"):
-            first.query_retry(f"CREATE TABLE IF NOT EXISTS stall.{table} "
-                              "(id BIGINT PRIMARY KEY AUTO_INCREMENT)")
+            first.query_retry(
+                f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)"
+            )
     catch_up(lab)
 
 
@@ -54,8 +57,10 @@ def seconds_until(wall_time):
 def sleeping_ddl(seconds, name="sleep"):
     """A DDL statement that takes SECONDS, an SQL expression, on all nodes but its sender. It needs no CPU.
     The sender evaluates the schedule before it replicates, so a sleep there would block nothing."""
-    return (f"CREATE OR REPLACE EVENT stall.{name} ON SCHEDULE AT NOW() + INTERVAL 1 + "
-            f"SLEEP(IF(USER() LIKE 'root@%', 0, {seconds})) DAY DISABLE DO SELECT 1")
+    return (
+        f"CREATE OR REPLACE EVENT stall.{name} ON SCHEDULE AT NOW() + INTERVAL 1 + "
+        f"SLEEP(IF(USER() LIKE 'root@%', 0, {seconds})) DAY DISABLE DO SELECT 1"
+    )
 
 
 def migration(here, there, seconds):
@@ -133,14 +138,19 @@ class Stall:
 
     def commits(self):
         """The commits that succeeded during the stall so far: (node, seconds after its start)."""
-        return [(w.node.name, round(at - self.began, 2)) for w in self.witnesses for at in w.commits
-                if self.began < at < self.ends - EARLY_S]
+        return [
+            (w.node.name, round(at - self.began, 2))
+            for w in self.witnesses
+            for at in w.commits
+            if self.began < at < self.ends - EARLY_S
+        ]
 
     def finish(self, prove=True):
         """Waits for the end. Pass prove=False after a fault that may have ended the stall early."""
         time.sleep(self.left_s())
-        wait_for("the end of the stall",
-                 lambda: not any(t.is_alive() for t in self.threads + self.witnesses), 30)
+        wait_for(
+            "the end of the stall", lambda: not any(t.is_alive() for t in self.threads + self.witnesses), 30
+        )
         if prove:
             assert not self.commits(), f"commits during the stall: {self.commits()[:5]} {self.errors}"
 
@@ -187,8 +197,12 @@ class Stall:
 
 def threads_running(node, statement):
     """The kernel's ids of the node's threads whose statement begins with these words."""
-    return [tid for tid, in node.query("SELECT tid FROM information_schema.processlist WHERE info LIKE %s",
-                                       (statement + "%",))]
+    return [
+        tid
+        for (tid,) in node.query(
+            "SELECT tid FROM information_schema.processlist WHERE info LIKE %s", (statement + "%",)
+        )
+    ]
 
 
 class Apart(Stall):
@@ -228,8 +242,12 @@ class Alter(Stall):
 
     def _cause(self):
         length = f"IF({seconds_until(self._set_end())} > 0, 4000000, 1)"
-        self._spawn(self._execute, self.node, "ALTER TABLE stall.altered ADD digits INT DEFAULT "
-                    f"(LENGTH(SHA2(REPEAT(id % 10, {length}), 512))), ALGORITHM = COPY")
+        self._spawn(
+            self._execute,
+            self.node,
+            "ALTER TABLE stall.altered ADD digits INT DEFAULT "
+            f"(LENGTH(SHA2(REPEAT(id % 10, {length}), 512))), ALGORITHM = COPY",
+        )
         self._await("the ALTER", self._blocked)
         self._spawn(self._idle, [t for node in self.nodes for t in threads_running(node, "ALTER TABLE")])
 
@@ -252,8 +270,9 @@ class FlowControl(Stall):
         self.others[0].query("INSERT INTO stall.brake VALUES ()")
 
     def _blocked(self):
-        return all(node.query("SHOW STATUS LIKE 'wsrep_flow_control_active'")[0][1] == "true"
-                   for node in self.nodes)
+        return all(
+            node.query("SHOW STATUS LIKE 'wsrep_flow_control_active'")[0][1] == "true" for node in self.nodes
+        )
 
     def _brake(self, nodes):
         connections = [connect(node) for node in nodes]
@@ -288,5 +307,10 @@ class HugeTransaction(FlowControl):
             connection.commit()
 
 
-KINDS = {"ddl": Ddl, "alter": Alter, "flow-control": FlowControl, "huge-transaction": HugeTransaction,
-         "apart": Apart}
+KINDS = {
+    "ddl": Ddl,
+    "alter": Alter,
+    "flow-control": FlowControl,
+    "huge-transaction": HugeTransaction,
+    "apart": Apart,
+}

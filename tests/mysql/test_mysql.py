@@ -1,4 +1,5 @@
 """Every verb recognizes a real MySQL server (GALERA_LEASE_MYSQLD), and reports that it is not supported."""
+
 import os
 import pathlib
 import re
@@ -13,17 +14,33 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from sidecars import BINARY, HOOK_DIR, LIBEXEC, wait_for  # noqa: E402
 
 REASON = ("--reason", "a test")
-VERBS = [("list",), ("check",), ("history",), ("step-down", *REASON), ("switchover", "--to", "m2", *REASON),
-         ("stop", *REASON), ("start",), ("hold", "--for", "1m", *REASON), ("unhold",), ("init",),
-         ("release", "--i-stopped-it", *REASON), ("forget", "--member", "m2", *REASON),
-         ("alarm", "ack", *REASON)]
+VERBS = [
+    ("list",),
+    ("check",),
+    ("history",),
+    ("step-down", *REASON),
+    ("switchover", "--to", "m2", *REASON),
+    ("stop", *REASON),
+    ("start",),
+    ("hold", "--for", "1m", *REASON),
+    ("unhold",),
+    ("init",),
+    ("release", "--i-stopped-it", *REASON),
+    ("forget", "--member", "m2", *REASON),
+    ("alarm", "ack", *REASON),
+]
 UNSUPPORTED = r"the server is MySQL[^\n]*, which is not supported"
 USERS = "CREATE USER lease IDENTIFIED {0} BY 'secret';\nALTER USER root@localhost IDENTIFIED {0} BY '';\n"
 # With MySQL's default method, the login fails. With the older one it succeeds, and the server reports its
 # version.
-METHODS = {"default": ("", [], UNSUPPORTED),
-           "native": ("WITH mysql_native_password", ["--default-authentication-plugin=mysql_native_password"],
-                      r"the server is MySQL 8\.0\.\d+, which is not supported")}
+METHODS = {
+    "default": ("", [], UNSUPPORTED),
+    "native": (
+        "WITH mysql_native_password",
+        ["--default-authentication-plugin=mysql_native_password"],
+        r"the server is MySQL 8\.0\.\d+, which is not supported",
+    ),
+}
 
 
 @pytest.fixture(scope="module", params=METHODS)
@@ -36,13 +53,26 @@ def server(request):
         number = port.getsockname()[1]
         port.close()
         (directory / "users.sql").write_text(USERS.format(method))
-        mysqld = [os.environ["GALERA_LEASE_MYSQLD"], "--no-defaults", "--user=root",
-                  f"--datadir={directory}/data", f"--log-error={directory}/error.log",
-                  "--innodb-flush-method=nosync"]
+        mysqld = [
+            os.environ["GALERA_LEASE_MYSQLD"],
+            "--no-defaults",
+            "--user=root",
+            f"--datadir={directory}/data",
+            f"--log-error={directory}/error.log",
+            "--innodb-flush-method=nosync",
+        ]
         subprocess.run([*mysqld, "--initialize-insecure"], check=True)
-        process = subprocess.Popen([*mysqld, *options, f"--socket={directory}/socket", "--mysqlx=OFF",
-                                    "--bind-address=127.0.0.1", f"--port={number}",
-                                    f"--init-file={directory}/users.sql"])
+        process = subprocess.Popen(
+            [
+                *mysqld,
+                *options,
+                f"--socket={directory}/socket",
+                "--mysqlx=OFF",
+                "--bind-address=127.0.0.1",
+                f"--port={number}",
+                f"--init-file={directory}/users.sql",
+            ]
+        )
         try:
             wait_for("MySQL", lambda: "ready for connections" in (directory / "error.log").read_text(), 60)
             yield {"socket": f"unix:{directory}/socket", "tcp": f"127.0.0.1:{number}"}, message
@@ -60,13 +90,20 @@ def config(request, server, tmp_path):
     (tmp_path / "x.conf").write_text(
         f'name = "x"; endpoints = ("{server[0][request.param]}"); user = "lease";\n'
         f'password_file = "{tmp_path}/password"; libexec_dir = "{LIBEXEC}";\n'
-        f'state_dir = "{tmp_path}"; run_dir = "{tmp_path}/run";\n{hooks}')
+        f'state_dir = "{tmp_path}"; run_dir = "{tmp_path}/run";\n{hooks}'
+    )
     return tmp_path / "x.conf"
 
 
 def run(*args, inside=()):
-    return subprocess.run([*inside, BINARY, *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=60)
+    return subprocess.run(
+        [*inside, BINARY, *args],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=60,
+    )
 
 
 @pytest.mark.parametrize("verb", VERBS, ids=lambda verb: verb[0])
@@ -79,9 +116,11 @@ def test_verb_names_the_server(server, config, verb):
 def test_enable_names_the_server(server, config):
     """It reads only /etc/galera-lease, so it gets an /etc of its own."""
     own = config.parent / "etc"
-    script = (f"mkdir {own} && mount -t tmpfs own {own} && mkdir {own}/upper {own}/temporary && "
-              f"mount -t overlay own -o lowerdir=/etc,upperdir={own}/upper,workdir={own}/temporary /etc && "
-              'install -D -m 644 "$0" /etc/galera-lease/x.conf && exec "$@"')
+    script = (
+        f"mkdir {own} && mount -t tmpfs own {own} && mkdir {own}/upper {own}/temporary && "
+        f"mount -t overlay own -o lowerdir=/etc,upperdir={own}/upper,workdir={own}/temporary /etc && "
+        'install -D -m 644 "$0" /etc/galera-lease/x.conf && exec "$@"'
+    )
     done = run("enable", "--dry-run", "--lease", "x", inside=["unshare", "-m", "sh", "-c", script, config])
     assert done.returncode != 0 and re.search(server[1], done.stdout), done.stdout
 

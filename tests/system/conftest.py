@@ -1,4 +1,5 @@
 """One Galera cluster for the whole run; one lease, and one outside observer, for each test."""
+
 import fcntl
 import pathlib
 import re
@@ -8,9 +9,19 @@ import zlib
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-pytest.register_assert_rewrite("adoption", "check_report", "db_faults", "disks", "extra_servers",
-                               "member_http", "member_steps", "mixed_versions", "sql_leases", "sql_session",
-                               "stall_steps")
+pytest.register_assert_rewrite(
+    "adoption",
+    "check_report",
+    "db_faults",
+    "disks",
+    "extra_servers",
+    "member_http",
+    "member_steps",
+    "mixed_versions",
+    "sql_leases",
+    "sql_session",
+    "stall_steps",
+)
 
 import role_coverage
 from canary import Canary
@@ -110,9 +121,11 @@ def group(lab, tmp_path, request):
     for result in group.replay():
         role_coverage.add(result)
     lines = merged_events(group)
-    request.node.user_properties += [("starts", len(observer.spans())),
-                                     ("longest_gap_s", observer.longest_gap_s()),
-                                     ("events", "\n".join(lines))]
+    request.node.user_properties += [
+        ("starts", len(observer.spans())),
+        ("longest_gap_s", observer.longest_gap_s()),
+        ("events", "\n".join(lines)),
+    ]
     problems = observer.violations()
     if problems:
         group.kill_leftovers()
@@ -129,8 +142,9 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
-    assert all(s <= bound for s in stalls.values()), \
+    assert all(s <= bound for s in stalls.values()), (
         f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
+    )
 
 
 def check_events(group, node, lines):
@@ -154,8 +168,11 @@ def three(group):
     group.init().start()
     group.wait_leader(10)
     # The others may still be settling a lost claim. Faults must come after that.
-    wait_for("two followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for(
+        "two followers",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
+        10,
+    )
     wait_for("the controller", group.observer.spans, 5)  # it ticks a moment after its promote hook has ended
     return group
 
@@ -168,8 +185,11 @@ def two_long_ttl(group):
         group.add(index, ttl="20s")
     group.init()
     for m in group.members:
-        wait_for("a server that was up for a ttl",
-                 lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25, 40)
+        wait_for(
+            "a server that was up for a ttl",
+            lambda m=m: int(m.node.query("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 25,
+            40,
+        )
     return group
 
 

@@ -1,4 +1,5 @@
 """A sidecar takes over a controller that runs without a lease (R14). tests/fleet does it with `enable`."""
+
 import pytest
 
 from adoption import BOOT_ID

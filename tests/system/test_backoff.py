@@ -1,4 +1,5 @@
 """Failed handshakes and logins back off, so that no server blocks the host (sidecar/db/backoff.h)."""
+
 import math
 import shutil
 import signal
@@ -135,8 +136,9 @@ def test_check_reports_blocked_host(group, member, server, resolving_server):
         member.cli("list", inside=True)
     server.issue_certificate()
     output = member.cli("check", inside=True).stdout
-    assert "(error 1129)" in output and "then run mariadb-admin flush-hosts" in " ".join(output.split()), \
+    assert "(error 1129)" in output and "then run mariadb-admin flush-hosts" in " ".join(output.split()), (
         output
+    )
     member.start()
     wait_for("its reason", lambda: "is blocked" in member.status().get("why_not_leader", ""), 5)
     server.query("FLUSH LOCAL HOSTS")

@@ -1,4 +1,5 @@
 """A host with many processes and more work than CPUs: a stop takes no longer for it."""
+
 import contextlib
 import datetime
 import os
@@ -19,18 +20,29 @@ LOAD = 30
 
 @contextlib.contextmanager
 def busy_host():
-    environment = {"PATH": os.environ["PATH"], "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_HOOK": "promote",
-                   "GALERA_LEASE_NAME": "other", "GALERA_LEASE_MEMBER": "m1"}
+    environment = {
+        "PATH": os.environ["PATH"],
+        "GALERA_LEASE_CONTROLLER": "1",
+        "GALERA_LEASE_HOOK": "promote",
+        "GALERA_LEASE_NAME": "other",
+        "GALERA_LEASE_MEMBER": "m1",
+    }
     # They exit at the end of their input, so also if this process is killed.
     idle = subprocess.Popen(
         ["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
-        env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        env=environment,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        start_new_session=True,
+    )
     started = [idle]
     try:
         for _ in range(FOREIGN):
             assert idle.stdout.readline()
-        started += [subprocess.Popen(["timeout", "120", "sh", "-c", "while :; do :; done"],
-                                     start_new_session=True) for _ in range(LOAD)]
+        started += [
+            subprocess.Popen(["timeout", "120", "sh", "-c", "while :; do :; done"], start_new_session=True)
+            for _ in range(LOAD)
+        ]
         yield
     finally:
         for process in started:

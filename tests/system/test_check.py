@@ -1,4 +1,5 @@
 """galera-lease check on a real cluster: a healthy lease, wrong settings, and an unusable database."""
+
 import json
 import os
 import pathlib
@@ -32,8 +33,11 @@ def healthy(group):
         use_sockets(group.add(index))
     group.init().start()
     group.wait_leader(10)
-    wait_for("two followers",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"], 10)
+    wait_for(
+        "two followers",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
+        10,
+    )
     return group
 
 
@@ -66,26 +70,82 @@ def test_check_passes_on_healthy_lease(healthy):
 # applied at once, so that one check finds all of it. A setting that is not a statement is a Galera option.
 # (evs.inactive_check_period cannot be set.)
 WRONG_SETTINGS = [
-    [("evs.suspect_timeout=PT2.9S", "evs.suspect_timeout=PT1S", "FAIL", "times",
-      "up to 3450ms", 'ttl = "7s"'),
-     ("pc.ignore_sb=true", "pc.ignore_sb=false", "FAIL", "setting", "pc.ignore_sb is ",
-      "SET GLOBAL wsrep_provider_"),
-     ("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1",
-      "WARN", "setting", "innodb_flush_log_at_trx_commit is 2", "innodb_flush_log_at_trx_commit = 1"),
-     ("SET GLOBAL wait_timeout = 10", "SET GLOBAL wait_timeout = 28800", "WARN", "setting",
-      "wait_timeout is 10 s", "28800"),
-     ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "WARN", "quorum", "read_only is on",
-      "read_only = 0"),
-     ("GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
-      "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar", "WARN", "rights", "rights on epoch",
-      "REVOKE"),
-     ("REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
-      "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator", "FAIL", "rights",
-      "EXECUTE on hold", "init")],
-    [("evs.install_timeout=PT0.8S", "evs.install_timeout=PT3S", "FAIL", "times", "leaves no time to retry",
-      "evs.join_retrans_period"),
-     ("SET GLOBAL wsrep_desync = ON", "SET GLOBAL wsrep_desync = OFF", "WARN", "setting",
-      "wsrep_desync is ON", "wsrep_desync = OFF")],
+    [
+        (
+            "evs.suspect_timeout=PT2.9S",
+            "evs.suspect_timeout=PT1S",
+            "FAIL",
+            "times",
+            "up to 3450ms",
+            'ttl = "7s"',
+        ),
+        (
+            "pc.ignore_sb=true",
+            "pc.ignore_sb=false",
+            "FAIL",
+            "setting",
+            "pc.ignore_sb is ",
+            "SET GLOBAL wsrep_provider_",
+        ),
+        (
+            "SET GLOBAL innodb_flush_log_at_trx_commit = 2",
+            "SET GLOBAL innodb_flush_log_at_trx_commit = 1",
+            "WARN",
+            "setting",
+            "innodb_flush_log_at_trx_commit is 2",
+            "innodb_flush_log_at_trx_commit = 1",
+        ),
+        (
+            "SET GLOBAL wait_timeout = 10",
+            "SET GLOBAL wait_timeout = 28800",
+            "WARN",
+            "setting",
+            "wait_timeout is 10 s",
+            "28800",
+        ),
+        (
+            "SET GLOBAL read_only = 1",
+            "SET GLOBAL read_only = 0",
+            "WARN",
+            "quorum",
+            "read_only is on",
+            "read_only = 0",
+        ),
+        (
+            "GRANT SELECT ON galera_lease.epoch TO galera_lease_sidecar",
+            "REVOKE SELECT ON galera_lease.epoch FROM galera_lease_sidecar",
+            "WARN",
+            "rights",
+            "rights on epoch",
+            "REVOKE",
+        ),
+        (
+            "REVOKE EXECUTE ON PROCEDURE galera_lease.hold FROM galera_lease_operator",
+            "GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
+            "FAIL",
+            "rights",
+            "EXECUTE on hold",
+            "init",
+        ),
+    ],
+    [
+        (
+            "evs.install_timeout=PT0.8S",
+            "evs.install_timeout=PT3S",
+            "FAIL",
+            "times",
+            "leaves no time to retry",
+            "evs.join_retrans_period",
+        ),
+        (
+            "SET GLOBAL wsrep_desync = ON",
+            "SET GLOBAL wsrep_desync = OFF",
+            "WARN",
+            "setting",
+            "wsrep_desync is ON",
+            "wsrep_desync = OFF",
+        ),
+    ],
 ]
 
 
@@ -94,6 +154,7 @@ def test_check_reports_wrong_server_settings(healthy):
     reset."""
     member = healthy.members[0]
     with member.node.connect() as admin, admin.cursor() as cursor:
+
         def apply(what):
             for statement in [what] if " " in what else member.node.provider_statements(what):
                 cursor.execute(statement)
@@ -110,8 +171,10 @@ def test_check_reports_wrong_server_settings(healthy):
             for wrong, _, level, topic, text, fix in group:
                 assert report.has_finding(level, topic, text, fix=fix), (wrong, report.text)
             # The other two nodes are unchanged. Their only finding is that the timeouts differ.
-            assert all(f["where"] not in member.endpoints[1:] or "differ from" in f["text"]
-                       for f in report.problems()), report.text
+            assert all(
+                f["where"] not in member.endpoints[1:] or "differ from" in f["text"]
+                for f in report.problems()
+            ), report.text
     report = settled_report(member)
     assert report.code == OK, report.text
 
@@ -120,10 +183,12 @@ def test_check_reports_wrong_server_settings(healthy):
 def test_check_reports_wrong_check_hook_result(healthy):
     leader = healthy.leader()
     follower = next(m for m in healthy.members if m is not leader)
-    for member, answer, text in ((follower, "exit 0", "the controller runs, but this member is follower"),
-                                 (leader, "exit 3", "nothing runs, but this member leads"),
-                                 (leader, "echo odd; exit 9", "odd"),
-                                 (follower, "sleep 60", "no answer within check_budget")):
+    for member, answer, text in (
+        (follower, "exit 0", "the controller runs, but this member is follower"),
+        (leader, "exit 3", "nothing runs, but this member leads"),
+        (leader, "echo odd; exit 9", "odd"),
+        (follower, "sleep 60", "no answer within check_budget"),
+    ):
         # this changes only what check reads; the sidecar does not reload
         member.hook["check"] = hook_script(member, "hook", answer + "\n")
         member.write_config()
@@ -139,15 +204,20 @@ def test_check_reports_hook_config_errors(group):
     group.init()
     use_sockets(member)
     conf = member.state / "process.conf"
-    assert (CheckReport(member).has_finding("OK", "config", "no mistakes")
-            and not CheckReport(member).has_finding("FAIL", "hooks", ""))
+    assert CheckReport(member).has_finding("OK", "config", "no mistakes") and not CheckReport(
+        member
+    ).has_finding("FAIL", "hooks", "")
     conf.write_text("COMAND=/usr/sbin/cmon\n")
-    assert CheckReport(member).has_finding("FAIL", "hooks",
-                                           f"{conf} does not set COMMAND, although line 1 seems to try",
-                                           fix="does not start on this host")
+    assert CheckReport(member).has_finding(
+        "FAIL",
+        "hooks",
+        f"{conf} does not set COMMAND, although line 1 seems to try",
+        fix="does not start on this host",
+    )
     conf.unlink()
-    assert CheckReport(member).has_finding("FAIL", "hooks", f"{conf} cannot be read: No such file",
-                                           fix="write that file")
+    assert CheckReport(member).has_finding(
+        "FAIL", "hooks", f"{conf} cannot be read: No such file", fix="write that file"
+    )
 
 
 @pytest.mark.deep
@@ -158,9 +228,13 @@ def test_check_shows_output_of_exited_controller(group):
     group.init()
     for log in member.run / "controller.log", member.dir / "cmon.log":
         member.start()
-        wait_for("its output",
-                 lambda log=log: CheckReport(member).has_finding("WARN", "members", "controller: no licence",
-                                                                 fix=f"read {log}"), 30)
+        wait_for(
+            "its output",
+            lambda log=log: CheckReport(member).has_finding(
+                "WARN", "members", "controller: no licence", fix=f"read {log}"
+            ),
+            30,
+        )
         member.terminate()
         member.command += f'"\nLOG="{member.dir}/cmon.log'
 
@@ -170,8 +244,11 @@ def test_check_shows_output_of_exited_controller(group):
 def test_check_reports_hung_or_missing_sidecar(healthy):
     member = next(m for m in healthy.members if m is not healthy.leader())
     member.signal(19)  # SIGSTOP
-    wait_for("the doctor to notice",
-             lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"), 10)
+    wait_for(
+        "the doctor to notice",
+        lambda: CheckReport(member).has_finding("FAIL", "sidecar", "it hangs, is stopped"),
+        10,
+    )
     member.signal(18)
     member.terminate()
     report = CheckReport(member)
@@ -226,8 +303,13 @@ def test_check_reports_wrong_or_exposed_password(group):
     password.write_text("wrong\n")
     report = CheckReport(member)
     assert report.code == FAIL
-    assert sum(f["topic"] == "endpoint" and "Access denied" in f["text"] and "(error 1045)" in f["text"]
-               for f in report.problems()) == 3
+    assert (
+        sum(
+            f["topic"] == "endpoint" and "Access denied" in f["text"] and "(error 1045)" in f["text"]
+            for f in report.problems()
+        )
+        == 3
+    )
     password.write_text("secret\n")
     password.chmod(0o644)
     report = CheckReport(member)
@@ -249,8 +331,12 @@ def test_check_fails_without_quorum(healthy):
         for node in healthy.lab.nodes:
             node.heal()
     assert report.code == FAIL
-    assert all(report.has_finding("FAIL", "quorum", "without a quorum no member can lead", where=e,
-                                  fix="bring the other nodes back") for e in member.endpoints)
+    assert all(
+        report.has_finding(
+            "FAIL", "quorum", "without a quorum no member can lead", where=e, fix="bring the other nodes back"
+        )
+        for e in member.endpoints
+    )
     assert report.has_finding("OK", "times", "ttl 6s")  # checks that need no quorum still run
 
 
@@ -264,13 +350,19 @@ def test_check_reports_two_primary_components(group, lab):
     assert CheckReport(member).has_finding("OK", "cluster", "one cluster of 3 node(s)")
     isolated = lab.nodes[0]
     isolated.cut()
-    wait_for("no quorum there",
-             lambda: isolated.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
+    wait_for(
+        "no quorum there",
+        lambda: isolated.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary",
+        20,
+    )
     try:
         isolated.set_provider("pc.bootstrap=YES")
         wait_for("its own component", isolated.synced, 20)
-        wait_for("the other component",
-                 lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]), 20)
+        wait_for(
+            "the other component",
+            lambda: all(n.synced() and n.cluster_size() == 2 for n in lab.nodes[1:]),
+            20,
+        )
         report = CheckReport(member)
     finally:
         isolated.stop()  # not killed: as the last node of its component it would restart as Primary
@@ -281,8 +373,13 @@ def test_check_reports_two_primary_components(group, lab):
         lab.wait_trusted()
     assert report.code == FAIL, report.text
     for other in member.endpoints[1:]:
-        assert report.has_finding("FAIL", "cluster", f"{member.endpoints[0]} in another, of 1 ", where=other,
-                                  fix="bootstrapped twice"), report.text
+        assert report.has_finding(
+            "FAIL",
+            "cluster",
+            f"{member.endpoints[0]} in another, of 1 ",
+            where=other,
+            fix="bootstrapped twice",
+        ), report.text
     assert not report.has_finding("OK", "cluster", ""), report.text
 
 
@@ -291,10 +388,15 @@ def foreign_cluster(lab, tmp_path):
     """An unrelated one-node cluster without our schema."""
     server = ExtraServer(lab, tmp_path / "foreign")
     server.start(
-        "--wsrep-on=ON", f"--wsrep-provider={PROVIDER}", "--wsrep-new-cluster",
-        "--wsrep-cluster-address=gcomm://", "--binlog-format=ROW", "--innodb-autoinc-lock-mode=2",
+        "--wsrep-on=ON",
+        f"--wsrep-provider={PROVIDER}",
+        "--wsrep-new-cluster",
+        "--wsrep-cluster-address=gcomm://",
+        "--binlog-format=ROW",
+        "--innodb-autoinc-lock-mode=2",
         "--wsrep-node-address=127.0.0.1",
-        "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681")
+        "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:45671;ist.recv_addr=127.0.0.1:45681",
+    )
     yield server
     server.stop(9)
 
@@ -313,8 +415,13 @@ def test_check_reports_endpoint_of_another_cluster(group, foreign_cluster):
     report = CheckReport(member)
     assert report.code == FAIL
     assert report.has_finding("FAIL", "cluster", "another cluster", where=member.endpoints[1])
-    assert report.has_finding("FAIL", "schema", "there is no schema galera_lease", where=member.endpoints[1],
-                              fix="galera-lease init")
+    assert report.has_finding(
+        "FAIL",
+        "schema",
+        "there is no schema galera_lease",
+        where=member.endpoints[1],
+        fix="galera-lease init",
+    )
 
 
 def query(connection, sql):
@@ -331,21 +438,27 @@ def test_check_reports_dropped_schema_objects(group, lab):
     group.init()
     use_sockets(member)
     for drop, topic, text in (
-            ("DROP TABLE galera_lease.event", "schema", "1 part(s) are missing: TABLE event"),
-            ("DROP TRIGGER galera_lease.lease_moves_epoch", "schema",
-             "1 part(s) are missing: TRIGGER lease_moves_epoch"),
-            ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
-            ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
-            ("DROP PROCEDURE galera_lease.hold", "rights", "EXECUTE on hold"),
-            ("DROP ROLE galera_lease_sidecar", "schema", "")):
+        ("DROP TABLE galera_lease.event", "schema", "1 part(s) are missing: TABLE event"),
+        (
+            "DROP TRIGGER galera_lease.lease_moves_epoch",
+            "schema",
+            "1 part(s) are missing: TRIGGER lease_moves_epoch",
+        ),
+        ("DROP USER galera_lease_owner@localhost", "lease", "the lease cannot be read: "),
+        ("DROP VIEW galera_lease.lease_and_epoch", "lease", "the lease cannot be read: "),
+        ("DROP PROCEDURE galera_lease.hold", "rights", "EXECUTE on hold"),
+        ("DROP ROLE galera_lease_sidecar", "schema", ""),
+    ):
         assert not CheckReport(member).has_finding("FAIL", topic, text), drop
         lab.nodes[0].query(drop)
         try:
             report = CheckReport(member)
         finally:
             group.init()
-        assert report.code == FAIL and report.has_finding("FAIL", topic, text,
-                                                          fix="galera-lease init"), (drop, report.text)
+        assert report.code == FAIL and report.has_finding("FAIL", topic, text, fix="galera-lease init"), (
+            drop,
+            report.text,
+        )
     # No sidecar runs here, so nobody leads.
     assert {f["topic"] for f in CheckReport(member).findings if f["level"] == "FAIL"} == {"members"}
 
@@ -366,8 +479,9 @@ def test_check_reports_unit_that_starts_at_boot(group):
         assert CheckReport(member).has_finding("OK", "unit", "is disabled", where=name)
         wanted.symlink_to(unit)
         report = CheckReport(member)
-        assert report.code == FAIL and report.has_finding("FAIL", "unit", "it starts at boot",
-                                                          fix=f"systemctl disable {name}")
+        assert report.code == FAIL and report.has_finding(
+            "FAIL", "unit", "it starts at boot", fix=f"systemctl disable {name}"
+        )
     finally:
         wanted.unlink(missing_ok=True)
         unit.unlink(missing_ok=True)
@@ -399,15 +513,33 @@ def test_check_reports_blocked_http_port(group):
         done = one.cli("check", "--json", timeout=15, inside=True)
         return [f for f in json.loads(done.stdout)["findings"] if f["topic"] == "http"]
 
-    wait_for("both ports", lambda: len(other.node.query(
-        "SELECT 1 FROM galera_lease.member WHERE lease = %s AND http_port > 0", (group.lease,))) == 2, 10)
+    wait_for(
+        "both ports",
+        lambda: (
+            len(
+                other.node.query(
+                    "SELECT 1 FROM galera_lease.member WHERE lease = %s AND http_port > 0", (group.lease,)
+                )
+            )
+            == 2
+        ),
+        10,
+    )
     assert found() == []
-    subprocess.run([*where, "nft", "add table inet doctor; "
-                    "add chain inet doctor incoming { type filter hook input priority 0; }; "
-                    "add rule inet doctor incoming tcp dport 8002 drop"], check=True)
+    subprocess.run(
+        [
+            *where,
+            "nft",
+            "add table inet doctor; "
+            "add chain inet doctor incoming { type filter hook input priority 0; }; "
+            "add rule inet doctor incoming tcp dport 8002 drop",
+        ],
+        check=True,
+    )
     try:
         (finding,) = found()
     finally:
         subprocess.run([*where, "nft", "delete table inet doctor"], check=True)
-    assert (finding["where"] == other.name
-            and f"{other.node.address}:8002 cannot be reached" in finding["text"])
+    assert (
+        finding["where"] == other.name and f"{other.node.address}:8002 cannot be reached" in finding["text"]
+    )

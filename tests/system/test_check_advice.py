@@ -1,4 +1,5 @@
 """check names a cause and a remedy. Each test follows that remedy, and the warning disappears."""
+
 import pytest
 
 from certificates import Authority

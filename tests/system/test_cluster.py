@@ -1,4 +1,5 @@
 """Faults of the Galera nodes and of the network."""
+
 import json
 import time
 
@@ -37,8 +38,9 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     cut = boottime_ns()
     leader.node.cut()
     other = three.wait_leader(20, other_than=leader)
-    spans = wait_for("the next controller",
-                     lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5)
+    spans = wait_for(
+        "the next controller", lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5
+    )
     # ttl * (1 + epsilon) + poll + 0.3 s after the last renewal, plus a margin for a busy machine.
     assert (spans[1][3] - cut) / 1e9 < TTL * 1.01 + 0.15 + 0.3 + 2.0
     leader.node.heal()
@@ -49,12 +51,19 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     def late_events():
         done = other.cli("history", "--json")  # refused while the view changes
         events = json.loads(done.stdout) if done.returncode == 0 else []
-        during_cut = {e["what"] for e in events
-                      if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"}
+        during_cut = {
+            e["what"]
+            for e in events
+            if e["member"] == leader.name and e["epoch"] == 1 and e["reason"] == "deadline"
+        }
         return {"demoting", "stopped"} <= during_cut and events
+
     events = wait_for("its late events", late_events, 20)
-    assert (event_time(events, leader.name, "demoting") <= event_time(events, leader.name, "stopped", epoch=1)
-            <= event_time(events, other.name, "acquired"))
+    assert (
+        event_time(events, leader.name, "demoting")
+        <= event_time(events, leader.name, "stopped", epoch=1)
+        <= event_time(events, other.name, "acquired")
+    )
 
 
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")

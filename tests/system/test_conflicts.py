@@ -1,4 +1,5 @@
 """The operator's procedures survive conflicts with the sidecars' writes, and the cleanup causes none."""
+
 import concurrent.futures
 import time
 
@@ -18,8 +19,11 @@ CALLS = [
     ("allow_writer('app', '{0}', 'm2')", WRITER, "member = 'm2' FROM writer WHERE lease"),
     ("exempt_writer('app', '{0}')", WRITER, "member = '' FROM writer WHERE lease"),
     ("forget_writer('app', '{0}')", WRITER, "COUNT(*) = 0 FROM writer WHERE lease"),
-    ("alarm_ack('{0}', 'seen')", "UPDATE galera_lease.event SET reason = 'x' WHERE id = {1}",
-     "COUNT(*) = 0 FROM alarms WHERE lease"),
+    (
+        "alarm_ack('{0}', 'seen')",
+        "UPDATE galera_lease.event SET reason = 'x' WHERE id = {1}",
+        "COUNT(*) = 0 FROM alarms WHERE lease",
+    ),
     ("retire('{0}', 'm1')", RENEW, "retired_at IS NOT NULL FROM lease WHERE name"),
     ("revive('{0}', NULL)", RENEW, "retired_at IS NULL FROM lease WHERE name"),
     ("stop('{0}', 'upgrade')", RENEW, "stopped_at IS NOT NULL FROM lease WHERE name"),
@@ -35,10 +39,13 @@ EVENT = "COUNT(*) = 1 FROM event WHERE what = '{0}' AND lease"
 # Columns: the call, a lock that delays it, a write that needs one of its locks but none of the rows that it
 # changes, and the record that it must leave. The rows run in this order.
 REPLAYED_CALLS = [
-    ("alarm_ack('{0}', 'seen')", "SELECT 1 FROM galera_lease.event WHERE id = {1} FOR UPDATE",
-     "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
-     "VALUES ('{0}', 7, 'm1', 'rogue', UTC_TIMESTAMP(), 1)",
-     "outcome = 'done: 1 alarm(s) acknowledged' FROM request WHERE action = 'ack' AND lease"),
+    (
+        "alarm_ack('{0}', 'seen')",
+        "SELECT 1 FROM galera_lease.event WHERE id = {1} FOR UPDATE",
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
+        "VALUES ('{0}', 7, 'm1', 'rogue', UTC_TIMESTAMP(), 1)",
+        "outcome = 'done: 1 alarm(s) acknowledged' FROM request WHERE action = 'ack' AND lease",
+    ),
     ("forget_member('{0}', 'm3', '')", LOCK_LEASE, RENEW, EVENT.format("forgotten")),
     ("retire('{0}', 'm1')", LOCK_LEASE, ALTER, EVENT.format("retired")),
     ("revive('{0}', NULL)", LOCK_LEASE, ALTER, EVENT.format("revived")),
@@ -107,14 +114,17 @@ def lease_name(held_lease, lab):
     node, name = lab.nodes[0], held_lease.lease
     node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (name,))
     node.query("UPDATE galera_lease.member SET role = 'ended' WHERE lease = %s AND name = 'm3'", (name,))
-    node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
-               "VALUES (%s, 7, 'm1', 'rogue', UTC_TIMESTAMP(), 1)", (name,))
+    node.query(
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
+        "VALUES (%s, 7, 'm1', 'rogue', UTC_TIMESTAMP(), 1)",
+        (name,),
+    )
     return name
 
 
 def test_procedures_retry_after_conflict(lease_name, lab):
     node = lab.nodes[0]
-    (alarm,), = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
+    ((alarm,),) = node.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     for call, write, proof in CALLS:
         sql = "CALL galera_lease." + call.format(lease_name)
         # The server ends about 4 in 100 calls that run triggers. Without a handler it would end all.
@@ -124,8 +134,10 @@ def test_procedures_retry_after_conflict(lease_name, lab):
             if survived:
                 break
         assert survived, call
-    assert node.query("SELECT action, standing FROM galera_lease.requests WHERE lease = %s "
-                      "AND action <> 'step_down'", (lease_name,)) == (("ack", "done"), ("release", "done"))
+    assert node.query(
+        "SELECT action, standing FROM galera_lease.requests WHERE lease = %s AND action <> 'step_down'",
+        (lease_name,),
+    ) == (("ack", "done"), ("release", "done"))
 
 
 @pytest.mark.parametrize("call", ["allow_writer('app', '{0}', 'm2')", "forget_member('{0}', 'm3', '')"])
@@ -133,8 +145,10 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
     """A transaction has no id before it asks for an exclusive lock. If it gets one while an applier aborts
     it, the abort is lost, and the node applies nothing until innodb_lock_wait_timeout."""
     node = lab.nodes[0]
-    waiting = ("SELECT l.lock_mode FROM information_schema.innodb_trx t "
-               "JOIN information_schema.innodb_locks l ON l.lock_id = t.trx_requested_lock_id")
+    waiting = (
+        "SELECT l.lock_mode FROM information_schema.innodb_trx t "
+        "JOIN information_schema.innodb_locks l ON l.lock_id = t.trx_requested_lock_id"
+    )
     with concurrent.futures.ThreadPoolExecutor() as pool, node.connect() as lock_holder:
         lock_holder.begin()
         lock_holder.cursor().execute(LOCK_LEASE.format(lease_name))
@@ -151,7 +165,7 @@ def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]
     create_brake(local)
-    (alarm,), = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
+    ((alarm,),) = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     unrecorded = []
     for call, lock, write, proof in REPLAYED_CALLS:
         replays = counter(local, "wsrep_local_replays")
@@ -192,8 +206,10 @@ def test_callers_transaction_is_not_retried(lease_name, lab):
 def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
     """The procedure gives up at the first conflict, as those of an earlier schema do."""
     node = lab.nodes[0]
-    node.query("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
-               "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+    node.query(
+        "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
+        "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
+    )
     done = collide(lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease_name))
     group.init()
     assert done.returncode == 0, done.stderr
@@ -209,9 +225,12 @@ def test_allow_writer_locks_no_other_lease(held_lease, lab):
 
 
 def add_requests(node, lease_name, count, asked_days, finished_days="NULL"):
-    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
-               f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, UTC_TIMESTAMP() "
-               f"- INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}", (lease_name,))
+    node.query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
+        f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, UTC_TIMESTAMP() "
+        f"- INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}",
+        (lease_name,),
+    )
 
 
 def count_requests(node, lease_name):

@@ -1,4 +1,5 @@
 """A controller that crashes repeatedly causes a warning in list, check and the metrics of every member."""
+
 import json
 import os
 import signal
@@ -22,25 +23,35 @@ def warnings(member, verb):
 
 
 def crashes(group):
-    return list(group.lab.nodes[0].causal(
-        "SELECT epoch, reason FROM galera_lease.event WHERE lease = %s AND what = 'crashed' ORDER BY epoch",
-        (group.lease,)))
+    return list(
+        group.lab.nodes[0].causal(
+            "SELECT epoch, reason FROM galera_lease.event WHERE lease = %s AND what = 'crashed' "
+            "ORDER BY epoch",
+            (group.lease,),
+        )
+    )
 
 
 def wait_controller(group, epoch):
     """Waits until a member leads with this epoch. Returns it, and the pid of its controller."""
+
     def find():
         leader = group.leader()
         if leader and leader.status().get("epoch") == epoch:
-            return next(((leader, pid) for pid, start_epoch, _, _ in leader.starts() if start_epoch == epoch),
-                        None)
+            return next(
+                ((leader, pid) for pid, start_epoch, _, _ in leader.starts() if start_epoch == epoch), None
+            )
+
     return wait_for(f"the controller of epoch {epoch}", find, 20)
 
 
 @pytest.mark.deep
 def test_loop_across_hosts_is_reported_and_clears(group):
-    members = [add_http_member(group, 1, restarts=1), add_http_member(group, 2, restarts=1),
-               add_http_member(group, 3, priority=0)]
+    members = [
+        add_http_member(group, 1, restarts=1),
+        add_http_member(group, 2, restarts=1),
+        add_http_member(group, 3, priority=0),
+    ]
     group.init().start()
     hosts = []
     for epoch in (1, 2, 3):
@@ -73,11 +84,15 @@ def test_failed_starts_count_as_loop(group):
         member = add_http_member(group, index)
         # Only the start with epoch 2 finds its own status in this file.
         member.hook["promote"] = hook_script(
-            member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1')
+            member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1'
+        )
     group.init().start()
     wait_for("the warning", lambda: listed_loop(member), 20)
-    assert crashes(group)[:3] == [(1, "promote-failed"), (2, 'promote-failed: status "7"?'),
-                                  (3, "promote-failed")]
+    assert crashes(group)[:3] == [
+        (1, "promote-failed"),
+        (2, 'promote-failed: status "7"?'),
+        (3, "promote-failed"),
+    ]
     assert "(promote-failed)" in warnings(member, "check")
     wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
 
@@ -97,7 +112,8 @@ def test_step_down_and_follower_stop_are_not_crashes(group):
     broken = group.dir / "broken"
     first, follower = group.add(1), group.add(2, priority=0)
     follower.hook["check"] = hook_script(
-        follower, "check", f'[ ! -e {broken} ] || exit 1\nexec {follower.hook["check"]} "$@"')
+        follower, "check", f'[ ! -e {broken} ] || exit 1\nexec {follower.hook["check"]} "$@"'
+    )
     group.add(3)
     group.init().start()
     wait_controller(group, 1)
@@ -127,7 +143,9 @@ def test_loop_is_detected_from_history(group):
     ]:
         member.node.causal("DELETE FROM galera_lease.event WHERE lease = %s", (group.lease,))
         for age_s in ages_s:
-            member.node.causal("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) "
-                               "VALUES (%s, 1, 'm1', 'crashed', %s, UTC_TIMESTAMP(3) - INTERVAL %s SECOND)",
-                               (group.lease, reason, age_s))
+            member.node.causal(
+                "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) "
+                "VALUES (%s, 1, 'm1', 'crashed', %s, UTC_TIMESTAMP(3) - INTERVAL %s SECOND)",
+                (group.lease, reason, age_s),
+            )
         assert (listed_loop(member) or {}).get("crashes") == count, (reason, ages_s)

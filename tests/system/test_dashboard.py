@@ -1,4 +1,5 @@
 """The dashboard on /, and its data in /status.json."""
+
 import base64
 import hashlib
 import re
@@ -6,8 +7,14 @@ import time
 
 import pytest
 
-from member_http import (add_http_member, fetch, read_dashboard, start_three_with_http, status_code,
-                         wait_dashboard)
+from member_http import (
+    add_http_member,
+    fetch,
+    read_dashboard,
+    start_three_with_http,
+    status_code,
+    wait_dashboard,
+)
 from sidecars import wait_for, wait_value
 
 TTL = 6.0
@@ -42,34 +49,55 @@ def test_all_members_show_the_same_state(group):
     other, third = (m for m in group.members if m is not leader)
     assert leader.cli("switchover", "--to", other.name, "--reason", HOSTILE_HTML).returncode == 0
     for m in group.members:
-        wait_value("the new leader", lambda m=m: read_dashboard(m),
-                   lambda s: (s["state"], s["holder"]) == ("leads", other.name), 5)
-        wait_for("all members",
-                 lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"], 5)
-        s = wait_value("the answer", lambda m=m: wait_dashboard(m),
-                       lambda s: any(e["what"] == "answered: switchover" for e in s["events"]), 5)
+        wait_value(
+            "the new leader",
+            lambda m=m: read_dashboard(m),
+            lambda s: (s["state"], s["holder"]) == ("leads", other.name),
+            5,
+        )
+        wait_for(
+            "all members",
+            lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"],
+            5,
+        )
+        s = wait_value(
+            "the answer",
+            lambda m=m: wait_dashboard(m),
+            lambda s: any(e["what"] == "answered: switchover" for e in s["events"]),
+            5,
+        )
         assert (s["lease"], s["member"], s["epoch"], s["unwell"]) == (group.lease, m.name, 2, "")
         assert s["since"] and s["hold"] is None and s["alarms"] == [] and s["redirect"]
-        request_event, = (e for e in s["events"] if e["what"] == "asked: switchover")
-        assert (request_event["reason"] == HOSTILE_HTML and request_event["who"]
-                and request_event["member"] == other.name)
+        (request_event,) = (e for e in s["events"] if e["what"] == "asked: switchover")
+        assert (
+            request_event["reason"] == HOSTILE_HTML
+            and request_event["who"]
+            and request_event["member"] == other.name
+        )
         assert [e["at"] for e in s["events"]] == sorted((e["at"] for e in s["events"]), reverse=True)
         assert {e["member"] for e in s["events"] if e["what"] == "leading"} == {leader.name, other.name}
         assert {p["page"] for p in s["members"]} == {f"http://{p.node.address}:8008/" for p in group.members}
     assert other.cli("hold", "--for", "10m", "--reason", "new disks").returncode == 0
-    wait_for("the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"],
-             5)
+    wait_for(
+        "the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"], 5
+    )
     assert other.cli("unhold").returncode == 0
     wait_for("its end", lambda: read_dashboard(third)["hold"] is None, 5)
     # Database content is untrusted, both member rows and alarms.
-    group.lab.nodes[0].query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
-                             "VALUES (%s, 7, 'm9', 'rogue', %s, UTC_TIMESTAMP(3), 1)",
-                             (group.lease, HOSTILE_HTML))
-    group.lab.nodes[0].query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, "
-                             "epoch_seen, role, address, http_port, seen_at) VALUES (%s, 'm9', '', 1, 1, "
-                             "%s, 'x/?<b>', 80, UTC_TIMESTAMP(3))", (group.lease, HOSTILE_HTML))
-    s = wait_value("the alarm", lambda: read_dashboard(third),
-                   lambda s: s["alarms"] and "m9" in states(s["members"]), 5)
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
+        "VALUES (%s, 7, 'm9', 'rogue', %s, UTC_TIMESTAMP(3), 1)",
+        (group.lease, HOSTILE_HTML),
+    )
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, "
+        "epoch_seen, role, address, http_port, seen_at) VALUES (%s, 'm9', '', 1, 1, "
+        "%s, 'x/?<b>', 80, UTC_TIMESTAMP(3))",
+        (group.lease, HOSTILE_HTML),
+    )
+    s = wait_value(
+        "the alarm", lambda: read_dashboard(third), lambda s: s["alarms"] and "m9" in states(s["members"]), 5
+    )
     assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", HOSTILE_HTML)]
     assert [m["page"] for m in s["members"] if m["name"] == "m9"] == [""]
 
@@ -81,8 +109,11 @@ def test_first_view_has_open_alarms(group):
     group.init().start()
     wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
     for count, pause in ((1, 0), (2, 5.5)):
-        m.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
-                     "VALUES (%s, %s, 'm9', 'rogue', 'none', UTC_TIMESTAMP(3), 1)", (group.lease, count))
+        m.node.query(
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
+            "VALUES (%s, %s, 'm9', 'rogue', 'none', UTC_TIMESTAMP(3), 1)",
+            (group.lease, count),
+        )
         time.sleep(pause)
         first = read_dashboard(m)
         assert first["history_read_s"] is not None and len(first["alarms"]) == count
@@ -97,20 +128,32 @@ def test_last_known_state_is_shown_without_database(group):
     leader.ignore_stalls = True
     leader.node.cut()
     try:
-        s = wait_value("the report", lambda: read_dashboard(leader), lambda s: s["state"] == "unknown",
-                       3 * TTL)
+        s = wait_value(
+            "the report", lambda: read_dashboard(leader), lambda s: s["state"] == "unknown", 3 * TTL
+        )
         assert s["unwell"] == "the database does not answer"
-        s = wait_value("its own stop", lambda: read_dashboard(leader),
-                       lambda s: any(e["what"] == "stopped" and not e["stored"] for e in s["events"]),
-                       3 * TTL)
+        s = wait_value(
+            "its own stop",
+            lambda: read_dashboard(leader),
+            lambda s: any(e["what"] == "stopped" and not e["stored"] for e in s["events"]),
+            3 * TTL,
+        )
         assert s["database_heard_s"] >= TTL / 2 and s["members_read_s"] >= TTL / 2
-        assert (states(s["members"]).keys() == states(before["members"]).keys()
-                and states(s["members"])[leader.name] != "l")
+        assert (
+            states(s["members"]).keys() == states(before["members"]).keys()
+            and states(s["members"])[leader.name] != "l"
+        )
         assert all(e in s["events"] for e in before["events"])
     finally:
         leader.node.heal()
-    wait_for("its return", lambda: read_dashboard(leader)["state"] == "leads"
-             and all(e["stored"] for e in read_dashboard(leader)["events"]), 60)
+    wait_for(
+        "its return",
+        lambda: (
+            read_dashboard(leader)["state"] == "leads"
+            and all(e["stored"] for e in read_dashboard(leader)["events"])
+        ),
+        60,
+    )
 
 
 def test_history_is_read_only_while_viewed(group):
@@ -124,8 +167,11 @@ def test_history_is_read_only_while_viewed(group):
             if viewing:
                 read_dashboard(m)
             time.sleep(0.05)
-        return node.query("SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE %s "
-                          "AND argument NOT LIKE %s", ("%AS newest%", "%general_log%"))[0][0]
+        return node.query(
+            "SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE %s AND argument NOT LIKE %s",
+            ("%AS newest%", "%general_log%"),
+        )[0][0]
+
     node.query("SET GLOBAL log_output = 'TABLE', general_log = 1")
     try:
         quiet, busy = reads(4, False), reads(6, True)

@@ -1,4 +1,5 @@
 """State directories that are full, read-only or damaged, while leading and at start."""
+
 import re
 import subprocess
 import time
@@ -81,8 +82,10 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     assert small_disk.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
     fill_disk(small_disk.state)
     refused = small_disk.cli("unhold", "--timeout", "30s")
-    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, \
-        (refused.stdout, refused.stderr)
+    assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (
+        refused.stdout,
+        refused.stderr,
+    )
     log_offset = len(small_disk.log_text())
     small_disk.cli("step-down", "--no-wait")
     wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)
@@ -90,9 +93,10 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
 
 
 # Two sequences, because sidecar and guardian wait for the same disk.
-@expect_events(LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; "
-               "* promoting expired 2",
-               "L lost twin 1; L fence ordered 1; L stopped twin *")
+@expect_events(
+    LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; * promoting expired 2",
+    "L lost twin 1; L fence ordered 1; L stopped twin *",
+)
 def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     """The guardian is notified first. Logging comes after, and may wait for the disk."""
     leader, disk = frozen_log
@@ -101,8 +105,9 @@ def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
     wait_watched(group)
     leader.ignore_stalls = True  # the loop itself writes to a log file
     subprocess.run(["fsfreeze", "-f", str(disk)], check=True)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
-                             (group.lease,))
+    group.lab.nodes[0].query(
+        "UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,)
+    )
     # long before the deadline
     wait_for("the controller's end", lambda: not group.observer.watched, TTL / 2, strict=True)
     subprocess.run(["fsfreeze", "-u", str(disk)], check=True)
@@ -120,8 +125,11 @@ def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
     small_disk.start()
     assert small_disk.process.wait(10) == 1
     (line,) = re.findall("level=error .*", small_disk.log_text())
-    assert (f"path={small_disk.state} " in line and 'error="Read-only file system"' in line
-            and "The sidecar cannot start" in line)
+    assert (
+        f"path={small_disk.state} " in line
+        and 'error="Read-only file system"' in line
+        and "The sidecar cannot start" in line
+    )
     repair_disk(small_disk.state)
     small_disk.start()
     assert group.wait_leader(15) is small_disk
@@ -161,13 +169,18 @@ def truncate(file):
     file.write_bytes(file.read_bytes()[:-3])
 
 
-@pytest.mark.parametrize("damage, message", [(truncate, "damaged"), (change_boot_id, "found=other-boot")],
-                         ids=["truncated", "another_boot"])
+@pytest.mark.parametrize(
+    "damage, message",
+    [(truncate, "damaged"), (change_boot_id, "found=other-boot")],
+    ids=["truncated", "another_boot"],
+)
 # L releases the lease of its earlier boot after a watch of its own (R12). That watch may end first.
-@expect_events_by_case({
-    "truncated": SIDECAR_DIES + "; L stopped start *; * acquired expired 2; * promoting expired 2",
-    "another_boot": SIDECAR_DIES + "; L stopped start *; * acquired * 2; * promoting * 2",
-})
+@expect_events_by_case(
+    {
+        "truncated": SIDECAR_DIES + "; L stopped start *; * acquired expired 2; * promoting expired 2",
+        "another_boot": SIDECAR_DIES + "; L stopped start *; * acquired * 2; * promoting * 2",
+    }
+)
 def test_invalid_state_file_is_not_resumed(three, damage, message):
     """The sidecar does not resume from such a state file."""
     leader = three.leader()

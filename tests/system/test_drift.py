@@ -1,5 +1,6 @@
 """Drift: the controller's files differ between hosts. The member is reported and ranked last. With
 require_match it does not lead."""
+
 import signal
 
 import pytest
@@ -21,14 +22,17 @@ def add_member(group, index, **options):
 
 
 def list_comment(m, subject):
-    line = next((row for row in m.cli("list", "--long").stdout.splitlines() if f" {subject.name} " in row),
-                "")
+    line = next(
+        (row for row in m.cli("list", "--long").stdout.splitlines() if f" {subject.name} " in row), ""
+    )
     return line
 
 
 def view_comment(m, subject):
-    return m.node.query("SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s",
-                        (m.group.lease, subject.name))[0][0]
+    return m.node.query(
+        "SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s",
+        (m.group.lease, subject.name),
+    )[0][0]
 
 
 def start_follower(m):
@@ -46,16 +50,22 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     start_follower(third)
     # Lines that are ignored do not count: all three differ in one.
     wait_for("all digests", lambda: all("event=files" in m.log_text() for m in group.members), 10)
-    wait_for("the second member without drift",
-             lambda: list_comment(first, second).endswith("Accepting heartbeats."), 10)
+    wait_for(
+        "the second member without drift",
+        lambda: list_comment(first, second).endswith("Accepting heartbeats."),
+        10,
+    )
     assert second.status()["drift"] == ""
     # A new member does not compete until it has checked that its name is unique.
     wait_for("the third member", lambda: list_comment(first, third).endswith("Accepting heartbeats."), 10)
     second.file.write_text(TEXT.format("m2").replace("4", "5"))
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
-    assert (view_comment(third, second) == expected and "differs" not in list_comment(first, third)
-            and "differs" not in list_comment(second, first))
+    assert (
+        view_comment(third, second) == expected
+        and "differs" not in list_comment(first, third)
+        and "differs" not in list_comment(second, first)
+    )
     wait_for("its own status", lambda: second.status()["drift"] == "cmon.cnf differs from the leader's.", 10)
     assert "drift:      cmon.cnf differs from the leader's." in second.cli("status").stdout
     # The drifted member ranks last, whatever its priority, and stays there. The current leader's files are
@@ -68,8 +78,9 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 5)
     # A missing file is reported as missing. The drift ends when the files are equal again.
     second.file.unlink()
-    wait_for("missing",
-             lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10)
+    wait_for(
+        "missing", lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10
+    )
     wait_for("its own report", lambda: "is missing" in second.status()["drift"], 10)
     second.file.write_text(TEXT.format("elsewhere"))
     wait_for("a match", lambda: list_comment(third, second).endswith("Accepting heartbeats."), 10)
@@ -89,12 +100,15 @@ def test_drifted_member_does_not_lead_with_require_match(group):
     first.start()
     assert group.wait_leader(15) is first
     start_follower(second)
-    reason = ("Its files are not known to match the leader's: it does not lead. "
-              "cmon.cnf differs from the leader's.")
+    reason = (
+        "Its files are not known to match the leader's: it does not lead. cmon.cnf differs from the leader's."
+    )
     wait_for("its reason", lambda: list_comment(first, second).endswith(reason), 10)
     refused = second.cli("switchover", "--to", second.name, "--reason", "x")
-    assert (refused.returncode == 1
-            and "cannot take the lease now: Its files are not known to match" in refused.stderr)
+    assert (
+        refused.returncode == 1
+        and "cannot take the lease now: Its files are not known to match" in refused.stderr
+    )
     assert first.terminate() == 0
     try:
         wait_for("a leader", lambda: group.leader(), 6)  # longer than the ttl, and the lease is free

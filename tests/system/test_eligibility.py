@@ -1,5 +1,6 @@
 """A temporary problem of a member's host or node must not exclude the member for long, or delay the
 others."""
+
 import shutil
 import time
 
@@ -19,13 +20,18 @@ def wait_member_reads(member, count):
     """Waits until the member has read the member table COUNT times. It writes its status after each read."""
     for _ in range(count):
         before = status_mtime(member)
-        wait_for("another read of the members",
-                 lambda before=before: status_mtime(member) not in (None, before), 10)
+        wait_for(
+            "another read of the members",
+            lambda before=before: status_mtime(member) not in (None, before),
+            10,
+        )
 
 
 def heartbeat(node, member):
-    rows = node.query("SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s "
-                      "AND name = %s", (member.group.lease, member.name))
+    rows = node.query(
+        "SELECT HEX(incarnation), heartbeat FROM galera_lease.member WHERE lease = %s AND name = %s",
+        (member.group.lease, member.name),
+    )
     return rows[0] if rows else (None, 0)
 
 
@@ -44,15 +50,20 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     with global_variable(lagging, "wsrep_desync", 1):
         with applier_held(lab, lagging.index):
             incarnation, seen = heartbeat(lagging, member)
-            wait_for("heartbeats that are not applied there",
-                     lambda: heartbeat(member.node, member)[1] > seen + 3, 20)
+            wait_for(
+                "heartbeats that are not applied there",
+                lambda: heartbeat(member.node, member)[1] > seen + 3,
+                20,
+            )
             guardian = member.guardian()
             member.kill()
-            wait_for("the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()],
-                     10)
+            wait_for(
+                "the end of its guardian", lambda: guardian not in [pid for pid, _ in group.leftovers()], 10
+            )
             shutil.rmtree(member.run)  # as a reboot leaves it
-            member.endpoints = [f"unix:{lagging.socket}"] + [f"{n.address}:3306"
-                                                             for n in lab.nodes if n is not lagging]
+            member.endpoints = [f"unix:{lagging.socket}"] + [
+                f"{n.address}:3306" for n in lab.nodes if n is not lagging
+            ]
             member.start()
             wait_for("a follower", lambda: member.role() == "follower", 10)
             wait_member_reads(member, 2)
@@ -74,8 +85,11 @@ def test_member_is_not_elected_without_controller_endpoint(group):
     group.init().start()
     leader = group.wait_leader(10)
     first = group.add(1, priority=200).start()
-    wait_for("a follower that may lead",
-             lambda: first.status().get("why_not_leader") == "Another member holds the lease.", 10)
+    wait_for(
+        "a follower that may lead",
+        lambda: first.status().get("why_not_leader") == "Another member holds the lease.",
+        10,
+    )
     with global_variable(first.node, "wsrep_reject_queries", "ALL"):
         wait_for("its report", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
         wait_for("the reason in the list", lambda: UNREACHED in leader.cli("list").stdout, 5)
@@ -98,11 +112,13 @@ def test_election_waits_for_controller_endpoint(group):
     wait_for("its report", lambda: UNREACHED in member.status().get("why_not_leader", ""), 10)
     time.sleep(1)
     assert member.role() == "follower" and member.node.causal(
-        "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)) == ((0,),)
+        "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)
+    ) == ((0,),)
     assert UNREACHED in member.cli("list").stdout and UNREACHED in member.cli("status").stdout
     output = member.cli("check").stdout
-    assert (f"this one says: {UNREACHED}" in output
-            and "until it answers, this member is not elected" in output), output
+    assert (
+        f"this one says: {UNREACHED}" in output and "until it answers, this member is not elected" in output
+    ), output
     socket.symlink_to(member.node.socket)
     group.wait_leader(5)
 
@@ -116,8 +132,9 @@ def test_switchover_to_dead_member_is_refused(three):
     wait_for("its silence", lambda: "Not seen since" in leader.cli("list").stdout, 15)
     time.sleep(TTL)  # the leader uses its own clock, and waits longer
     refused = other.cli("switchover", "--to", dead.name)
-    assert (refused.returncode == 1 and f"refused: {dead.name} is not alive: last seen at 20"
-            in refused.stdout), refused.stdout + refused.stderr
+    assert (
+        refused.returncode == 1 and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout
+    ), refused.stdout + refused.stderr
     assert f"Alive and able to lead: {other.name}\n" in refused.stdout
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
@@ -127,14 +144,19 @@ def start_both(group):
     first.start()
     group.wait_leader(10)
     second.start()
-    wait_for("a follower that may lead",
-             lambda: second.status().get("why_not_leader") == "Another member holds the lease.", 10)
+    wait_for(
+        "a follower that may lead",
+        lambda: second.status().get("why_not_leader") == "Another member holds the lease.",
+        10,
+    )
     wait_for("the controller", group.observer.spans, 5)
     return first, second
 
 
-@expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
-               "O acquired free 4; L acquired free 5")
+@expect_events(
+    LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
+    "O acquired free 4; L acquired free 5"
+)
 def test_two_members_hand_over_without_delay(two_long_ttl):
     """Each member takes the lease at once, even the one that has just released it."""
     start_both(two_long_ttl)
@@ -146,8 +168,9 @@ def test_two_members_hand_over_without_delay(two_long_ttl):
     assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s on an idle machine
 
 
-@expect_events(LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; "
-               "L acquired free 3")
+@expect_events(
+    LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; L acquired free 3"
+)
 def test_old_leader_returns_when_successor_fails(two_long_ttl):
     """The successor takes and releases the lease between two reads of the old leader. The old leader need not
     wait any longer."""
@@ -158,5 +181,7 @@ def test_old_leader_returns_when_successor_fails(two_long_ttl):
     first, _ = start_both(two_long_ttl)
     assert first.cli("step-down").returncode == 0
     wait_for("its next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 20)
-    assert [span[2]
-            for span in two_long_ttl.observer.spans()] == [1, 3] and two_long_ttl.observer.longest_gap_s() < 7
+    assert [span[2] for span in two_long_ttl.observer.spans()] == [
+        1,
+        3,
+    ] and two_long_ttl.observer.longest_gap_s() < 7

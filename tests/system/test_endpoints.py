@@ -1,4 +1,5 @@
 """Faulty endpoints, while leading and while following. The group fixture checks overlap and epochs."""
+
 import contextlib
 import pathlib
 import subprocess
@@ -23,8 +24,11 @@ def proxied(group):
     member = group.add(1)
     mode = group.dir / "mode"
     mode.write_text("pass")
-    proxy = subprocess.Popen([*member.node.inside(), sys.executable, str(PROXY), "3399",
-                              str(member.node.socket), str(mode)], stdout=subprocess.PIPE, text=True)
+    proxy = subprocess.Popen(
+        [*member.node.inside(), sys.executable, str(PROXY), "3399", str(member.node.socket), str(mode)],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     assert proxy.stdout.readline() == "ready\n"
     member.endpoints = ["127.0.0.1:3399"] + [f"{n.address}:3306" for n in group.lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
@@ -76,8 +80,11 @@ def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
     group.wait_leader(10)
     proxied.set_mode(mode)
     proxied.start()
-    wait_for("a follower",
-             lambda: proxied.role() == "follower" and proxied.status().get("holder") == leader.name, 8)
+    wait_for(
+        "a follower",
+        lambda: proxied.role() == "follower" and proxied.status().get("holder") == leader.name,
+        8,
+    )
     killed = boottime_ns()
     leader.kill()
     group.wait_leader(TTL + 6, other_than=leader)
@@ -95,8 +102,11 @@ def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
     group.wait_leader(10)
     proxied.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
     proxied.start()
-    wait_for("a follower", lambda: proxied.status().get("holder") == leader.name
-             and in_use(proxied) == proxied.endpoints[:1], 8)
+    wait_for(
+        "a follower",
+        lambda: proxied.status().get("holder") == leader.name and in_use(proxied) == proxied.endpoints[:1],
+        8,
+    )
     proxied.set_mode("silent")
     wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 10, strict=True)
     proxied.set_mode("pass")
@@ -135,8 +145,9 @@ def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
         assert_exits_within(leader, 4)
 
 
-@expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1; "
-               "L released step-down 1")
+@expect_events(
+    LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1; L released step-down 1"
+)
 def test_verbs_write_through_writable_endpoint(group):
     """The first endpoint refuses writes, or may lag without limit. If there is no other endpoint, its error
     is reported."""
@@ -148,8 +159,9 @@ def test_verbs_write_through_writable_endpoint(group):
 
     def newest_is_from(node):
         """Each node uses its own auto-increment offset."""
-        newest = max(n.query("SELECT MAX(id) FROM galera_lease.request")[0][0]
-                     for n in (leader.node, client.node))
+        newest = max(
+            n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, client.node)
+        )
         step, first = node.query("SELECT @@auto_increment_increment, @@auto_increment_offset")[0]
         return step > 1 and (newest - first) % step == 0
 
@@ -211,8 +223,11 @@ def test_leader_stays_when_its_node_is_full(group):
             with others[0].cursor() as cursor:
                 cursor.execute("KILL USER sidecar@localhost")
             wait_for("another endpoint", lambda: uses_other_than(member, f"unix:{member.node.socket}"), 5)
-            wait_for("its failback attempt",
-                     lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"), 45)
+            wait_for(
+                "its failback attempt",
+                lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"),
+                45,
+            )
             assert member.role() == "leader"
             assert [span[2] for span in group.observer.spans()] == [1]
         finally:

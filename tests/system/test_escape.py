@@ -1,5 +1,6 @@
 """Controllers that escape their session, process group, cgroup, user or environment. However the leader
 changes, the old controller is dead before the next one acts, and no process is left."""
+
 import pathlib
 import shutil
 import signal
@@ -26,22 +27,25 @@ def cgroup_mount_point():
 def without_environment(ticker, ticks, *options):
     """The ticker command, with only the epoch in its environment. Its file is opened beforehand, because
     other users cannot reach the path. The name at the end lets the cleanup find the process."""
-    return " ".join(["env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH", str(ticker), "/dev/fd/3", *options,
-                     str(ticks)])
+    return " ".join(
+        ["env -i GALERA_LEASE_EPOCH=$GALERA_LEASE_EPOCH", str(ticker), "/dev/fd/3", *options, str(ticks)]
+    )
 
 
 def as_user(command):
-    return f"su -s /bin/sh - {USER} -c \"exec {command}\""
+    return f'su -s /bin/sh - {USER} -c "exec {command}"'
 
 
 # What the controller's command does, as a shell script.
 FORMS = {
     "su": lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}",
     "daemon": lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}",
-    "login": lambda ticker, ticks, cgroup:
-        f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}",
-    "all": lambda ticker, ticks, cgroup:
-        f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &",
+    "login": lambda ticker, ticks, cgroup: (
+        f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}"
+    ),
+    "all": lambda ticker, ticks, cgroup: (
+        f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &"
+    ),
 }
 
 
@@ -142,7 +146,7 @@ def test_controller_death_is_noticed_at_once(group):
     m = group.add(1, restarts=1, check_interval="60s", ttl="20s")
     group.init().start()
     group.wait_leader(10)
-    (_, pid, _, _, _), = wait_for("its controller", lambda: spans(group), 5)
+    ((_, pid, _, _, _),) = wait_for("its controller", lambda: spans(group), 5)
     wait_watched(group)
     killed = boottime_ns()
     subprocess.run(["kill", "-9", str(pid)], check=True)
@@ -161,7 +165,7 @@ def test_output_is_logged_after_hook_exits(group):
     m.hook["promote"] = str(hook)
     group.init().start()
     group.wait_leader(10)
-    wait_for("its output", lambda: m.log_text().count('event=controller-output') >= 20, 10)
+    wait_for("its output", lambda: m.log_text().count("event=controller-output") >= 20, 10)
     assert m.role() == "leader"
     assert m.terminate() == 0
     assert "more output is dropped" not in m.log_text()
@@ -208,8 +212,10 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     m.write_config()
     subprocess.run(["chown", "-R", f"{uid}:{uid}", str(m.dir), str(group.dir / "m1-password")], check=True)
     wrapper = group.dir / "limited"
-    wrapper.write_text(f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit "
-                       f"--nproc=40:40 {m.binary} \"$@\"\n")
+    wrapper.write_text(
+        f"#!/bin/sh\nexec setpriv --reuid {uid} --regid {uid} --clear-groups prlimit "
+        f'--nproc=40:40 {m.binary} "$@"\n'
+    )
     wrapper.chmod(0o755)
     m.binary = wrapper
     m.start()
@@ -217,8 +223,9 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     wait_for("its controller", lambda: spans(group), 10)
     wait_watched(group)
     m.binary = LIBEXEC.parent / "cli/galera-lease"
-    wait_for("nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(),
-             10)
+    wait_for(
+        "nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(), 10
+    )
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     m.node.cut()

@@ -1,5 +1,6 @@
 """hooks/event-scheduler on the real cluster: events run only on the leader's node, and move with the
 lease."""
+
 import os
 import signal
 import subprocess
@@ -19,13 +20,15 @@ def create_event(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES 
 
 
 def ran_on(node, last="1500000 MICROSECOND"):
-    return {row[0]
-            for row in node.query(f"SELECT DISTINCT node FROM ev.t WHERE at > NOW(3) - INTERVAL {last}")}
+    return {
+        row[0] for row in node.query(f"SELECT DISTINCT node FROM ev.t WHERE at > NOW(3) - INTERVAL {last}")
+    }
 
 
 def statuses(node):
-    return dict(node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS "
-                           "FROM information_schema.EVENTS"))
+    return dict(
+        node.query("SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), STATUS FROM information_schema.EVENTS")
+    )
 
 
 def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
@@ -41,14 +44,20 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
         create_event(first)
         with first.connect() as c, c.cursor() as cursor:
             cursor.execute("SET sql_mode = 'ANSI_QUOTES', time_zone = '+03:00'")
-            cursor.execute("CREATE DEFINER = `o'd@d``user`@localhost EVENT ev.`a\\b``c\n"
-                           "'d` ON SCHEDULE EVERY 1 DAY STARTS '2020-01-01 01:02:03' COMMENT 'daily' "
-                           "DO INSERT INTO ev.t (node) VALUES ('daily')")
-        first.query("CREATE EVENT ev.off ON SCHEDULE EVERY 1 SECOND DISABLE COMMENT 'disabled: not yet'"
-                    " DO INSERT INTO ev.t (node) VALUES ('off')")
-        columns = ("EVENT_NAME, DEFINER, TIME_ZONE, SQL_MODE, EVENT_DEFINITION, INTERVAL_VALUE, STARTS, "
-                   "ON_COMPLETION, EVENT_COMMENT, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, "
-                   "DATABASE_COLLATION")
+            cursor.execute(
+                "CREATE DEFINER = `o'd@d``user`@localhost EVENT ev.`a\\b``c\n"
+                "'d` ON SCHEDULE EVERY 1 DAY STARTS '2020-01-01 01:02:03' COMMENT 'daily' "
+                "DO INSERT INTO ev.t (node) VALUES ('daily')"
+            )
+        first.query(
+            "CREATE EVENT ev.off ON SCHEDULE EVERY 1 SECOND DISABLE COMMENT 'disabled: not yet'"
+            " DO INSERT INTO ev.t (node) VALUES ('off')"
+        )
+        columns = (
+            "EVENT_NAME, DEFINER, TIME_ZONE, SQL_MODE, EVENT_DEFINITION, INTERVAL_VALUE, STARTS, "
+            "ON_COMPLETION, EVENT_COMMENT, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, "
+            "DATABASE_COLLATION"
+        )
         before = first.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1")
         assert len(before) == 3
         assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
@@ -57,8 +66,11 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
         assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == RUNNING
         assert run_scheduler_hook(first, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
         assert second.query(f"SELECT {columns} FROM information_schema.EVENTS ORDER BY 1") == before
-        assert statuses(second) == {"ev.tick": "ENABLED", "ev.a\\b`c\n'd": "ENABLED",
-                                    "ev.off": "SLAVESIDE_DISABLED"}
+        assert statuses(second) == {
+            "ev.tick": "ENABLED",
+            "ev.a\\b`c\n'd": "ENABLED",
+            "ev.off": "SLAVESIDE_DISABLED",
+        }
         assert statuses(third)["ev.tick"] == statuses(first)["ev.tick"] == "SLAVESIDE_DISABLED"
         wait_for("an event", lambda: ran_on(second), 5)
         assert ran_on(second, "1 HOUR") == {"n2"}
@@ -74,12 +86,15 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
     node = event_schema.nodes[1]
     create_event(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
     assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
-    wait_for("the event",
-             lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
-             5)
+    wait_for(
+        "the event",
+        lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
+        5,
+    )
     node.query("SET GLOBAL event_scheduler = OFF")  # as an operator would
-    assert run_scheduler_hook(node, "check",
-                              tmp_path).returncode == RUNNING  # not stopped while an event is running
+    assert (
+        run_scheduler_hook(node, "check", tmp_path).returncode == RUNNING
+    )  # not stopped while an event is running
     start = time.monotonic()
     done = run_scheduler_hook(node, kind, tmp_path)
     took = time.monotonic() - start
@@ -91,12 +106,16 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
 
 def test_demote_lets_short_events_finish(event_schema, tmp_path):
     node = event_schema.nodes[1]
-    node.query("CREATE EVENT ev.short ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO BEGIN DO SLEEP(1);"
-               " INSERT INTO ev.t (node) VALUES ('done'); END")
+    node.query(
+        "CREATE EVENT ev.short ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO BEGIN DO SLEEP(1);"
+        " INSERT INTO ev.t (node) VALUES ('done'); END"
+    )
     assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
-    wait_for("the event",
-             lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
-             5)
+    wait_for(
+        "the event",
+        lambda: node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'"),
+        5,
+    )
     assert run_scheduler_hook(node, "demote", tmp_path).returncode == 0
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((1,),)
 
@@ -112,9 +131,16 @@ def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
         for kind in ("check", "fence"):
             # The budget ends it, which does not mean "stopped".
             with pytest.raises(subprocess.TimeoutExpired):
-                subprocess.run([str(SCHEDULER_HOOK)], timeout=2,
-                               env={"PATH": os.environ["PATH"], "GALERA_LEASE_HOOK": kind,
-                                    "GALERA_LEASE_STATEDIR": str(tmp_path), "GALERA_LEASE_BUDGET_MS": "2000"})
+                subprocess.run(
+                    [str(SCHEDULER_HOOK)],
+                    timeout=2,
+                    env={
+                        "PATH": os.environ["PATH"],
+                        "GALERA_LEASE_HOOK": kind,
+                        "GALERA_LEASE_STATEDIR": str(tmp_path),
+                        "GALERA_LEASE_BUDGET_MS": "2000",
+                    },
+                )
     finally:
         node.signal(signal.SIGCONT)
     node.wait_synced()
@@ -124,8 +150,9 @@ def test_only_dead_server_counts_as_stopped(event_schema, tmp_path):
     assert run_scheduler_hook(node, "demote", tmp_path).returncode == 0
     refused = run_scheduler_hook(node, "promote", tmp_path)
     assert refused.returncode == 1 and "2002" in refused.stdout
-    assert run_scheduler_hook(event_schema.nodes[0], "check", tmp_path,
-                              DEFAULTS_FILE="/nowhere").returncode == 1
+    assert (
+        run_scheduler_hook(event_schema.nodes[0], "check", tmp_path, DEFAULTS_FILE="/nowhere").returncode == 1
+    )
 
 
 def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
@@ -174,8 +201,11 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     # A scheduler that is switched on by hand on a follower is switched off again.
     follower = next(m for m in three.members if m is not second and m is not first)
     follower.node.query("SET GLOBAL event_scheduler = ON")
-    wait_for("the scheduler off again",
-             lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),), 10)
+    wait_for(
+        "the scheduler off again",
+        lambda: follower.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),),
+        10,
+    )
 
     # After all sidecars have stopped, no event runs.
     three.end()

@@ -1,4 +1,5 @@
 """Faults of the cluster as a whole, and of clocks."""
+
 import datetime
 import os
 import re
@@ -39,9 +40,11 @@ def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
     nonce resolves them."""
     leader = three.leader()
     wait_watched(three)
-    rules = ("add table inet deaf; add chain inet deaf incoming { type filter hook input priority 0; };"
-             "add rule inet deaf incoming tcp dport 4567 drop;"
-             "add rule inet deaf incoming tcp sport 4567 drop")
+    rules = (
+        "add table inet deaf; add chain inet deaf incoming { type filter hook input priority 0; };"
+        "add rule inet deaf incoming tcp dport 4567 drop;"
+        "add rule inet deaf incoming tcp sport 4567 drop"
+    )
     nft = [*leader.node.inside(), "nft"]
     subprocess.run([*nft, rules], check=True)
     try:
@@ -74,11 +77,20 @@ def test_controller_stops_in_long_flow_control(three, lab):
     create_brake(lab.nodes[0])
     with applier_held(lab, other.index):
         # A few dozen write sets fill the queue. Then no node can commit.
-        filler = subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert",
-                                   f"--socket={leader.node.socket}", "--force", "-e",
-                                   "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill "
-                                   "(id INT PRIMARY KEY AUTO_INCREMENT);" + "INSERT INTO app.fill VALUES ();"
-                                   * 400], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        filler = subprocess.Popen(
+            [
+                "mariadb",
+                "--no-defaults",
+                "--skip-ssl-verify-server-cert",
+                f"--socket={leader.node.socket}",
+                "--force",
+                "-e",
+                "CREATE DATABASE IF NOT EXISTS app; CREATE TABLE IF NOT EXISTS app.fill "
+                "(id INT PRIMARY KEY AUTO_INCREMENT);" + "INSERT INTO app.fill VALUES ();" * 400,
+            ],
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+        )
         wait_stopped(three, 2 * TTL)
         assert "reason=deadline" in leader.log_text()
     filler.wait(60)
@@ -97,10 +109,17 @@ def long_ddl(node, seconds):
         cursor.execute("CREATE DATABASE IF NOT EXISTS app")
         cursor.execute("CREATE OR REPLACE TABLE app.long_ddl (id INT PRIMARY KEY, x VARBINARY(1) NOT NULL)")
         cursor.execute("INSERT INTO app.long_ddl VALUES " + ", ".join(f"({i}, 'x')" for i in range(rows)))
-    return subprocess.Popen(["mariadb", "--no-defaults", "--skip-ssl-verify-server-cert",
-                             f"--socket={node.socket}", "-e",
-                             "ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS "
-                             f"({work.replace(chr(39) + 'x' + chr(39), 'x')}) STORED"])
+    return subprocess.Popen(
+        [
+            "mariadb",
+            "--no-defaults",
+            "--skip-ssl-verify-server-cert",
+            f"--socket={node.socket}",
+            "-e",
+            "ALTER TABLE app.long_ddl ADD COLUMN y CHAR(128) AS "
+            f"({work.replace(chr(39) + 'x' + chr(39), 'x')}) STORED",
+        ]
+    )
 
 
 @pytest.mark.deep
@@ -130,13 +149,19 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
     for node in lab.nodes:
         node.cut()
     for node in lab.nodes:
-        wait_for("no quorum there",
-                 lambda n=node: n.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary", 20)
+        wait_for(
+            "no quorum there",
+            lambda n=node: n.query("SHOW STATUS LIKE 'wsrep_cluster_status'")[0][1] == "non-Primary",
+            20,
+        )
     group.start()
     first, second = group.members
     for m in group.members:
-        wait_for("its report", lambda m=m: "no quorum" in m.status().get("why_not_leader", "")
-                 or m.status().get("last_error"), 15)
+        wait_for(
+            "its report",
+            lambda m=m: "no quorum" in m.status().get("why_not_leader", "") or m.status().get("last_error"),
+            15,
+        )
         assert m.role() in ("boot", "follower")
     assert_exits_within(second, 4)
     for node in lab.nodes:
@@ -148,8 +173,13 @@ def test_sidecar_waits_for_quorum_at_start(group, lab):
 def clocks_with(environment):
     """(CLOCK_REALTIME, CLOCK_BOOTTIME) in seconds, as a program in that environment sees them."""
     probe = "import time; print(time.time(), time.clock_gettime(time.CLOCK_BOOTTIME))"
-    done = subprocess.run([sys.executable, "-c", probe], env=os.environ | environment, capture_output=True,
-                          text=True, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", probe],
+        env=os.environ | environment,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
     return map(float, done.stdout.split())
 
 
@@ -160,8 +190,10 @@ def wrap_guardian(environment, member):
     (libexec / "galera-lease-launch").symlink_to(LIBEXEC / "galera-lease-launch")
     (libexec / "galera-lease-process").symlink_to(LIBEXEC / "galera-lease-process")
     guardian = libexec / "galera-lease-guardian"
-    guardian.write_text(f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} "
-                        f"{LIBEXEC}/galera-lease-guardian \"$@\"\n")
+    guardian.write_text(
+        f"#!/bin/sh\nexec env {' '.join(f'{k}={v}' for k, v in environment.items())} "
+        f'{LIBEXEC}/galera-lease-guardian "$@"\n'
+    )
     guardian.chmod(0o755)
     member.options["libexec_dir"] = str(libexec)
 
@@ -169,8 +201,7 @@ def wrap_guardian(environment, member):
 @pytest.mark.deep
 @pytest.mark.full
 # Two sequences, because the clocks of the logs disagree.
-@expect_events(SIDECAR_DIES,
-               "O acquired expired 2; O promoting expired 2")
+@expect_events(SIDECAR_DIES, "O acquired expired 2; O promoting expired 2")
 def test_wall_clock_jump_does_not_affect_lease(group):
     """The wall clock of every sidecar and guardian jumps, as with a wrong NTP server. The lease's clocks do
     not. Finally all hosts disagree on the time, and the leader dies."""
@@ -180,8 +211,10 @@ def test_wall_clock_jump_does_not_affect_lease(group):
         offset = m.dir / "offset"
         offset.write_text("0\n")
         offsets.append(offset)
-        m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"),
-                         "WALLCLOCK_OFFSET": str(offset)}
+        m.environment = {
+            "LD_PRELOAD": str(BUILD / "tests/lib/libwallclock.so"),
+            "WALLCLOCK_OFFSET": str(offset),
+        }
         wrap_guardian(m.environment, m)
     group.init().start()
     leader = group.wait_leader(10)
@@ -203,6 +236,6 @@ def test_wall_clock_jump_does_not_affect_lease(group):
     group.wait_leader(15, other_than=leader)
     start = wait_for("the next controller", lambda: spans(group)[1:], 5)[0][3]
     assert TTL * 0.8 < (start - killed) / 1e9 < TTL * 1.01 + 2.2
-    fenced, = re.findall("^ts=(\\S+)Z .*event=fence ", leader.log_text(), re.M)
+    (fenced,) = re.findall("^ts=(\\S+)Z .*event=fence ", leader.log_text(), re.M)
     # its guardian used the fake clock
     assert abs(datetime.datetime.fromisoformat(fenced + "+00:00").timestamp() - time.time() - 3600) < 60

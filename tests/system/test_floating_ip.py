@@ -1,4 +1,5 @@
 """hooks/floating-ip in network namespaces: two hosts that may have the address, and one neighbour."""
+
 import os
 import signal
 import subprocess
@@ -22,8 +23,17 @@ class Host:
         net.namespaces.append(self.ns)
         sh("ip", "link", "add", f"{self.ns}v", "type", "veth", "peer", "name", "eth0", "netns", self.ns)
         sh("ip", "link", "set", f"{self.ns}v", "netns", net.switch)
-        sh("nsenter", f"--net=/run/netns/{net.switch}", "ip", "link", "set", f"{self.ns}v", "master", "br0",
-           "up")
+        sh(
+            "nsenter",
+            f"--net=/run/netns/{net.switch}",
+            "ip",
+            "link",
+            "set",
+            f"{self.ns}v",
+            "master",
+            "br0",
+            "up",
+        )
         for text in ("link set lo up", "link set eth0 up", f"addr add {address}/24 dev eth0"):
             self.ip(*text.split())
         self.mac = self.ip("-o", "link", "show", "eth0").split("link/ether ")[1].split()[0]
@@ -38,10 +48,20 @@ class Host:
         self.conf.write_text(f'ADDRESS="{address}"\nINTERFACE="{interface}"\n')
 
     def hook(self, kind, path="/usr/sbin:/usr/bin:/sbin:/bin"):
-        environment = {"PATH": path, "GALERA_LEASE_HOOK": kind, "GALERA_LEASE_RUNDIR": str(self.dir),
-                       "GALERA_LEASE_STATEDIR": str(self.dir)}
-        return subprocess.run(self.inside(str(HOOK)), env=environment, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=20)
+        environment = {
+            "PATH": path,
+            "GALERA_LEASE_HOOK": kind,
+            "GALERA_LEASE_RUNDIR": str(self.dir),
+            "GALERA_LEASE_STATEDIR": str(self.dir),
+        }
+        return subprocess.run(
+            self.inside(str(HOOK)),
+            env=environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=20,
+        )
 
     def has(self, address="10.9.8.100"):
         return f" {address}/" in self.ip("-o", "-4", "addr", "show")
@@ -55,24 +75,30 @@ class Net:
         sh("ip", "netns", "add", self.switch)
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "add", "br0", "type", "bridge")
         sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "set", "br0", "up")
-        self.a, self.b, self.neighbour = (Host(self, n, f"10.9.8.{i}", directory)
-                                          for i, n in enumerate("abn", 1))
+        self.a, self.b, self.neighbour = (
+            Host(self, n, f"10.9.8.{i}", directory) for i, n in enumerate("abn", 1)
+        )
         for host in (self.a, self.b):
             host.configure()
         self.arp_log = directory / "heard"
-        self.watcher = subprocess.Popen(self.neighbour.inside("/usr/bin/python3",
-                                                              str(ROOT / "tests/lib/arpwatch.py")),
-                                        stdout=open(self.arp_log, "wb"))
+        self.watcher = subprocess.Popen(
+            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
+            stdout=open(self.arp_log, "wb"),
+        )
         wait_for("the ARP watcher", lambda: self.arp_log.read_text().startswith("ready"), 5)
 
     def announced(self, host, address="10.9.8.100"):
-        return {line.split()[0] for line in self.arp_log.read_text().splitlines()[1:]
-                if line.split()[1:] == [address, host.mac]}
+        return {
+            line.split()[0]
+            for line in self.arp_log.read_text().splitlines()[1:]
+            if line.split()[1:] == [address, host.mac]
+        }
 
     def cached_mac(self, address="10.9.8.100"):
         """The MAC in the neighbour's cache. Reading it sends no request."""
-        return next((w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5),
-                    None)
+        return next(
+            (w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5), None
+        )
 
     def end(self):
         self.watcher.send_signal(signal.SIGTERM)
@@ -171,11 +197,19 @@ def test_leading_zero_is_refused(net):
     assert "10.9.8.56" not in net.a.ip("-o", "addr", "show")
 
 
-@pytest.mark.parametrize("address, interface, text", [
-    ("", "eth0", "not an IPv4 address"), ("fd00::1", "eth0", "not an IPv4 address"),
-    ("10.9.8.100/24/1", "eth0", "not an IPv4 address"), ("10.9.8", "eth0", "not an IPv4 address"),
-    ("10.9.8.100", "", "not a valid interface"), ("10.9.8.100", "-all", "not a valid interface"),
-    ("10.9.8.300", "eth0", "10.9.8.300"), ("10.9.8.100", "eth7", "cannot be added to eth7")])
+@pytest.mark.parametrize(
+    "address, interface, text",
+    [
+        ("", "eth0", "not an IPv4 address"),
+        ("fd00::1", "eth0", "not an IPv4 address"),
+        ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
+        ("10.9.8", "eth0", "not an IPv4 address"),
+        ("10.9.8.100", "", "not a valid interface"),
+        ("10.9.8.100", "-all", "not a valid interface"),
+        ("10.9.8.300", "eth0", "10.9.8.300"),
+        ("10.9.8.100", "eth7", "cannot be added to eth7"),
+    ],
+)
 def test_invalid_config_adds_no_address(net, address, interface, text):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
@@ -198,8 +232,11 @@ def test_address_moves_with_leader(three, tmp_path):
         m.start()
 
     def carriers():
-        return [m for m in three.members
-                if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")]
+        return [
+            m
+            for m in three.members
+            if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")
+        ]
 
     first = three.wait_leader(20)
     assert carriers() == [first]

@@ -3,6 +3,7 @@ the takeover.
 
 Writers are plain connections, like a controller's. Takeovers use the sidecar's statement. Each refusal has a
 control: the same transaction commits without a guard."""
+
 import threading
 import time
 
@@ -23,8 +24,9 @@ def test_commit_after_takeover_is_rejected(lease, lab, guarded):
         lease.take(1, "m1")
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
-        assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s",
-                                  lease.name) == ((1,),)
+        assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s", lease.name) == (
+            (1,),
+        )
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
     assert lease.committed_work() == ([] if guarded else [(1, "stale")])
@@ -71,8 +73,14 @@ def test_open_transaction_blocks_only_local_takeover(lease, lab):
 
 def test_guard_survives_rollback_to_savepoint(lease, lab):
     stale = Session(lab.nodes[1])
-    stale("START TRANSACTION", lease.work(1, "first"), "SAVEPOINT s", lease.guard(1), "ROLLBACK TO s",
-          lease.work(1, "second"))
+    stale(
+        "START TRANSACTION",
+        lease.work(1, "first"),
+        "SAVEPOINT s",
+        lease.guard(1),
+        "ROLLBACK TO s",
+        lease.work(1, "second"),
+    )
     with applier_held(lab, 2):
         lease.take(1, "m1")
         commit = stale.in_background("COMMIT")
@@ -112,6 +120,7 @@ def test_same_epoch_does_not_conflict(lease, lab):
             answer = session("START TRANSACTION", lease.guard(1), lease.work(1, f"{name}-{i:03}"), "COMMIT")
             if answer != ():
                 failures.append(answer)
+
     threads = [threading.Thread(target=write, args=(n % 2, f"w{n}")) for n in range(4)]
     for thread in threads:
         thread.start()
@@ -127,13 +136,23 @@ def test_guard_refuses_unsafe_session(lease, lab):
     assert session(lease.guard(1)) == SIGNAL  # autocommit: it would guard only itself
     assert session("SET autocommit = 0", lease.guard(1), "ROLLBACK", "SET autocommit = 1") == ()
     for setting, value in (("foreign_key_checks", 0), ("wsrep_trx_fragment_size", 1000), ("wsrep_on", 0)):
-        assert session(f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION",
-                       lease.guard(1)) == SIGNAL
+        assert (
+            session(
+                f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION", lease.guard(1)
+            )
+            == SIGNAL
+        )
         assert session("ROLLBACK", f"SET {setting} = @was") == ()
     for sql_mode in ("STRICT_TRANS_TABLES", ""):
         for name, epoch in (("NULL", "1"), (f"'{lease.name}'", "NULL"), (f"'{lease.name}'", "0")):
-            assert session(f"SET sql_mode = '{sql_mode}'", "START TRANSACTION",
-                           f"CALL galera_lease.guard({name}, {epoch})") == SIGNAL
+            assert (
+                session(
+                    f"SET sql_mode = '{sql_mode}'",
+                    "START TRANSACTION",
+                    f"CALL galera_lease.guard({name}, {epoch})",
+                )
+                == SIGNAL
+            )
             session("ROLLBACK")
     assert session("START TRANSACTION", "CALL galera_lease.guard('nosuch', 1)") == NO_PARENT
 
@@ -144,8 +163,10 @@ def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
     """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, even the
     current epoch can get an error."""
     controller = Session(lab.nodes[0])
-    assert controller(f"SET autocommit = {autocommit} "
-                      f"/*M!100618 , innodb_snapshot_isolation = {snapshot} */") == ()
+    assert (
+        controller(f"SET autocommit = {autocommit} /*M!100618 , innodb_snapshot_isolation = {snapshot} */")
+        == ()
+    )
 
     def continue_after(call, *before):
         assert controller("START TRANSACTION", lease.work(1, "before"), *before) == ()
@@ -153,10 +174,12 @@ def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
         assert controller(lease.work(1, "after")) == READ_ONLY, answer
         assert controller("COMMIT") == () and lease.committed_work() == []
         return answer
+
     assert continue_after(lease.guard(7)) == NO_PARENT
     assert continue_after(lease.guard(1), "SET foreign_key_checks = 0") == SIGNAL
-    assert controller("SET foreign_key_checks = 1", "START TRANSACTION",
-                      "SELECT COUNT(*) FROM app.job") == ((0,),)
+    assert controller("SET foreign_key_checks = 1", "START TRANSACTION", "SELECT COUNT(*) FROM app.job") == (
+        (0,),
+    )
     lease.take(2, "m1")
     lease.wait_applied()
     if snapshot:
@@ -171,8 +194,13 @@ def test_guard_refuses_statement_in_trigger(lease, lab):
     """Users may call guard() from their own triggers. There it refuses the statement, as in earlier
     versions."""
     session = Session(lab.nodes[0])
-    assert session("CREATE TRIGGER app.own BEFORE INSERT ON app.job "
-                   f"FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)") == ()
+    assert (
+        session(
+            "CREATE TRIGGER app.own BEFORE INSERT ON app.job "
+            f"FOR EACH ROW CALL galera_lease.guard('{lease.name}', NEW.v)"
+        )
+        == ()
+    )
     assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_PARENT
     assert session("INSERT INTO app.job VALUES (1, 1)", "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1),)
@@ -180,8 +208,12 @@ def test_guard_refuses_statement_in_trigger(lease, lab):
 
 def test_idle_transaction_delays_takeover_briefly(lease, lab):
     idle = Session(lab.nodes[0])
-    idle("SET idle_write_transaction_timeout = 600", "START TRANSACTION", lease.guard(1),
-         lease.work(1, "stale"))
+    idle(
+        "SET idle_write_transaction_timeout = 600",
+        "START TRANSACTION",
+        lease.guard(1),
+        lease.work(1, "stale"),
+    )
     started = time.monotonic()
     assert lease.root[0](lease.statement(2, "m1")) == ()
     assert 2 < time.monotonic() - started < 12
@@ -194,8 +226,10 @@ def test_no_stale_commit_under_load(lease, lab, how):
     """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
     sequence numbers give the order. The unguarded case is the control: some stale work must commit there."""
     root = lease.root[0]
-    for sql in ("CREATE OR REPLACE TABLE app.lag (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
-                "INSERT INTO app.lag SELECT seq, 0 FROM app.seq_1_to_20000"):
+    for sql in (
+        "CREATE OR REPLACE TABLE app.lag (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
+        "INSERT INTO app.lag SELECT seq, 0 FROM app.seq_1_to_20000",
+    ):
         assert root(sql) == ()
     for member in ("m1", "m2"):
         root(f"CALL galera_lease.allow_writer('cmon_{member}', '{lease.name}', '{member}')")
@@ -220,8 +254,9 @@ def test_no_stale_commit_under_load(lease, lab, how):
     members = ["m2", "m1"]
     for cycle in range(10):
         epoch, end = lease.epoch, [time.monotonic() + 60]
-        threads = [threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end))
-                   for n in range(4)]
+        threads = [
+            threading.Thread(target=write, args=(n % 2, n, epoch, members[cycle % 2], end)) for n in range(4)
+        ]
         for thread in threads:
             thread.start()
         time.sleep(0.2)

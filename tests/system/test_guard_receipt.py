@@ -1,4 +1,5 @@
 """A large statement on a protected table skips most guards. Its receipt must never outlive the guard."""
+
 import pytest
 
 from db_faults import applier_held
@@ -61,13 +62,16 @@ def test_large_statements_replicate_few_guards(protected, lab):
         before = status(session, "wsrep_replicated_bytes")
         assert session(sql) == ()
         return status(session, "wsrep_replicated_bytes") - before
+
     assert session(bulk(rows=31), "DELETE FROM app.job", RECEIPT) == ((0,),)
     for sql in (bulk(rows=5000), "UPDATE app.job SET v = 1", "DELETE FROM app.job"):
         assert replicated(sql) <= 1.2 * replicated(sql.replace("app.job", "app.plain")), sql
 
 
-@pytest.mark.parametrize("level", [
-    LEVELS[0], *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in LEVELS[1:])])
+@pytest.mark.parametrize(
+    "level",
+    [LEVELS[0], *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in LEVELS[1:])],
+)
 def test_receipt_ends_with_its_guard(protected, lab, level):
     for name, (statements, result) in ENDINGS.items():
         print(name)
@@ -117,15 +121,25 @@ def test_retried_statement_is_guarded_again(protected, lab):
 @pytest.mark.deep
 def test_receipt_covers_only_one_lease(protected, lab):
     root, other = protected.root[1], f"other.{lab.tag}"
-    assert root(f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{other}', 1000)",
-                f"CALL galera_lease.allow_writer('cmon_m2', '{other}', 'm2')",
-                "CREATE OR REPLACE TABLE app.other LIKE app.job",
-                f"CALL galera_lease.protect_table('app', 'other', '{other}')") == ()
+    assert (
+        root(
+            f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{other}', 1000)",
+            f"CALL galera_lease.allow_writer('cmon_m2', '{other}', 'm2')",
+            "CREATE OR REPLACE TABLE app.other LIKE app.job",
+            f"CALL galera_lease.protect_table('app', 'other', '{other}')",
+        )
+        == ()
+    )
     session = writer(lab, FREEZE, "BEGIN", bulk())
     result = session("INSERT INTO app.other VALUES (1, 1)")
     session("ROLLBACK")
-    assert root("CALL galera_lease.unprotect_table('app', 'other')",
-                f"DELETE FROM galera_lease.lease WHERE name = '{other}'") == ()
+    assert (
+        root(
+            "CALL galera_lease.unprotect_table('app', 'other')",
+            f"DELETE FROM galera_lease.lease WHERE name = '{other}'",
+        )
+        == ()
+    )
     assert result == SIGNAL
 
 
@@ -145,14 +159,21 @@ def test_receipts_do_not_conflict(protected, lab, snapshot):
     assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
     protected.wait_applied()
     for level in LEVELS:
-        sessions = [writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
-                    for node in (1, 1, 1, 2)]
+        sessions = [
+            writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
+            for node in (1, 1, 1, 2)
+        ]
         for verb, end in (("INSERT", "ROLLBACK"), ("REPLACE", "COMMIT"), ("INSERT IGNORE", "COMMIT")):
             for session in sessions:
                 assert session("BEGIN", bulk(first, verb=verb), bulk(first + 100, verb=verb)) == ()
                 first += 200
-            assert root("INSERT INTO galera_lease.guard_receipt VALUES (1, '', '')",
-                        "CALL galera_lease.prune_receipts()") == ()
+            assert (
+                root(
+                    "INSERT INTO galera_lease.guard_receipt VALUES (1, '', '')",
+                    "CALL galera_lease.prune_receipts()",
+                )
+                == ()
+            )
             assert [session(end) for session in sessions] == [()] * 4
             protected.wait_applied()
     assert len(protected.rows("app.job")) == len(LEVELS) * 2 * 4 * 200
@@ -163,8 +184,10 @@ def test_leader_prunes_old_receipts(group, lab):
     group.add(1)
     group.init()
     node = lab.nodes[0]
-    node.query("INSERT INTO galera_lease.guard_receipt SELECT UNIX_TIMESTAMP() DIV 86400 - seq % 3 * 2, "
-               "UNHEX(MD5(UUID())), seq % 3 * 2 FROM galera_lease.seq_1_to_3300")
+    node.query(
+        "INSERT INTO galera_lease.guard_receipt SELECT UNIX_TIMESTAMP() DIV 86400 - seq % 3 * 2, "
+        "UNHEX(MD5(UUID())), seq % 3 * 2 FROM galera_lease.seq_1_to_3300"
+    )
     group.start()
     ages = "SELECT stamp, COUNT(*) FROM galera_lease.guard_receipt WHERE LENGTH(stamp) = 1 GROUP BY 1"
     wait_for("only today's receipts", lambda: node.query(ages) == ((b"0", 1100),), 30)

@@ -1,5 +1,6 @@
 """The shipped HAProxy configuration in front of three running user interfaces. Clients reach only the
 leader's."""
+
 import subprocess
 import sys
 import threading
@@ -33,8 +34,11 @@ class Processes:
         self.list = []
 
     def start(self, *command, ready):
-        process = subprocess.Popen([str(c) for c in command], stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.PIPE if ready else subprocess.DEVNULL)
+        process = subprocess.Popen(
+            [str(c) for c in command],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE if ready else subprocess.DEVNULL,
+        )
         self.list.append(process)
         if ready:
             process.stdout.readline()
@@ -93,8 +97,9 @@ def adapt_sample(sample, client_host, members):
     text = sample.read_text().replace(f"127.0.0.1:{FRONT_PORT}", f"{client_host.address}:{FRONT_PORT}")
     for m in members:
         text = text.replace(f"10.0.0.{m.node.index}:", f"{m.node.address}:")
-    assert text.count(client_host.address) == 1 and all(text.count(m.node.address + ":") == 1
-                                                        for m in members)
+    assert text.count(client_host.address) == 1 and all(
+        text.count(m.node.address + ":") == 1 for m in members
+    )
     return text
 
 
@@ -103,15 +108,25 @@ def test_clients_reach_only_the_leader(group, client_host, processes):
     for index in (1, 2, 3):
         m = group.add(index)
         m.options["http_listen"] = f"{m.node.address}:{CHECK_PORT}"
-        processes.start(*m.node.inside(), sys.executable, ROOT / "tests/lib/fake_ui.py", m.node.address,
-                        UI_PORT, m.name, ready=True)
+        processes.start(
+            *m.node.inside(),
+            sys.executable,
+            ROOT / "tests/lib/fake_ui.py",
+            m.node.address,
+            UI_PORT,
+            m.name,
+            ready=True,
+        )
     config = group.dir / "haproxy.cfg"
     config.write_text(adapt_sample(SAMPLE, client_host, group.members))
     group.init().start()
     first = group.wait_leader(10)
     # Followers leave the row to the switchover target only after they have seen each other.
-    wait_for("followers that know each other",
-             lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1], 10)
+    wait_for(
+        "followers that know each other",
+        lambda: sorted(m.status().get("rank", 9) for m in group.members if m is not first) == [0, 1],
+        10,
+    )
     processes.start(*client_host.inside(), "haproxy", "-db", "-f", config, ready=False)
     client = Client(client_host)
     wait_for("the route to the leader", lambda: client.last() == first.name, 10)
@@ -135,14 +150,19 @@ def check_responses(responses, spans, leaders):
     # answer came before the start.
     for sent, received, responder in responses:
         if responder in names:
-            assert any(s[0] == responder and s[3] < received and sent < s[4] + (CHECK_S + SLACK_S) * 1e9
-                       for s in spans), (sent, received, responder)
+            assert any(
+                s[0] == responder and s[3] < received and sent < s[4] + (CHECK_S + SLACK_S) * 1e9
+                for s in spans
+            ), (sent, received, responder)
     # Requests failed only during a switchover: from its announcement to the first check of the new leader.
     for sent, _, responder in responses:
         if responder not in names:
-            assert any(before[4] - SLACK_S * 1e9 < sent < after[3] + (CHECK_S + SLACK_S) * 1e9
-                       for before, after in zip(spans, spans[1:])), (sent, responder, spans)
+            assert any(
+                before[4] - SLACK_S * 1e9 < sent < after[3] + (CHECK_S + SLACK_S) * 1e9
+                for before, after in zip(spans, spans[1:])
+            ), (sent, responder, spans)
     # The leaders answered in order, and an earlier one never returned.
     answered = [responder for _, _, responder in responses if responder in names]
-    assert ([responder for i, responder in enumerate(answered) if i == 0 or responder != answered[i - 1]]
-            == [m.name for m in leaders])
+    assert [responder for i, responder in enumerate(answered) if i == 0 or responder != answered[i - 1]] == [
+        m.name for m in leaders
+    ]

@@ -1,4 +1,5 @@
 """The health URL. A running but unhealthy controller is restarted in place; then another host leads."""
+
 import time
 
 import pytest
@@ -18,9 +19,15 @@ def pair(group):
         m.health = m.dir / "health"
         m.health.write_text("200 all is well")
         sinks.append(m.sink)
-        m.options |= {"restarts": 2, "check_failures": 2, "health_url": m.sink.url(f"/file{m.health}"),
-                      "health_text": "is well", "health_timeout": "300ms", "start_timeout": "1s",
-                      "http_listen": f"{m.node.address}:{HTTP_PORT}"}
+        m.options |= {
+            "restarts": 2,
+            "check_failures": 2,
+            "health_url": m.sink.url(f"/file{m.health}"),
+            "health_text": "is well",
+            "health_timeout": "300ms",
+            "start_timeout": "1s",
+            "http_listen": f"{m.node.address}:{HTTP_PORT}",
+        }
     group.init()
     yield group
     for end in sinks:
@@ -35,9 +42,14 @@ def epochs(m):
     return sorted(epoch for _, epoch, _, _ in m.starts())
 
 
-@pytest.mark.parametrize("answer, reason",
-                         [("500 all is well", "it answered 500"),
-                          ("200 all is lost", "without the expected text"), ("hang", "timed out")])
+@pytest.mark.parametrize(
+    "answer, reason",
+    [
+        ("500 all is well", "it answered 500"),
+        ("200 all is lost", "without the expected text"),
+        ("hang", "timed out"),
+    ],
+)
 def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     first, second = pair.members
     first.start()
@@ -55,8 +67,11 @@ def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never became healthy
     assert "event=start-timeout" in first.log_text()
     assert "healthy=no" in first.log_text() and first.status()["loop_stall_own_max_us"] < 300_000
-    wait_for("the other one's good answer",
-             lambda: second.status().get("health_url", {}).get("state") == "healthy", 10)
+    wait_for(
+        "the other one's good answer",
+        lambda: second.status().get("health_url", {}).get("state") == "healthy",
+        10,
+    )
     start = time.monotonic()
     second.health.write_text("hang")
     time.sleep(0.6)  # a health request is hanging by now
@@ -76,8 +91,9 @@ def test_single_failure_is_tolerated(pair):
     assert epochs(first) == [1] and pair.leader() is first
     seen = metrics(first)
     assert seen["galera_lease_controller_healthy"] == 1
-    assert all(seen[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0
-               for o in ("healthy", "unhealthy"))
+    assert all(
+        seen[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0 for o in ("healthy", "unhealthy")
+    )
 
 
 def test_slow_start_gets_grace_period(group):
@@ -85,8 +101,10 @@ def test_slow_start_gets_grace_period(group):
     that."""
     m = group.add(1, check_failures=2, health_url="http://127.0.0.1:8100/", health_timeout="300ms")
     opens, program = m.dir / "opens", m.dir / "controller"
-    program.write_text(f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {opens} ]; do sleep 0.1; done\n"
-                       f"exec /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory {m.run} 8100\n")
+    program.write_text(
+        f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {opens} ]; do sleep 0.1; done\n"
+        f"exec /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory {m.run} 8100\n"
+    )
     program.chmod(0o755)
     m.command = str(program)
     group.init()
@@ -101,5 +119,8 @@ def test_slow_start_gets_grace_period(group):
     opens.touch()
     wait_for("a good answer", lambda: not m.status()["starting"], 20)
     wait_for("the history", lambda: " started " in m.cli("history").stdout, 10)
-    assert (" starting " in m.cli("history").stdout and epochs(m) == [1]
-            and "reason=unhealthy" not in m.log_text())
+    assert (
+        " starting " in m.cli("history").stdout
+        and epochs(m) == [1]
+        and "reason=unhealthy" not in m.log_text()
+    )

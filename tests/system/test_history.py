@@ -1,4 +1,5 @@
 """After an incident, history, alarms and log must agree. Also tests the emergency release."""
+
 import json
 import os
 import signal
@@ -7,8 +8,15 @@ import time
 import pytest
 
 from event_log import event_time
-from expected_events import (FINDS_TWIN, LEADS, MISSES_DEADLINE, THEN_HANDS_OVER, UNDISTURBED, expect_events,
-                             stops)
+from expected_events import (
+    FINDS_TWIN,
+    LEADS,
+    MISSES_DEADLINE,
+    THEN_HANDS_OVER,
+    UNDISTURBED,
+    expect_events,
+    stops,
+)
 from observer import wait_watched
 from sidecars import wait_for, wait_value
 
@@ -30,19 +38,28 @@ def assert_in_order(events, *sequence):
             if (e["member"], e["what"]) == (member, what) and reason in e["reason"]:
                 break
         else:
-            raise AssertionError(f"{member}, {what}, {reason} is missing or out of order: "
-                                 + "\n".join(f'{e["at"]} {e["member"]} {e["epoch"]} {e["what"]}: '
-                                             f'{e["reason"]} ({e["who"]})' for e in events))
+            raise AssertionError(
+                f"{member}, {what}, {reason} is missing or out of order: "
+                + "\n".join(
+                    f"{e['at']} {e['member']} {e['epoch']} {e['what']}: {e['reason']} ({e['who']})"
+                    for e in events
+                )
+            )
 
 
 def edit(group, sql):
-    return group.lab.nodes[0].query("UPDATE galera_lease.lease SET " + sql + " WHERE name = %s",
-                                    (group.lease,))
+    return group.lab.nodes[0].query(
+        "UPDATE galera_lease.lease SET " + sql + " WHERE name = %s", (group.lease,)
+    )
 
 
 def alarms(group):
-    return [what for what, in group.lab.nodes[0].causal(
-        "SELECT what FROM galera_lease.alarms WHERE lease = %s", (group.lease,))]
+    return [
+        what
+        for (what,) in group.lab.nodes[0].causal(
+            "SELECT what FROM galera_lease.alarms WHERE lease = %s", (group.lease,)
+        )
+    ]
 
 
 @expect_events(UNDISTURBED)
@@ -52,14 +69,20 @@ def test_history_is_pruned_after_history_days(group):
     group.init()
     node = group.lab.nodes[0]
     for what, days, alarm in (("old", 8, False), ("young", 6, False), ("old alarm", 8, True)):
-        node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, "
-                   "'m1', %s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)", (group.lease, what, days, alarm))
+        node.query(
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) VALUES (%s, 0, "
+            "'m1', %s, UTC_TIMESTAMP() - INTERVAL %s DAY, %s)",
+            (group.lease, what, days, alarm),
+        )
     member.start()
     group.wait_leader(10)
 
     def remaining():
-        return {what for what, in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s",
-                                              (group.lease,))}
+        return {
+            what
+            for (what,) in node.causal("SELECT what FROM galera_lease.event WHERE lease = %s", (group.lease,))
+        }
+
     wait_for("the pruning", lambda: "old" not in remaining(), 5)
     assert {"young", "old alarm", "acquired"} <= remaining()
 
@@ -72,17 +95,31 @@ def test_history_records_step_down(three):
     last = {(leader.name, "released"), (leader.name, "answered: step_down"), (other.name, "leading")}
     wait_for("the last events", lambda: last <= {(e["member"], e["what"]) for e in history(leader)}, 5)
     events = history(leader)
-    assert_in_order(events, (leader.name, "acquired", "free"), (leader.name, "promoting", "free"),
-                    (leader.name, "leading", "free"), ("", "asked: step_down", "new disk"),
-                    (leader.name, "demoting", "step-down, asked by sidecar@"),
-                    (leader.name, "stopped", "step-down, asked by"), (leader.name, "released", "step-down"))
-    assert_in_order(events, (leader.name, "stopped", "step-down, asked by"),
-                    (leader.name, "answered: step_down", "done: the controller is stopped"))
+    assert_in_order(
+        events,
+        (leader.name, "acquired", "free"),
+        (leader.name, "promoting", "free"),
+        (leader.name, "leading", "free"),
+        ("", "asked: step_down", "new disk"),
+        (leader.name, "demoting", "step-down, asked by sidecar@"),
+        (leader.name, "stopped", "step-down, asked by"),
+        (leader.name, "released", "step-down"),
+    )
+    assert_in_order(
+        events,
+        (leader.name, "stopped", "step-down, asked by"),
+        (leader.name, "answered: step_down", "done: the controller is stopped"),
+    )
     # A fast successor takes the lease before the old leader's release is confirmed.
-    assert_in_order(events, (leader.name, "leading", "free"), (other.name, "acquired", "free"),
-                    (other.name, "leading", "free"))
-    assert (event_time(events, leader.name, "stopped", epoch=1)
-            <= event_time(events, other.name, "acquired", epoch=2))
+    assert_in_order(
+        events,
+        (leader.name, "leading", "free"),
+        (other.name, "acquired", "free"),
+        (other.name, "leading", "free"),
+    )
+    assert event_time(events, leader.name, "stopped", epoch=1) <= event_time(
+        events, other.name, "acquired", epoch=2
+    )
     assert [e["epoch"] for e in events if e["what"] == "leading"] == [1, 2]
     table = leader.cli("history", "--since", "1h").stdout
     assert table.startswith("AT") and "new disk" in table
@@ -91,18 +128,23 @@ def test_history_records_step_down(three):
     assert leader.cli("history", "--since", "soon").returncode == 2
 
 
-@expect_events(*stops("step-down",
-                      then=THEN_HANDS_OVER + "; O lost regression 2; O regression regression 2; "
-                      "O fenced regression *; O stopped regression *; * acquired expired 3; "
-                      "* promoting expired 3"))
+@expect_events(
+    *stops(
+        "step-down",
+        then=THEN_HANDS_OVER + "; O lost regression 2; O regression regression 2; "
+        "O fenced regression *; O stopped regression *; * acquired expired 3; "
+        "* promoting expired 3",
+    )
+)
 def test_lowered_epoch_raises_lasting_alarm(three):
     """An epoch lowered by hand, as after a restore of an old copy."""
     leader = three.leader()
     assert leader.cli("step-down").returncode == 0
     second = three.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(three.observer.spans()) == 2, 5)
-    wait_for("epoch 2 on all members", lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members),
-             10)
+    wait_for(
+        "epoch 2 on all members", lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10
+    )
     edit(three, "epoch = 1, counter = counter - 1")
     wait_for("the controller's end", lambda: not three.observer.watched, 5)
     wait_for("the next leader", lambda: len(three.observer.spans()) == 3, 4 * TTL)
@@ -123,8 +165,10 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     assert again.returncode == 1 and "there is no open alarm" in again.stdout
 
 
-@expect_events(LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
-               "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2")
+@expect_events(
+    LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
+    "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2"
+)
 def test_controller_stops_when_row_is_deleted(three):
     leader = three.leader()
     wait_watched(three)
@@ -143,8 +187,14 @@ def test_controller_stops_when_row_is_deleted(three):
 def test_edited_ttl_is_overwritten(three):
     leader = three.leader()
     edit(three, "ttl_ms = 3600000")
-    wait_for("the leader's own ttl", lambda: three.lab.nodes[0].query(
-        "SELECT ttl_ms FROM galera_lease.lease WHERE name = %s", (three.lease,)) == ((TTL * 1000,),), 5)
+    wait_for(
+        "the leader's own ttl",
+        lambda: (
+            three.lab.nodes[0].query("SELECT ttl_ms FROM galera_lease.lease WHERE name = %s", (three.lease,))
+            == ((TTL * 1000,),)
+        ),
+        5,
+    )
     wait_for("its controller", three.observer.spans, 5)
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
@@ -190,9 +240,11 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
     leader = group.add(1)
     group.init().start().wait_leader(10)
     node = group.lab.nodes[0]
-    node.query("CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
-               f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat "
-               "THEN SIGNAL SQLSTATE '45000'; END IF")
+    node.query(
+        "CREATE TRIGGER galera_lease.silenced BEFORE UPDATE ON galera_lease.member FOR EACH ROW "
+        f"IF NEW.lease = '{group.lease}' AND NEW.heartbeat <> OLD.heartbeat "
+        "THEN SIGNAL SQLSTATE '45000'; END IF"
+    )
     try:
         node.query("UPDATE galera_lease.member SET role = %s WHERE lease = %s", (last_role, group.lease))
         silent = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND seen_s > 4"
@@ -200,8 +252,9 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
         listed = leader.cli("list", "--long").stdout
         assert ("Acting as leader" if last_role == "leader" else "Not seen") in listed, listed
         refused = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone")
-        assert refused.returncode == 1 and "renewed the lease just now" in refused.stderr, \
+        assert refused.returncode == 1 and "renewed the lease just now" in refused.stderr, (
             refused.stdout + refused.stderr
+        )
         short = leader.cli("release", "--i-stopped-it", "--reason", "it looks gone", "--timeout", "1s")
         assert short.returncode == 2 and "give --timeout 1700ms or more" in short.stderr, short.stderr
     finally:
@@ -225,14 +278,21 @@ def test_history_is_flushed_at_exit_after_outage(group):
 
     try:
         read_only(1)
-        wait_for("the stop", lambda: "event=stopped lease=%s member=%s reason=deadline"
-                 % (group.lease, leader.name) in leader.log_text(), 10)
+        wait_for(
+            "the stop",
+            lambda: (
+                "event=stopped lease=%s member=%s reason=deadline" % (group.lease, leader.name)
+                in leader.log_text()
+            ),
+            10,
+        )
         time.sleep(1.1)  # at least one more try has failed
     finally:
         read_only(0)
     started = time.monotonic()
     assert leader.terminate() == 0
     assert time.monotonic() - started < 2 + 2  # 2 s extra for a busy machine
-    assert_in_order(history(leader), (leader.name, "demoting", "deadline"),
-                    (leader.name, "stopped", "deadline"))
+    assert_in_order(
+        history(leader), (leader.name, "demoting", "deadline"), (leader.name, "stopped", "deadline")
+    )
     assert "event=history " not in leader.log_text()

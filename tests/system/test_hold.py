@@ -1,4 +1,5 @@
 """Holds (R12), which lengthen the lease. Duplicate names (R10): the newer of two sidecars exits."""
+
 import contextlib
 import json
 import os
@@ -19,9 +20,11 @@ TTL = 6.0
 
 
 def row(group, node=None):
-    return (node or group.lab.nodes[0]).causal("SELECT state, holder, ttl_ms, hold_until IS NOT NULL, "
-                                               "hold_reason FROM galera_lease.lease WHERE name = %s",
-                                               (group.lease,))[0]
+    return (node or group.lab.nodes[0]).causal(
+        "SELECT state, holder, ttl_ms, hold_until IS NOT NULL, "
+        "hold_reason FROM galera_lease.lease WHERE name = %s",
+        (group.lease,),
+    )[0]
 
 
 @pytest.mark.deep
@@ -39,8 +42,9 @@ def test_hold_survives_cluster_outage(three):
     assert leader.status()["hold_left_ms"] > 100000
     assert re.search(r"^hold: +for 1[01]\d s more$", leader.cli("status").stdout, re.M)
     assert json.loads(leader.cli("list", "--json").stdout)["hold"]["reason"] == reason
-    assert re.search(r"^Held until \d{4}-\S+ \S+ \(UTC\), .*upgrade of the database$",
-                     leader.cli("list").stdout, re.M)
+    assert re.search(
+        r"^Held until \d{4}-\S+ \S+ \(UTC\), .*upgrade of the database$", leader.cli("list").stdout, re.M
+    )
     for node in three.lab.nodes:
         node.kill()
     time.sleep(2.5 * TTL)
@@ -128,8 +132,13 @@ def test_cloned_disk_does_not_release_held_lease(pair):
     assert leader.cli("hold", "--for", "600s", "--reason", "new switch").returncode == 0
     leader.node.cut()
     try:
-        copy = Sidecar(pair, next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]),
-                       name=leader.name, directory="copy", cgroup="off")
+        copy = Sidecar(
+            pair,
+            next(n for n in pair.lab.nodes if n not in [m.node for m in pair.members]),
+            name=leader.name,
+            directory="copy",
+            cgroup="off",
+        )
         # The lab's hosts share one kernel, so the shipped hook would find the original's controller.
         hook = copy.dir / "hook"
         hook.write_text('#!/bin/sh\n[ "$GALERA_LEASE_HOOK" != check ] || exit 3\n')
@@ -156,8 +165,9 @@ def test_unconfirmed_hold_is_refused(pair):
     """No write with the hold succeeds, and the core does not report the hold's end. The next request must
     still be handled."""
     leader = pair.leader()
-    with update_trigger(pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL",
-                        "SIGNAL SQLSTATE '45000'"):
+    with update_trigger(
+        pair, "lease", f"NEW.name = '{pair.lease}' AND NEW.hold_until IS NOT NULL", "SIGNAL SQLSTATE '45000'"
+    ):
         request = send_request(pair, "hold(%s, %s, %s)", "1", "short")
         assert wait_outcome(pair, request) == "refused: the hold was over before the database confirmed it"
     assert leader.role() == "leader"
@@ -169,8 +179,9 @@ def test_request_gets_outcome_after_claim_timeout(pair):
     """The claim is applied after the sidecar gave up on it. The request is not executed, but still gets an
     outcome."""
     leader = pair.leader()
-    with update_trigger(pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''",
-                        f"DO SLEEP({0.75 * TTL})"):
+    with update_trigger(
+        pair, "request", f"NEW.lease = '{pair.lease}' AND OLD.claimed_by = ''", f"DO SLEEP({0.75 * TTL})"
+    ):
         request = send_request(pair, "hold(%s, %s, %s)", "600", "long")
         assert wait_outcome(pair, request).startswith("refused: the database did not say in time")
     assert row(pair)[3] == 0 and leader.role() == "leader"

@@ -1,4 +1,5 @@
 """A sidecar's HTTP answers: for load balancers, operators, Prometheus, and misbehaving clients."""
+
 import json
 import os
 import re
@@ -36,6 +37,7 @@ def test_status_codes_match_each_role(group):
         wait_for(role, lambda: m.role() == role, 15)
         # The role lasts only a second.
         wait_for(f"{role}: {wanted}", lambda: status_codes(m) == wanted and m.role() == role, 0.9)
+
     assert_codes("boot", no_leader)
     assert_codes("promoting", no_leader)
     assert_codes("leader", {"/leader": 200, "/follower": 503, "/health": 200, "/redirect": 307})
@@ -46,8 +48,9 @@ def test_status_codes_match_each_role(group):
     assert_codes("follower", no_leader | {"/follower": 200})
     reload(m, priority=100)
     wait_for("leader again", lambda: m.role() == "leader", 15)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
-                             (group.lease,))
+    group.lab.nodes[0].query(
+        "UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,)
+    )
     assert_codes("fenced", no_leader)
 
 
@@ -57,12 +60,16 @@ def test_leader_path_fails_before_demote_hook(group):
     # the sidecar may skip the shipped hook, but not a wrapper
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
     log = m.dir / "asked"
-    m.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
-                     "LEADER_PROBE_PORT": str(HTTP_PORT), "LEADER_PROBE_LOG": str(log)}
+    m.environment = {
+        "LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
+        "LEADER_PROBE_PORT": str(HTTP_PORT),
+        "LEADER_PROBE_LOG": str(log),
+    }
     group.init().start()
 
     def responses(*hooks):
         return [line for line in log.read_text().splitlines() if line.split()[0] in hooks]
+
     group.wait_leader(10)
     wait_for("a check while leading", lambda: "check 200" in responses("check"), 5)
     # No handover is announced before a restart in place: finding the controller dead and stopping it are one
@@ -72,16 +79,18 @@ def test_leader_path_fails_before_demote_hook(group):
     wait_for("the restart", lambda: len(responses("promote")) == 2 and m.role() == "leader", 10)
     m.cli("step-down")
     group.wait_leader(10)
-    group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
-                             (group.lease,))
+    group.lab.nodes[0].query(
+        "UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,)
+    )
     wait_for("the fence", lambda: responses("fence"), 5)
     wait_for("leader again", lambda: m.role() == "leader", 15)
     assert m.terminate() == 0
     assert len(responses("promote")) >= 4 and set(responses("promote")) == {"promote 503"}
     assert len(responses("demote")) >= 4
     # The first demote runs at boot, maybe before the port is open.
-    assert (responses("demote")[0] in ("demote 0", "demote 503")
-            and set(responses("demote")[1:]) == {"demote 503"}), responses("demote")
+    assert responses("demote")[0] in ("demote 0", "demote 503") and set(responses("demote")[1:]) == {
+        "demote 503"
+    }, responses("demote")
     assert set(responses("fence")) == {"fence 503"}
 
 
@@ -104,7 +113,7 @@ def test_leader_path_fails_when_loop_hangs(group):
         assert fetch(leader, "/redirect").status == 503
         assert json.loads(fetch(leader, "/status").body)["answers"] is False
         wait_for("the fence", lambda: not group.observer.watched, TTL)
-    (_, end), = group.observer.ends.items()
+    ((_, end),) = group.observer.ends.items()
     # demote_budget, a quarter of the ttl, lies between the two.
     assert (end - last_ok) / 1e9 > TTL / 8
     other = group.wait_leader(15, other_than=leader)
@@ -161,6 +170,7 @@ def test_stalled_clients_do_not_block_others(group):
 
     def rss_kb():
         return int(re.search(r"VmRSS:\s+(\d+)", open(f"/proc/{http_process(m)}/status").read()).group(1))
+
     before = rss_kb()
     stalled = []
     for _ in range(500):
@@ -176,8 +186,11 @@ def test_stalled_clients_do_not_block_others(group):
     assert found["galera_lease_http_connections"] <= 40
     assert rss_kb() - before < 4096
     assert m.status()["loop_stall_own_max_us"] < 300_000
-    assert (found['galera_lease_loop_lateness_seconds_count']
-            - found['galera_lease_loop_lateness_seconds_bucket{le="0.25"}'] <= 1)
+    assert (
+        found["galera_lease_loop_lateness_seconds_count"]
+        - found['galera_lease_loop_lateness_seconds_bucket{le="0.25"}']
+        <= 1
+    )
     for connection in stalled:
         connection.close()
 
@@ -189,8 +202,11 @@ def test_tls_certificate_is_served_and_reloaded(group):
     authority.issue(cert, key, "http", address=m.node.address)
     for file in cert, key:  # as Windows saves them
         file.write_bytes(file.read_text().replace("\n", "\r\n").encode("utf-8-sig"))
-    m.options |= {"http_listen": f"{m.node.address}:{HTTP_PORT}", "http_tls_cert": str(cert),
-                  "http_tls_key": str(key)}
+    m.options |= {
+        "http_listen": f"{m.node.address}:{HTTP_PORT}",
+        "http_tls_cert": str(cert),
+        "http_tls_key": str(key),
+    }
     group.init().start()
     group.wait_leader(10)
     wait_for("200 from /leader", lambda: fetch(m, "/leader", tls=authority.certificate).status == 200, 3)
@@ -214,22 +230,33 @@ def test_tls_certificate_is_served_and_reloaded(group):
 
 def test_busy_port_does_not_affect_lease(group):
     m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}")
-    blocker = subprocess.Popen([*m.node.inside(), "python3", "-c", "import socket, time\n"
-                                f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\n"
-                                "print('ready', flush=True)\ntime.sleep(600)"], stdout=subprocess.PIPE)
+    blocker = subprocess.Popen(
+        [
+            *m.node.inside(),
+            "python3",
+            "-c",
+            "import socket, time\n"
+            f"s = socket.create_server(('127.0.0.1', {HTTP_PORT}))\n"
+            "print('ready', flush=True)\ntime.sleep(600)",
+        ],
+        stdout=subprocess.PIPE,
+    )
     blocker.stdout.readline()
     try:
         group.init().start()
         assert group.wait_leader(10) is m
-        wait_for("the report",
-                 lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5)
+        wait_for(
+            "the report", lambda: "event=http" in m.log_text() and "Address already in use" in m.log_text(), 5
+        )
     finally:
         blocker.kill()
         blocker.wait()
         blocker.stdout.close()
-    wait_for("the next try",
-             lambda: f"event=http lease={group.lease} listen=127.0.0.1:{HTTP_PORT} tls=no" in m.log_text(),
-             10)
+    wait_for(
+        "the next try",
+        lambda: f"event=http lease={group.lease} listen=127.0.0.1:{HTTP_PORT} tls=no" in m.log_text(),
+        10,
+    )
     assert http_request(m.node, ("127.0.0.1", HTTP_PORT), "/leader").status == 200
 
 
@@ -239,8 +266,14 @@ def test_reports_follow_a_switchover(group):
     leader = group.leader()
     other = next(m for m in group.members if m is not leader)
     for m in group.members:
-        wait_for("the route to the leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
-                 f"http://{leader.node.address}:{leader.options['controller_port']}/", 5)
+        wait_for(
+            "the route to the leader",
+            lambda m=m: (
+                fetch(m, "/redirect").headers["Location"]
+                == f"http://{leader.node.address}:{leader.options['controller_port']}/"
+            ),
+            5,
+        )
     with leader.node.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SELECT DISTINCT http_port FROM galera_lease.member WHERE lease = %s", (group.lease,))
         assert cursor.fetchall() == ((HTTP_PORT,),)
@@ -251,28 +284,52 @@ def test_reports_follow_a_switchover(group):
     wait_for("the holder", lambda: json.loads(fetch(other, "/status").body)["holder"] == leader.name, 5)
     assert 0 < json.loads(fetch(leader, "/status").body)["time_left_ms"] < TTL * 1000
     # Prometheus' own tool accepts the metrics.
-    checked = subprocess.run(["promtool", "check", "metrics"], input=fetch(leader, "/metrics").body,
-                             text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    checked = subprocess.run(
+        ["promtool", "check", "metrics"],
+        input=fetch(leader, "/metrics").body,
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     assert checked.returncode == 0 and checked.stdout == "", checked.stdout
-    before = wait_value("a renewal", lambda: metrics(leader),
-                        lambda f: f["galera_lease_renewal_duration_seconds_count"] > 0, 5)
+    before = wait_value(
+        "a renewal",
+        lambda: metrics(leader),
+        lambda f: f["galera_lease_renewal_duration_seconds_count"] > 0,
+        5,
+    )
     assert before['galera_lease_role{role="leader"}'] == 1 and before["galera_lease_leader"] == 1
     assert before["galera_lease_elections_total"] == 1 and before["galera_lease_epoch"] == 1
     assert 0 < before["galera_lease_remaining_seconds"] < TTL
-    assert (before['galera_lease_renewals_total{outcome="confirmed"}']
-            == before["galera_lease_renewal_duration_seconds_count"] > 0)
+    assert (
+        before['galera_lease_renewals_total{outcome="confirmed"}']
+        == before["galera_lease_renewal_duration_seconds_count"]
+        > 0
+    )
     assert before['galera_lease_hook_duration_seconds_count{hook="promote"}'] == 1
     assert before["galera_lease_guardian_up"] == 1 and before["galera_lease_guardian_restarts_total"] == 0
-    wait_for("the endpoint", lambda: sum(v for k, v in metrics(leader).items()
-                                         if k.startswith("galera_lease_endpoint_in_use")) == 1, 5)
+    wait_for(
+        "the endpoint",
+        lambda: (
+            sum(v for k, v in metrics(leader).items() if k.startswith("galera_lease_endpoint_in_use")) == 1
+        ),
+        5,
+    )
     assert leader.cli("switchover", "--to", other.name, "--reason", "x").returncode == 0
     wait_for("200 from the new leader", lambda: status_code(other, "/leader") == 200, 10)
     for m in group.members:
-        wait_for("the route to the new leader", lambda m=m: fetch(m, "/redirect").headers["Location"] ==
-                 f"http://{other.node.address}:{other.options['controller_port']}/", 5)
+        wait_for(
+            "the route to the new leader",
+            lambda m=m: (
+                fetch(m, "/redirect").headers["Location"]
+                == f"http://{other.node.address}:{other.options['controller_port']}/"
+            ),
+            5,
+        )
     after = metrics(leader)
-    assert (after["galera_lease_leader"] == 0
-            and after['galera_lease_role_changes_total{role="demoting"}'] == 1)
+    assert (
+        after["galera_lease_leader"] == 0 and after['galera_lease_role_changes_total{role="demoting"}'] == 1
+    )
     assert after['galera_lease_hook_duration_seconds_count{hook="demote"}'] == 2  # one at the start
     # The other members are frozen, so no leader is left to redirect to.
     for m in group.members:

@@ -1,5 +1,6 @@
 """Many runs of init at once, as from a configuration manager. All succeed, and the cluster's other writes
 continue."""
+
 import os
 import signal
 import subprocess
@@ -21,8 +22,9 @@ BLOCKED_MAX_S = 4.0
 def hosts(group, lab):
     """Ten configurations spread over the nodes, for two leases that share their account."""
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) "
-                       "ENGINE=InnoDB")
+    lab.nodes[0].query(
+        "CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB"
+    )
     for index in range(HOSTS):
         member = group.add(index % 3 + 1, name=f"h{index}")
         member.write_config()
@@ -33,9 +35,12 @@ def hosts(group, lab):
 
 
 def start_init(member, *args):
-    return subprocess.Popen([str(BINARY), "init", "--config", str(member.config), "--socket",
-                             str(member.node.socket), *args],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return subprocess.Popen(
+        [str(BINARY), "init", "--config", str(member.config), "--socket", str(member.node.socket), *args],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    )
 
 
 def drop_schema(lab):
@@ -69,12 +74,16 @@ def test_concurrent_inits_all_succeed(hosts, group, lab):
                 lab.nodes[0].query_retry("DROP TABLE galera_lease.schema_code")
             seen.append(run_inits(hosts, lab))
             for node in lab.nodes:
-                assert node.causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)",
-                                   (group.lease, f"{group.lease}.b")) == ((2,),)
+                assert node.causal(
+                    "SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)",
+                    (group.lease, f"{group.lease}.b"),
+                ) == ((2,),)
                 assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
         took, blocked_s = (max(values) for values in zip(*seen))
-        print(f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, "
-              f"a write was held for {blocked_s:.3f} s at most: {' '.join(f'{h:.3f}' for _, h in seen)}")
+        print(
+            f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, "
+            f"a write was held for {blocked_s:.3f} s at most: {' '.join(f'{h:.3f}' for _, h in seen)}"
+        )
         assert blocked_s < BLOCKED_MAX_S, seen
 
 
@@ -112,9 +121,16 @@ def test_init_completes_work_of_killed_init(hosts, lab):
     """The next init sees that the lock is not renewed, takes it, and creates the rest."""
     drop_schema(lab)
     first = start_init(hosts[0])
-    wait_for("the first routine",
-             lambda: lab.nodes[0].query("SELECT COUNT(*) FROM information_schema.routines "
-                                        "WHERE routine_schema = 'galera_lease'")[0][0] > 0, 20)
+    wait_for(
+        "the first routine",
+        lambda: (
+            lab.nodes[0].query(
+                "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'galera_lease'"
+            )[0][0]
+            > 0
+        ),
+        20,
+    )
     first.send_signal(signal.SIGKILL)
     first.wait()
     assert lab.nodes[0].causal("SELECT COUNT(*) FROM galera_lease.schema_version") == ((0,),)

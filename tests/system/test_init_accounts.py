@@ -1,4 +1,5 @@
 """init creates narrow accounts, and leaves the accounts and passwords of others alone."""
+
 from sql_session import execute
 
 
@@ -9,13 +10,20 @@ def test_init_limits_account_hosts_to_endpoints(group, lab):
 
     def init(endpoints, *args):
         lab.nodes[0].query(
-            "DROP USER IF EXISTS narrow@'%', narrow@localhost, narrow@'10.77.%'".replace("%", "%%"), ())
+            "DROP USER IF EXISTS narrow@'%', narrow@localhost, narrow@'10.77.%'".replace("%", "%%"), ()
+        )
         text = member.config.read_text().splitlines()
-        member.config.write_text("\n".join([t for t in text if not t.startswith(("endpoints", "user"))] +
-                                           [f"endpoints = ({endpoints});", 'user = "narrow";']) + "\n")
+        member.config.write_text(
+            "\n".join(
+                [t for t in text if not t.startswith(("endpoints", "user"))]
+                + [f"endpoints = ({endpoints});", 'user = "narrow";']
+            )
+            + "\n"
+        )
         done = member.cli("init", "--socket", str(member.node.socket), *args)
         assert done.returncode == 0, done.stderr
         return done.stdout, [row[0] for row in lab.nodes[0].query(hosts)]
+
     socket, tcp = f'"unix:{member.node.socket}"', f'"{member.node.address}:3306"'
     assert init(socket) == (f"lease {group.lease} is ready; account narrow@localhost\n", ["localhost"])
     expected, made = init(f"{socket}, {tcp}")
@@ -38,8 +46,9 @@ def test_init_leaves_foreign_account_unchanged(group, lab):
         done = member.cli("init", "--socket", str(member.node.socket))
         return done, before == execute(root, "SHOW CREATE USER other@localhost")
 
-    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");',
-                                        'user = "other";']) + "\n")
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n"
+    )
     done, same = init("GRANT SELECT ON app.* TO other@localhost")
     assert done.returncode == 1 and same and "account 'other'@'localhost' already exists" in done.stderr
     # now it looks like ours, but has another password
@@ -58,18 +67,21 @@ def test_init_changes_password_only_on_request(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
-    member.config.write_text("\n".join([*text, f'endpoints = ("unix:{member.node.socket}");',
-                                        'user = "shared";']) + "\n")
+    member.config.write_text(
+        "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "shared";']) + "\n"
+    )
 
     def login():
-        return execute(root,
-                       "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv "
-                       "WHERE User = 'shared'")
+        return execute(
+            root,
+            "SELECT JSON_VALUE(Priv, '$.authentication_string') FROM mysql.global_priv WHERE User = 'shared'",
+        )
 
     def init(*args):
         before = login()
         done = member.cli("init", "--socket", str(member.node.socket), *args)
         return done, before == login()
+
     execute(root, "DROP USER IF EXISTS shared@localhost")
     done, _ = init()
     assert done.returncode == 0, done.stderr
@@ -84,8 +96,10 @@ def test_init_changes_password_only_on_request(group, lab):
     assert done.returncode == 0 and not same, done.stderr
     done, same = init()
     assert done.returncode == 0 and same, done.stderr
-    member.config.write_text("\n".join(t for t in member.config.read_text().splitlines()
-                                       if not t.startswith("password_file")) + "\n")
+    member.config.write_text(
+        "\n".join(t for t in member.config.read_text().splitlines() if not t.startswith("password_file"))
+        + "\n"
+    )
     done, same = init()
     assert done.returncode == 1 and same and "does not log in with unix_socket" in done.stderr, done.stderr
     execute(root, "DROP USER shared@localhost")
@@ -99,15 +113,24 @@ def test_second_administrator_needs_admin_option(group, lab):
     root = lab.nodes[0].connect()
     execute(root, "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'")
     execute(root, "GRANT ALL ON *.* TO dba2@localhost WITH GRANT OPTION")
-    arguments = ("init", "--socket", str(member.node.socket), "--user", "dba2", "--password-file",
-                 str(group.dir / "dba"))
+    arguments = (
+        "init",
+        "--socket",
+        str(member.node.socket),
+        "--user",
+        "dba2",
+        "--password-file",
+        str(group.dir / "dba"),
+    )
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr  # nothing is left to grant
     execute(root, "SET DEFAULT ROLE NONE FOR sidecar@'%'")
     execute(root, "REVOKE galera_lease_sidecar FROM sidecar@'%'")
     done = member.cli(*arguments)
-    assert (done.returncode == 1
-            and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr)
+    assert (
+        done.returncode == 1
+        and "GRANT galera_lease_sidecar TO 'dba2'@'HOST' WITH ADMIN OPTION" in done.stderr
+    )
     execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr

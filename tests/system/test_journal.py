@@ -1,4 +1,5 @@
 """Under systemd, sidecar and guardian log to the journal, with a priority and the name of the lease."""
+
 import os
 import socket
 import subprocess
@@ -15,13 +16,33 @@ def start_with_journal(member, directory):
     ours, stderr = socket.socketpair()
     at = os.fstat(stderr.fileno())
     member.write_config()
-    inside = ('mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal '
-              '&& mount --bind "$0" /run/systemd/journal && exec "$@"')
+    inside = (
+        "mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal "
+        '&& mount --bind "$0" /run/systemd/journal && exec "$@"'
+    )
     member.process = subprocess.Popen(
-        ["nsenter", f"--net=/run/netns/{member.node.ns}", "unshare", "--mount", "--propagation", "private",
-         "sh", "-c", inside, str(directory), str(BINARY), "run", "--config", str(member.config)],
-        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=stderr, start_new_session=True,
-        env=os.environ | {"JOURNAL_STREAM": f"{at.st_dev}:{at.st_ino}"})
+        [
+            "nsenter",
+            f"--net=/run/netns/{member.node.ns}",
+            "unshare",
+            "--mount",
+            "--propagation",
+            "private",
+            "sh",
+            "-c",
+            inside,
+            str(directory),
+            str(BINARY),
+            "run",
+            "--config",
+            str(member.config),
+        ],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=stderr,
+        start_new_session=True,
+        env=os.environ | {"JOURNAL_STREAM": f"{at.st_dev}:{at.st_ino}"},
+    )
     stderr.close()
     return journal, ours
 
@@ -48,8 +69,13 @@ def test_guardian_entries_have_priority_and_lease(group, tmp_path):
     received = entries(journal)
     member.kill()
     wait_for("the controller's end", lambda: not group.observer.watched, 5)
-    wait_for("the guardian's entry", lambda: received.extend(entries(journal))
-             or [e for e in received if e["GALERA_LEASE_EVENT"] == "fence"], 5)
+    wait_for(
+        "the guardian's entry",
+        lambda: (
+            received.extend(entries(journal)) or [e for e in received if e["GALERA_LEASE_EVENT"] == "fence"]
+        ),
+        5,
+    )
     by_event = {e["GALERA_LEASE_EVENT"]: e for e in received}
     assert by_event["acquired"]["PRIORITY"] == "6" and by_event["fence"]["PRIORITY"] == "4"
     assert "reason=sidecar-died" in by_event["fence"]["MESSAGE"]

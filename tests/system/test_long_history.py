@@ -1,4 +1,5 @@
 """A lease with years of history. Everyday queries must read only the rows that they show."""
+
 import time
 
 from extra_servers import run_ok
@@ -11,14 +12,22 @@ FEW = 10_000  # rows; a scan of the whole history reads ten times as many
 
 def fill_history(server, lease):
     """Inserts events half a minute apart, up to now, and requests that were answered without a sidecar."""
-    server.query("INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, "
-                 "acked_at) SELECT %s, 0, 'm1', 'leading', 'free', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) "
-                 "* 30 SECOND, 'another instance', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), "
-                 f"NULL) FROM seq_1_to_{EVENTS}", (lease, EVENTS), database="galera_lease")
-    server.query("INSERT INTO request (lease, action, epoch, who, why, asked_at, claimed_at, outcome, "
-                 "finished_at) SELECT %s, 'ack', 0, 'x', 'x', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 "
-                 "SECOND, UTC_TIMESTAMP(3), 'done: x', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 SECOND "
-                 f"FROM seq_1_to_{REQUESTS}", (lease, REQUESTS, REQUESTS), database="galera_lease")
+    server.query(
+        "INSERT INTO event (lease, epoch, member, what, reason, at, origin, number, alarm, "
+        "acked_at) SELECT %s, 0, 'm1', 'leading', 'free', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) "
+        "* 30 SECOND, 'another instance', seq, seq %% 100 = 0, IF(seq %% 100 = 0, UTC_TIMESTAMP(3), "
+        f"NULL) FROM seq_1_to_{EVENTS}",
+        (lease, EVENTS),
+        database="galera_lease",
+    )
+    server.query(
+        "INSERT INTO request (lease, action, epoch, who, why, asked_at, claimed_at, outcome, "
+        "finished_at) SELECT %s, 'ack', 0, 'x', 'x', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 "
+        "SECOND, UTC_TIMESTAMP(3), 'done: x', UTC_TIMESTAMP(3) - INTERVAL (%s - seq) * 60 SECOND "
+        f"FROM seq_1_to_{REQUESTS}",
+        (lease, REQUESTS, REQUESTS),
+        database="galera_lease",
+    )
     server.query("ANALYZE TABLE event, request", database="galera_lease")
 
 
@@ -37,8 +46,11 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     time.sleep(2)  # several renewals, each with a query for requests
     server.query("CALL galera_lease.prune_requests(%s, 90)", (group.lease,))
     assert reads(server) - before < FEW
-    for verb, most in (("list", FEW), ("history --since 1h", FEW + 3 * REQUESTS),
-                       ("history --since 8760h", FEW + 3 * REQUESTS)):
+    for verb, most in (
+        ("list", FEW),
+        ("history --since 1h", FEW + 3 * REQUESTS),
+        ("history --since 8760h", FEW + 3 * REQUESTS),
+    ):
         before = reads(server)
         run_ok(member, verb)
         assert reads(server) - before < most, verb
@@ -47,38 +59,49 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     other.derived_times, other.endpoints = True, member.endpoints
     other.start()
     wait_for("a follower", lambda: "Accepting heartbeats." in run_ok(member, "list"), 10)
-    server.query("UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'another instance' "
-                 "AND number = 100")
+    server.query(
+        "UPDATE galera_lease.event SET acked_at = NULL WHERE origin = 'another instance' AND number = 100"
+    )
     cost = {}
-    for name, action in (("page", lambda: wait_dashboard(member)["alarms"]),
-                         ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
-                         ("switchover",
-                          lambda: "leads now" in run_ok(member, "switchover", "--to", other.name))):
+    for name, action in (
+        ("page", lambda: wait_dashboard(member)["alarms"]),
+        ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
+        ("switchover", lambda: "leads now" in run_ok(member, "switchover", "--to", other.name)),
+    ):
         before = reads(server)
         assert action(), name
         cost[name] = reads(server) - before
     assert max(cost.values()) < EVENTS / 2, cost
 
     # More former members than a sidecar ranks.
-    server.query("INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
-                 "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300",
-                 (group.lease,), database="galera_lease")
+    server.query(
+        "INSERT INTO member (lease, name, incarnation, heartbeat, epoch_seen, role, seen_at) "
+        "SELECT %s, CONCAT('gone-', seq), 'x', 1, 0, 'ended', UTC_TIMESTAMP(3) FROM seq_1_to_300",
+        (group.lease,),
+        database="galera_lease",
+    )
     assert run_ok(member, "list").count("gone-") == 300
 
 
 def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster
-    server.query("INSERT INTO event (lease, epoch, member, what, at) "
-                 "SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) - INTERVAL 1 YEAR FROM seq_1_to_350",
-                 (group.lease,), database="galera_lease")
+    server.query(
+        "INSERT INTO event (lease, epoch, member, what, at) "
+        "SELECT %s, 0, 'm1', 'leading', UTC_TIMESTAMP(3) - INTERVAL 1 YEAR FROM seq_1_to_350",
+        (group.lease,),
+        database="galera_lease",
+    )
     member.start()
     group.wait_leader(10)
     counts = []
 
     def pruned():
-        counts.append(server.query("SELECT COUNT(*) FROM galera_lease.event "
-                                   "WHERE at < UTC_TIMESTAMP() - INTERVAL 100 DAY")[0][0])
+        counts.append(
+            server.query(
+                "SELECT COUNT(*) FROM galera_lease.event WHERE at < UTC_TIMESTAMP() - INTERVAL 100 DAY"
+            )[0][0]
+        )
         return counts[-1] == 0
 
     wait_for("the end of old events", pruned, 15)

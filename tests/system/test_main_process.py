@@ -1,4 +1,5 @@
 """The death of a command's main process is seen at once, even if children remain. A command may daemonize."""
+
 import os
 import signal
 import time
@@ -28,9 +29,11 @@ def wait_running(group):
     wait_watched(group)
 
 
-@pytest.mark.parametrize("start, number, text", [("foreground", signal.SIGKILL, "killed by signal 9"),
-                                                 ("daemon", signal.SIGUSR2, "exit status 7")],
-                         ids=list(STARTS))
+@pytest.mark.parametrize(
+    "start, number, text",
+    [("foreground", signal.SIGKILL, "killed by signal 9"), ("daemon", signal.SIGUSR2, "exit status 7")],
+    ids=list(STARTS),
+)
 def test_death_is_seen_despite_children(group, start, number, text):
     member = start_member(group, STARTS[start])
     wait_running(group)
@@ -47,8 +50,9 @@ def test_death_is_seen_despite_children(group, start, number, text):
 
 @pytest.mark.deep
 def test_several_daemons_have_no_main_process(group):
-    member = start_member(group,
-                          "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids")
+    member = start_member(
+        group, "sleep 600 & echo $! >{dir}/pids; {ticker} & sleep 600 & echo $! >>{dir}/pids"
+    )
     wait_running(group)
     wait_for("no main process", lambda: " promote 0 0 " in (member.run / "process.record").read_text(), 5)
     for pid in (member.dir / "pids").read_text().split():

@@ -1,12 +1,21 @@
 """Manual changes to the schema, rows and versions, with and without a leader."""
+
 import re
 import time
 
 import pytest
 
 from db_faults import kill_sessions
-from expected_events import (LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, THEN_HANDS_OVER, UNDISTURBED,
-                             expect_events, expect_events_by_case)
+from expected_events import (
+    LEADS,
+    MISSES_DEADLINE,
+    SIDECAR_DIES,
+    THEN_EXPIRES,
+    THEN_HANDS_OVER,
+    UNDISTURBED,
+    expect_events,
+    expect_events_by_case,
+)
 from observer import spans, wait_stopped, wait_watched
 from sidecars import boottime_ns, wait_for
 
@@ -30,6 +39,7 @@ def test_controller_stops_when_schema_is_dropped(three, lab):
 @pytest.fixture
 def set_schema_version(lab):
     """Sets the schema's version on every node. Restores it afterwards."""
+
     def set_version(version):
         lab.nodes[0].query("UPDATE galera_lease.schema_version SET version = %s", (version,))
         for node in lab.nodes:
@@ -49,8 +59,11 @@ def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
     group.start()
     assert member.process.wait(10) == 2
     (line,) = re.findall("level=error .*", member.log_text())
-    assert ('event=schema ' in line and "the database's schema has version 99, this program knows 1" in line
-            and "this sidecar ends" in line)
+    assert (
+        "event=schema " in line
+        and "the database's schema has version 99, this program knows 1" in line
+        and "this sidecar ends" in line
+    )
     assert spans(group) == []
     set_schema_version(1)
     member.start()
@@ -96,29 +109,49 @@ def release_by_hand(group):
 
 # The edit made while no member leads, the follower's message, and the repair.
 EDITS = {
-    "row_deleted": (("DELETE FROM galera_lease.epoch WHERE name = '{0}'",
-                     "DELETE FROM galera_lease.lease WHERE name = '{0}'"), "does not exist", run_init),
-    "row_edited": (("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, "
-                    "counter = counter + 1 WHERE name = '{0}'",), "silent for", None),
+    "row_deleted": (
+        (
+            "DELETE FROM galera_lease.epoch WHERE name = '{0}'",
+            "DELETE FROM galera_lease.lease WHERE name = '{0}'",
+        ),
+        "does not exist",
+        run_init,
+    ),
+    "row_edited": (
+        (
+            "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, "
+            "counter = counter + 1 WHERE name = '{0}'",
+        ),
+        "silent for",
+        None,
+    ),
     "schema_dropped": (("DROP DATABASE galera_lease",), "doesn't exist", run_init),
-    "epoch_lowered": (("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = '{0}'",),
-                      "silent for", None),
-    "ttl_absurd": (("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",), "silent for",
-                   release_by_hand),
+    "epoch_lowered": (
+        ("UPDATE galera_lease.lease SET epoch = 0, counter = counter - 1 WHERE name = '{0}'",),
+        "silent for",
+        None,
+    ),
+    "ttl_absurd": (
+        ("UPDATE galera_lease.lease SET ttl_ms = 86400000 WHERE name = '{0}'",),
+        "silent for",
+        release_by_hand,
+    ),
 }
 
 
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.parametrize("what", EDITS)
-@expect_events_by_case({
-    "row_deleted": SIDECAR_DIES + "; O regression regression *; O acquired free 2; O promoting free 2",
-    "row_edited": SIDECAR_DIES + THEN_EXPIRES,
-    "schema_dropped": SIDECAR_DIES + "; O acquired free 2; O promoting free 2",
-    "epoch_lowered":
-        SIDECAR_DIES + "; O regression regression *; O acquired expired 2; O promoting expired 2",
-    "ttl_absurd": SIDECAR_DIES + THEN_HANDS_OVER,
-})
+@expect_events_by_case(
+    {
+        "row_deleted": SIDECAR_DIES + "; O regression regression *; O acquired free 2; O promoting free 2",
+        "row_edited": SIDECAR_DIES + THEN_EXPIRES,
+        "schema_dropped": SIDECAR_DIES + "; O acquired free 2; O promoting free 2",
+        "epoch_lowered": SIDECAR_DIES
+        + "; O regression regression *; O acquired expired 2; O promoting expired 2",
+        "ttl_absurd": SIDECAR_DIES + THEN_HANDS_OVER,
+    }
+)
 def test_follower_takes_over_after_manual_edit(group, lab, what):
     statements, message, repair = EDITS[what]
     for index in (1, 2):
@@ -134,9 +167,20 @@ def test_follower_takes_over_after_manual_edit(group, lab, what):
     edited = boottime_ns()
     for sql in statements:
         lab.nodes[0].query(sql.format(group.lease))
-    wait_for("its report",
-             lambda: message in "".join([follower.status().get("why_not_leader", ""),
-                                         follower.status().get("last_error", ""), follower.log_text()]), 10)
+    wait_for(
+        "its report",
+        lambda: (
+            message
+            in "".join(
+                [
+                    follower.status().get("why_not_leader", ""),
+                    follower.status().get("last_error", ""),
+                    follower.log_text(),
+                ]
+            )
+        ),
+        10,
+    )
     time.sleep(1)
     assert follower.process.poll() is None and follower.role() == "follower"
     if repair:

@@ -1,5 +1,6 @@
 """A node other than the leader's dies, and all writes stall. The ttl of the sample configuration survives
 this."""
+
 import contextlib
 import time
 
@@ -23,8 +24,11 @@ def measure_write_stall(node):
 
 @pytest.mark.deep
 @pytest.mark.full
-@pytest.mark.parametrize("ttl, timeouts, min_stall_s", [("10s", DEFAULT_TIMEOUTS, 4.5), ("4s", None, 0.8)],
-                         ids=["default", "tuned"])
+@pytest.mark.parametrize(
+    "ttl, timeouts, min_stall_s",
+    [("10s", DEFAULT_TIMEOUTS, 4.5), ("4s", None, 0.8)],
+    ids=["default", "tuned"],
+)
 @pytest.mark.parametrize("how", ["kill", "cut"])
 def test_leader_stays_when_another_node_dies(group, lab, ttl, timeouts, min_stall_s, how):
     """The worst case is the node of the leader's spare connection. Even then the leader must not change."""

@@ -1,4 +1,5 @@
 """The sidecars' password: a change reaches all of their accounts, and only its hash reaches the cluster."""
+
 import contextlib
 import secrets
 import subprocess
@@ -36,8 +37,12 @@ class Site:
 
     def run_printed(self, *options):
         sql = self.init("--print-sql", *options).stdout.replace("<password>", f"'{self.password}'")
-        subprocess.run(["mariadb", "--no-defaults", "--skip-ssl", f"--socket={self.node.socket}"],
-                       input=sql, text=True, check=True)
+        subprocess.run(
+            ["mariadb", "--no-defaults", "--skip-ssl", f"--socket={self.node.socket}"],
+            input=sql,
+            text=True,
+            check=True,
+        )
 
     def check(self):
         return self.member.cli("check", inside=True)
@@ -49,9 +54,13 @@ class Site:
         return self.init(*(["--change-password"] if "--change-password" in advice[0] else []))
 
     def hosts_with_password(self):
-        return [host for host, in self.node.query(
-            "SELECT Host FROM mysql.global_priv WHERE User = %s AND INSTR(Priv, PASSWORD(%s)) ORDER BY 1",
-            (self.user, self.password))]
+        return [
+            host
+            for (host,) in self.node.query(
+                "SELECT Host FROM mysql.global_priv WHERE User = %s AND INSTR(Priv, PASSWORD(%s)) ORDER BY 1",
+                (self.user, self.password),
+            )
+        ]
 
     def is_in_cache(self, text):
         """The last node has the text only if it was replicated."""

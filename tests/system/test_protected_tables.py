@@ -1,4 +1,5 @@
 """Protected tables: triggers reject the writes of a stale controller that does not know its epoch."""
+
 import os
 import signal
 
@@ -22,8 +23,13 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
     assert stale("INSERT INTO app.job VALUES (1, 1)") == ()
     with applier_held(lab, 2):
         lease.take(1, "m1")
-        write = stale.in_background(*(["INSERT INTO app.job VALUES (2, 2)"] if autocommit else [
-            "START TRANSACTION", "INSERT INTO app.job VALUES (2, 2)", "COMMIT"]))
+        write = stale.in_background(
+            *(
+                ["INSERT INTO app.job VALUES (2, 2)"]
+                if autocommit
+                else ["START TRANSACTION", "INSERT INTO app.job VALUES (2, 2)", "COMMIT"]
+            )
+        )
         assert_blocked(write)
     write.join()
     # The server retries an autocommit statement, which then finds that its epoch has ended.
@@ -42,16 +48,25 @@ def test_only_leader_and_exempt_accounts_may_write(protected, lab):
     lease = protected
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (1, 1)") == ()
     for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are not registered
-        for sql in ("INSERT INTO app.job VALUES (2, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
-                    "UPDATE app.job SET v = 2", "UPDATE IGNORE app.job SET v = 2", "DELETE FROM app.job",
-                    "REPLACE INTO app.job VALUES (1, 2)",
-                    "INSERT INTO app.job VALUES (1, 1) ON DUPLICATE KEY UPDATE v = 2"):
+        for sql in (
+            "INSERT INTO app.job VALUES (2, 1)",
+            "INSERT IGNORE INTO app.job VALUES (2, 1)",
+            "UPDATE app.job SET v = 2",
+            "UPDATE IGNORE app.job SET v = 2",
+            "DELETE FROM app.job",
+            "REPLACE INTO app.job VALUES (1, 2)",
+            "INSERT INTO app.job VALUES (1, 1) ON DUPLICATE KEY UPDATE v = 2",
+        ):
             assert Session(lab.nodes[0], user)(sql) == SIGNAL, (user, sql)
-    assert Session(lab.nodes[0], "cmon_m2")("SET foreign_key_checks = 0",
-                                            "INSERT INTO app.job VALUES (2, 1)") == SIGNAL
+    assert (
+        Session(lab.nodes[0], "cmon_m2")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 1)")
+        == SIGNAL
+    )
     assert lease.root[0](f"CALL galera_lease.exempt_writer('visitor', '{lease.name}')") == ()
-    assert Session(lab.nodes[0], "visitor")("SET foreign_key_checks = 0",
-                                            "INSERT INTO app.job VALUES (2, 2)") == ()
+    assert (
+        Session(lab.nodes[0], "visitor")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 2)")
+        == ()
+    )
     assert lease.root[0](f"CALL galera_lease.forget_writer('visitor', '{lease.name}')") == ()
     assert Session(lab.nodes[0], "visitor")("INSERT INTO app.job VALUES (3, 3)") == SIGNAL
     assert lease.rows("app.job") == ((1, 1), (2, 2))
@@ -64,12 +79,16 @@ def test_protected_table_takes_no_unguarded_row(protected, lab, snapshot):
     lease = protected
     stale, new = Session(lab.nodes[0], "cmon_m2"), Session(lab.nodes[0], "cmon_m1")
     for session in (stale, new):
-        assert session(f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION",
-                       "SELECT COUNT(*) FROM app.job") == ((0,),)
+        assert session(
+            f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION", "SELECT COUNT(*) FROM app.job"
+        ) == ((0,),)
     lease.take(2, "m1")
     lease.wait_applied()
-    statements = ("INSERT INTO app.job VALUES (1, 1)", "INSERT IGNORE INTO app.job VALUES (2, 1)",
-                  "REPLACE INTO app.job VALUES (3, 1)")
+    statements = (
+        "INSERT INTO app.job VALUES (1, 1)",
+        "INSERT IGNORE INTO app.job VALUES (2, 1)",
+        "REPLACE INTO app.job VALUES (3, 1)",
+    )
     refusals = {session(sql) for session in (stale, new) for sql in statements}
     # a transaction from before the takeover sees the old epochs
     assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals
@@ -96,30 +115,35 @@ def test_late_writer_gets_its_members_epoch(lease, lab):
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')")
     assert lease.rows(f"galera_lease.writer WHERE lease = '{lease.name}'") == (
-        (lease.name, "cmon_m1", "m1", 2), (lease.name, "cmon_m2", "m2", 0))
+        (lease.name, "cmon_m1", "m1", 2),
+        (lease.name, "cmon_m2", "m2", 0),
+    )
 
 
 def test_protect_table_refuses_bad_arguments(lease, lab):
     root = lease.root[0]
     root("CREATE OR REPLACE TABLE app.old (i INT PRIMARY KEY) ENGINE=Aria")
     for call in (
-            f"protect_table('app', 'job', '{lease.name}')",  # no account may write yet
-            f"protect_table('app', 'nosuch', '{lease.name}')",
-            f"protect_table(NULL, 'job', '{lease.name}')",
-            f"protect_table('app', 'old', '{lease.name}')",
-            "protect_table('app', 'job', 'nosuch')",
-            "protect_table('app', 'job', NULL)",
-            f"protect_table('galera_lease', 'member', '{lease.name}')",
-            "unprotect_table('app', 'job')",
-            "unprotect_table('app', NULL)",
-            f"allow_writer('', '{lease.name}', 'm1')",
-            "allow_writer('x', 'nosuch', 'm1')",
-            f"allow_writer('x', '{lease.name}', NULL)",
-            "exempt_writer('x', 'nosuch')",
-            f"forget_writer('x', '{lease.name}')"):
+        f"protect_table('app', 'job', '{lease.name}')",  # no account may write yet
+        f"protect_table('app', 'nosuch', '{lease.name}')",
+        f"protect_table(NULL, 'job', '{lease.name}')",
+        f"protect_table('app', 'old', '{lease.name}')",
+        "protect_table('app', 'job', 'nosuch')",
+        "protect_table('app', 'job', NULL)",
+        f"protect_table('galera_lease', 'member', '{lease.name}')",
+        "unprotect_table('app', 'job')",
+        "unprotect_table('app', NULL)",
+        f"allow_writer('', '{lease.name}', 'm1')",
+        "allow_writer('x', 'nosuch', 'm1')",
+        f"allow_writer('x', '{lease.name}', NULL)",
+        "exempt_writer('x', 'nosuch')",
+        f"forget_writer('x', '{lease.name}')",
+    ):
         assert root(f"CALL galera_lease.{call}") == SIGNAL, call
-    root(f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')",
-         "CREATE OR REPLACE TABLE app.`it's ``odd``` (i INT PRIMARY KEY)")
+    root(
+        f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')",
+        "CREATE OR REPLACE TABLE app.`it's ``odd``` (i INT PRIMARY KEY)",
+    )
     assert root("SET GLOBAL slave_run_triggers_for_rbr = 'YES'") == ()
     refused = root(f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
     assert root("SET GLOBAL slave_run_triggers_for_rbr = 'NO'") == () and refused == SIGNAL
@@ -137,22 +161,33 @@ def test_protect_table_refuses_bad_arguments(lease, lab):
 
 def test_protection_is_restored_after_rename(lease, lab):
     root = lease.root[0]
-    triggers = ("SELECT event_object_table, COUNT(*) FROM information_schema.triggers "
-                "WHERE trigger_schema = 'app' GROUP BY 1")
-    root("DROP TABLE IF EXISTS app.moved, app.old", "CREATE TABLE app.moved (i INT PRIMARY KEY)",
-         f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')")
+    triggers = (
+        "SELECT event_object_table, COUNT(*) FROM information_schema.triggers "
+        "WHERE trigger_schema = 'app' GROUP BY 1"
+    )
+    root(
+        "DROP TABLE IF EXISTS app.moved, app.old",
+        "CREATE TABLE app.moved (i INT PRIMARY KEY)",
+        f"CALL galera_lease.allow_writer('cmon_m1', '{lease.name}', 'm1')",
+    )
 
     def call(what, table, *lease_name):
-        return root(f"CALL galera_lease.{what}_table('app', "
-                    f"'{table}'{''.join(f', {name!r}' for name in lease_name)})")
+        return root(
+            f"CALL galera_lease.{what}_table('app', '{table}'{''.join(f', {name!r}' for name in lease_name)})"
+        )
+
     assert call("protect", "moved", lease.name) == ()
-    assert (root("RENAME TABLE app.moved TO app.old") == ()
-            and root("INSERT INTO app.old VALUES (1)") not in ((), SIGNAL))
+    assert root("RENAME TABLE app.moved TO app.old") == () and root("INSERT INTO app.old VALUES (1)") not in (
+        (),
+        SIGNAL,
+    )
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (1)") == SIGNAL
     assert root(triggers) == (("old", 3),)
     # Like a tool for online schema changes, replace the table with a new one.
-    assert root("CREATE TABLE app.new LIKE app.old",
-                "RENAME TABLE app.old TO app.moved, app.new TO app.old") == ()
+    assert (
+        root("CREATE TABLE app.new LIKE app.old", "RENAME TABLE app.old TO app.moved, app.new TO app.old")
+        == ()
+    )
     assert root("INSERT INTO app.old VALUES (1)") == ()
     assert call("protect", "old", lease.name) == () and root("INSERT INTO app.old VALUES (2)") == SIGNAL
     assert root("DROP TABLE app.moved", "RENAME TABLE app.old TO app.moved") == ()
@@ -168,10 +203,12 @@ def test_write_access_moves_with_lease(group, lab):
     root = Session(lab.nodes[0])
     for sql in APP_SCHEMA:
         assert root(sql) == ()
-    for sql in ("CREATE OR REPLACE TABLE app.job (id INT AUTO_INCREMENT PRIMARY KEY, v INT) ENGINE=InnoDB",
-                f"CALL galera_lease.allow_writer('cmon_m1', '{group.lease}', 'm1')",
-                f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
-                f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')"):
+    for sql in (
+        "CREATE OR REPLACE TABLE app.job (id INT AUTO_INCREMENT PRIMARY KEY, v INT) ENGINE=InnoDB",
+        f"CALL galera_lease.allow_writer('cmon_m1', '{group.lease}', 'm1')",
+        f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
+        f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')",
+    ):
         assert root(sql) == ()
     group.start()
     leader = group.wait_leader(10)
@@ -180,6 +217,7 @@ def test_write_access_moves_with_lease(group, lab):
 
     def write(member, session=None):
         return (session or Session(member.node, f"cmon_{member.name}"))("INSERT INTO app.job (v) VALUES (1)")
+
     session = Session(leader.node, f"cmon_{leader.name}")
     assert (write(leader, session), write(other)) == ((), SIGNAL)
     assert leader.cli("step-down").returncode == 0
@@ -192,7 +230,8 @@ def test_write_access_moves_with_lease(group, lab):
     before = other.status()["epoch"]
     pid = wait_for("its controller", other.starts, 5)[-1][0]
     os.kill(pid, signal.SIGKILL)
-    wait_for("the restart in place", lambda: other.role() == "leader" and other.status()["epoch"] > before,
-             10)
+    wait_for(
+        "the restart in place", lambda: other.role() == "leader" and other.status()["epoch"] > before, 10
+    )
     assert (write(other, session), write(other)) == (SIGNAL, ())
     assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()

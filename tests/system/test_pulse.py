@@ -1,4 +1,5 @@
 """The pulse table and the mark, on real servers (R15)."""
+
 import hashlib
 
 import pymysql
@@ -32,8 +33,9 @@ def test_pulses_stay_local_and_never_decrease(three):
     def pulsed_under_lock():
         for connection in connections:
             try:
-                connection.cursor().execute("SELECT 1 FROM galera_lease.lease WHERE name = %s FOR UPDATE",
-                                            (three.lease,))
+                connection.cursor().execute(
+                    "SELECT 1 FROM galera_lease.lease WHERE name = %s FOR UPDATE", (three.lease,)
+                )
             except pymysql.err.OperationalError as error:
                 assert error.args[0] in (1020, 1213)  # a renewal came in between
         return min(pulses(three)) > 1

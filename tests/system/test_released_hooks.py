@@ -1,4 +1,5 @@
 """hooks/process and the sidecar come from different versions: after an installation, or as a copy."""
+
 import os
 import shutil
 import signal

@@ -1,5 +1,6 @@
 """Members of an earlier release and of this version share a schema. Each leads in turn, whichever version
 created the schema."""
+
 import re
 import signal
 import subprocess
@@ -25,9 +26,18 @@ def hand_over_and_back(group, rounds=1):
     for _ in range(2 * rounds):
         leader = group.wait_leader(30)
         other = next(m for m in group.members if m is not leader)
-        wait_for("the end of the follower's back-off", lambda: other.role() == "follower"
-                 and leader.node.query("SELECT priority > 0 FROM galera_lease.member WHERE lease = %s "
-                                       "AND name = %s", (group.lease, other.name)) == ((1,),), 30)
+        wait_for(
+            "the end of the follower's back-off",
+            lambda: (
+                other.role() == "follower"
+                and leader.node.query(
+                    "SELECT priority > 0 FROM galera_lease.member WHERE lease = %s AND name = %s",
+                    (group.lease, other.name),
+                )
+                == ((1,),)
+            ),
+            30,
+        )
         run_verb(other, "switchover", "--to", other.name, "--reason", "its turn")
         assert group.wait_leader(30, other_than=leader) is other
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
@@ -52,11 +62,14 @@ def assert_stays_unmarked(group):
 
 def wait_check_passes(member):
     """Returns the output of check, once it passes. A member that has handed over backs off for a while."""
+
     def passed():
-        done = subprocess.run([member.binary, "check", "--config", member.config], stdout=subprocess.PIPE,
-                              text=True, timeout=60)
+        done = subprocess.run(
+            [member.binary, "check", "--config", member.config], stdout=subprocess.PIPE, text=True, timeout=60
+        )
         print(done.stdout)
         return done.returncode == 0 and done.stdout
+
     return wait_for("a check that passes", passed, 30)
 
 
@@ -81,8 +94,9 @@ def test_lease_survives_rolling_upgrade(group, mixed_pair, released_tree, curren
     install_tree(new, current_tree)
     new.start()
     hand_over_and_back(group)
-    wait_for("its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()),
-             10)
+    wait_for(
+        "its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()), 10
+    )
     assert re.search("WARN  schema: .* from an earlier version", wait_check_passes(new))
     starts = len(group.observer.spans())
     assert "schema: replaced PROCEDURE release_stopped\n" in run_init(new)
@@ -209,10 +223,17 @@ def test_protected_table_survives_upgrade(group, mixed_pair):
     run_init(old)
     root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
     take = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
-    assert root(*APP_SCHEMA, "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
-                "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100", take.format("m2"),
-                f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
-                f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')") == ()
+    assert (
+        root(
+            *APP_SCHEMA,
+            "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+            "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100",
+            take.format("m2"),
+            f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
+            f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')",
+        )
+        == ()
+    )
     controller = Session(new.node, "cmon_m2")
     assert controller(update) == ()
     run_init(new)

@@ -1,5 +1,6 @@
 """SIGHUP on a leader: reloadable options change, and the controller keeps running. See also
 integration/test_reload.py."""
+
 import os
 import signal
 

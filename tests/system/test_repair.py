@@ -1,5 +1,6 @@
 """No value in the lease row blocks all members permanently: the database refuses it, or `release` repairs
 it."""
+
 import subprocess
 
 import pymysql
@@ -11,15 +12,15 @@ from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 
-LIMIT, UINT64_MAX, DAY = 2 ** 62 - 1, 2 ** 64 - 1, 86400000
+LIMIT, UINT64_MAX, DAY = 2**62 - 1, 2**64 - 1, 86400000
 HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
 RELEASE = "galera-lease release --i-stopped-it"
 
 # The edit, and the columns that release reports as repaired. Each edit keeps all members from leading.
 LOCKS_OUT = {
     "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"),
-    "epoch_of_a_free_row": (f"epoch = {2 ** 63 - 1}", "epoch"),
-    "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2 ** 48 - 1}", "epoch"),
+    "epoch_of_a_free_row": (f"epoch = {2**63 - 1}", "epoch"),
+    "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2**48 - 1}", "epoch"),
     "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
     "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
     "state_empty": ("state = 'nonsense'", "state"),
@@ -31,20 +32,25 @@ LOCKS_OUT = {
     "ttl_zero": ("ttl_ms = 0", "ttl_ms"),
     "ttl_of_a_day": (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"),
     "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
-    "hold_for_ever": (f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
-                      f"pulse_ttl_ms = {2 ** 32 - 1}", ""),
-    "everything": (f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', "
-                   "target = ' ', ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
-                   "epoch, counter, state, holder, target, ttl_ms, mark"),
+    "hold_for_ever": (
+        f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
+        f"pulse_ttl_ms = {2**32 - 1}",
+        "",
+    ),
+    "everything": (
+        f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, nonce = 'x', state = '', holder = '.', "
+        "target = ' ', ttl_ms = 0, mark = 'y', renewed_at = '0000-00-00'",
+        "epoch, counter, state, holder, target, ttl_ms, mark",
+    ),
 }
 # The members recover from these by themselves.
 HARMLESS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
     "held_without_a_nonce": "state = 'handover'",
     "free_with_a_nonce": "nonce = 'x'",
-    "mark": f"mark = nonce, pulse_ttl_ms = {2 ** 32 - 1}",
+    "mark": f"mark = nonce, pulse_ttl_ms = {2**32 - 1}",
     "times": f"ttl_ms = {DAY}, hold_until = '9999-12-31', hold_reason = '\\0', created_at = '0000-00-00', "
-             "acquired_at = '9999-12-31', renewed_at = '9999-12-31', target = 'nobody'",
+    "acquired_at = '9999-12-31', renewed_at = '9999-12-31', target = 'nobody'",
 }
 
 
@@ -65,8 +71,9 @@ class EditableLease:
 
     def value(self, column, table="lease"):
         key = "name" if table in ("lease", "epoch") else "lease"
-        rows = self.node.query(f"SELECT {column} FROM galera_lease.{table} WHERE {key} = %s",
-                               (self.group.lease,))
+        rows = self.node.query(
+            f"SELECT {column} FROM galera_lease.{table} WHERE {key} = %s", (self.group.lease,)
+        )
         return rows[0][0] if rows else None
 
     def lead(self):
@@ -168,12 +175,13 @@ def test_counter_is_fixed_only_without_live_leader(editable):
 
 
 def test_database_refuses_damaging_edits(editable):
-    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2 ** 61 + 1, LIMIT - 1, UINT64_MAX)]
-    forged = f"epoch = {LIMIT + 2 ** 48 - 1}, counter = {2 ** 48}, renewed_at = NOW()"
+    high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2**61 + 1, LIMIT - 1, UINT64_MAX)]
+    forged = f"epoch = {LIMIT + 2**48 - 1}, counter = {2**48}, renewed_at = NOW()"
     for edit in *high, forged, "name = 'other'":
         with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
-            editable.node.query(f"UPDATE galera_lease.lease SET {edit} WHERE name = %s",
-                                (editable.group.lease,))
+            editable.node.query(
+                f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable.group.lease,)
+            )
     assert editable.release().returncode == 3  # nothing to repair
 
 
@@ -190,8 +198,10 @@ def test_release_fixes_damaged_epoch_table(editable):
 
 def test_release_keeps_stop_and_retirement(editable):
     key = (editable.group.lease,)
-    editable.edit(f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', "
-                  "stop_reason = '\\0', retired_at = '9999-12-31', retired_by = ' .', reviving = -1")
+    editable.edit(
+        f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', "
+        "stop_reason = '\\0', retired_at = '9999-12-31', retired_by = ' .', reviving = -1"
+    )
     assert "repaired: epoch, counter" in editable.release().stdout
     assert editable.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
     assert editable.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
@@ -203,8 +213,9 @@ def test_release_keeps_stop_and_retirement(editable):
 def test_init_restores_renamed_lease(editable):
     first = editable.lead_once()
     editable.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
-    editable.node.query("UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
-                        (editable.group.lease,))
+    editable.node.query(
+        "UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s", (editable.group.lease,)
+    )
     assert "run galera-lease init" in editable.release().stderr
     editable.group.init()
     assert editable.lead() > first
@@ -215,10 +226,14 @@ def test_damage_on_released_schema_needs_init(editable):
     member = editable.member
     editable.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"
-    subprocess.run([released, "init", "--config", member.config, "--socket", editable.node.socket],
-                   check=True)
-    editable.node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
-                        "VALUES (%s, 0, '', 'old', '2000-01-01')", (editable.group.lease,))
+    subprocess.run(
+        [released, "init", "--config", member.config, "--socket", editable.node.socket], check=True
+    )
+    editable.node.query(
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
+        "VALUES (%s, 0, '', 'old', '2000-01-01')",
+        (editable.group.lease,),
+    )
     first = editable.lead()
     wait_for("its cleanup", lambda: editable.value("SUM(what = 'old')", "event") == 0, 10)
     member.terminate()

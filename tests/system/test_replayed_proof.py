@@ -1,4 +1,5 @@
 """Galera replays a commit whose locks an applier needs. It is replicated, but keeps the session's GTID."""
+
 import concurrent.futures
 
 import pytest
@@ -15,8 +16,10 @@ def test_replayed_proof_is_not_taken_for_binlog_filter(lease, group, lab):
     first, second = lab.nodes[:2]
     member = group.members[0]
     first.query(lease.work(1, "locked"))
-    first.query("CREATE TRIGGER galera_lease.locks BEFORE INSERT ON galera_lease.schema_lock FOR EACH ROW "
-                "SELECT COUNT(*) INTO @rows FROM app.work FOR UPDATE")
+    first.query(
+        "CREATE TRIGGER galera_lease.locks BEFORE INSERT ON galera_lease.schema_lock FOR EACH ROW "
+        "SELECT COUNT(*) INTO @rows FROM app.work FOR UPDATE"
+    )
     replays = int(second.query(REPLAYS)[0][1])
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:

@@ -1,5 +1,6 @@
 """The database answers OK to a lease write but does not replicate it. No member leads on such a row, and the
 lease recovers after the fix."""
+
 import json
 import re
 import signal
@@ -24,7 +25,8 @@ def restart_with(lab):
         for node in lab.nodes:
             node.kill()
         labmodule.Node._server = lambda self, binlog=True: (
-            server(self, binlog) + (options or {}).get(self.index, []))
+            server(self, binlog) + (options or {}).get(self.index, [])
+        )
         lab.start_cluster()
         lab.wait_trusted()
 
@@ -46,8 +48,9 @@ def assert_no_leader(group, reason, verdict):
     wait_for("its reason", lambda: reason in m.status().get("why_not_leader", ""), TTL)
     assert reason in m.cli("status").stdout
     listed = m.cli("list", inside=True)
-    assert listed.returncode == 3 and re.search(f"^Nobody can lead through .*{reason}", listed.stdout,
-                                                re.M), listed.stdout
+    assert listed.returncode == 3 and re.search(
+        f"^Nobody can lead through .*{reason}", listed.stdout, re.M
+    ), listed.stdout
     assert reason in json.loads(m.cli("list", "--json", inside=True).stdout)["obstacle"]
     checked = m.cli("check", inside=True)
     assert checked.returncode == 2 and verdict in checked.stdout, checked.stdout
@@ -55,20 +58,31 @@ def assert_no_leader(group, reason, verdict):
 
 def members_match(lab):
     """Compares only the member rows, because the lease is renewed between two reads."""
-    return len({node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
-                for node in lab.nodes}) == 1
+    return (
+        len(
+            {
+                node.causal("SELECT lease, name FROM galera_lease.member ORDER BY lease, name")
+                for node in lab.nodes
+            }
+        )
+        == 1
+    )
 
 
-@pytest.mark.parametrize("engine",
-                         ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))])
+@pytest.mark.parametrize(
+    "engine", ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))]
+)
 def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
     starts = start_count(three)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
     try:
         wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
-        wait_for("a reason in every log",
-                 lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members), 3 * TTL)
+        wait_for(
+            "a reason in every log",
+            lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members),
+            3 * TTL,
+        )
         assert start_count(three) == starts
         assert_no_leader(three, f"has the engine {engine}", f"the table's engine is {engine}")
     finally:
@@ -83,11 +97,15 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
     for index in (1, 2, 3):
         group.add(index)
     group.init()
-    restart_with({1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"],
-                  3: ["--binlog-do-db=app"]})
+    restart_with(
+        {1: ["--binlog-do-db=app"], 2: ["--binlog-ignore-db=galera_lease"], 3: ["--binlog-do-db=app"]}
+    )
     group.start()
-    wait_for("a reason in every log",
-             lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members), 3 * TTL)
+    wait_for(
+        "a reason in every log",
+        lambda: all("binlog_ignore_db or binlog_do_db" in m.log_text() for m in group.members),
+        3 * TTL,
+    )
     assert start_count(group) == 0
     assert_no_leader(group, "binlog_ignore_db or binlog_do_db", "binlog_ignore_db or binlog_do_db")
     restart_with()
@@ -130,20 +148,25 @@ def split(three, lab):
 @pytest.mark.full
 def test_new_cluster_must_be_confirmed(three, split):
     leader, reason = three.leader(), "the lease belongs to cluster"
-    by_sockets = [f"unix:{n.socket}"
-                  for n in (split.node, *(m.node for m in three.members if m is not split))]
+    by_sockets = [
+        f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))
+    ]
 
     # With other endpoints it is a member of the lease, but does not lead: its controller would work on the
     # node of the other cluster.
     split.endpoints = by_sockets
     split.start()
-    wait_for("it follows",
-             lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"],
-             3 * TTL)
+    wait_for(
+        "it follows",
+        lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"],
+        3 * TTL,
+    )
     assert reason in split.log_text()
     checked = split.cli("check", inside=True).stdout
-    assert re.search(f"^WARN  cluster {by_sockets[0]}: .*{reason}", checked,
-                     re.M) and "FAIL  cluster" not in checked, checked
+    assert (
+        re.search(f"^WARN  cluster {by_sockets[0]}: .*{reason}", checked, re.M)
+        and "FAIL  cluster" not in checked
+    ), checked
     assert split.cli("list", inside=True).returncode == 0
     split.terminate()
 
@@ -154,8 +177,9 @@ def test_new_cluster_must_be_confirmed(three, split):
     assert reason in split.cli("status").stdout
     assert reason in split.cli("list", inside=True).stderr
     checked = split.cli("check", inside=True)
-    assert checked.returncode == 2 and re.search(f"^FAIL  cluster {by_sockets[0]}: .*{reason}",
-                                                 checked.stdout, re.M), checked.stdout
+    assert checked.returncode == 2 and re.search(
+        f"^FAIL  cluster {by_sockets[0]}: .*{reason}", checked.stdout, re.M
+    ), checked.stdout
     assert three.leader() is leader and not split.starts()
 
     # The new cluster is to replace the old one, whose controllers have ended.

@@ -1,5 +1,6 @@
 """Every request gets an outcome, even if the sidecar ends while handling it, or the leader is still
 starting."""
+
 import datetime
 import json
 import re
@@ -21,14 +22,18 @@ def request_row(group, request):
     """(standing, member, outcome, number of answers in the history), from the views."""
     query = group.lab.nodes[0].causal
     (row,) = query("SELECT standing, member, outcome FROM galera_lease.requests WHERE id = %s", (request,))
-    ((found,),) = query("SELECT COUNT(*) FROM galera_lease.history WHERE lease = %s "
-                        "AND what LIKE 'answered: %%'", (group.lease,))
+    ((found,),) = query(
+        "SELECT COUNT(*) FROM galera_lease.history WHERE lease = %s AND what LIKE 'answered: %%'",
+        (group.lease,),
+    )
     return (*row, found)
 
 
 def claimed_request(group):
-    rows = group.lab.nodes[0].query("SELECT id FROM galera_lease.request WHERE lease = %s "
-                                    "AND claimed_by = 'm1' AND outcome = ''", (group.lease,))
+    rows = group.lab.nodes[0].query(
+        "SELECT id FROM galera_lease.request WHERE lease = %s AND claimed_by = 'm1' AND outcome = ''",
+        (group.lease,),
+    )
     return rows[0][0] if rows else None
 
 
@@ -39,7 +44,8 @@ def slow_demote(group):
     leader = group.add(1)
     group.add(2)
     leader.hook["demote"] = hook_script(
-        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n"
+    )
     group.init()
     leader.start()
     group.wait_leader(15)
@@ -50,11 +56,15 @@ def slow_demote(group):
 
 def insert_claimed_request(group, member):
     """Inserts a claimed request without an outcome."""
-    group.lab.nodes[0].query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, "
-                             "claimed_by, claimed_at) VALUES (%s, 'step_down', 1, 'operator', "
-                             "UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))", (group.lease, member))
-    return group.lab.nodes[0].query("SELECT MAX(id) FROM galera_lease.request WHERE lease = %s",
-                                    (group.lease,))[0][0]
+    group.lab.nodes[0].query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, "
+        "claimed_by, claimed_at) VALUES (%s, 'step_down', 1, 'operator', "
+        "UTC_TIMESTAMP(3), %s, UTC_TIMESTAMP(3))",
+        (group.lease, member),
+    )
+    return group.lab.nodes[0].query(
+        "SELECT MAX(id) FROM galera_lease.request WHERE lease = %s", (group.lease,)
+    )[0][0]
 
 
 def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
@@ -62,8 +72,12 @@ def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
     members alone."""
     leader, other = slow_demote.members
     foreign = insert_claimed_request(slow_demote, "m3")
-    client = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    client = subprocess.Popen(
+        [BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
     request = wait_for("its claim", lambda: claimed_request(slow_demote), 5)
     leader.kill()
     leader.start()
@@ -73,14 +87,19 @@ def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
     assert request_row(slow_demote, foreign)[:3] == ("claimed", "m3", "")
     # This applies only to requests of the previous run. New requests get their own outcome.
     slow_demote.wait_leader(20)
-    assert wait_outcome(slow_demote,
-                        send_request(slow_demote, "step_down(%s, %s)", "still heard?")).startswith("done: ")
+    assert wait_outcome(
+        slow_demote, send_request(slow_demote, "step_down(%s, %s)", "still heard?")
+    ).startswith("done: ")
 
 
 def test_outcome_is_unknown_after_failed_write(slow_demote):
     leader, _ = slow_demote.members
-    with update_trigger(slow_demote, "request", f"NEW.lease = '{slow_demote.lease}' AND NEW.outcome <> ''",
-                        "SIGNAL SQLSTATE '45000'"):
+    with update_trigger(
+        slow_demote,
+        "request",
+        f"NEW.lease = '{slow_demote.lease}' AND NEW.outcome <> ''",
+        "SIGNAL SQLSTATE '45000'",
+    ):
         request = send_request(slow_demote, "step_down(%s, %s)", "ends before it can say so")
         wait_for("its claim", lambda: claimed_request(slow_demote), 5)
         assert leader.terminate() == 0
@@ -96,12 +115,17 @@ def test_outcome_write_is_retried(slow_demote):
     leader.signal(signal.SIGSTOP)  # or this run mistakes some requests for those of the previous run
     requests = [insert_claimed_request(slow_demote, leader.name) for _ in range(40)]
     leader.kill()
-    with update_trigger(slow_demote, "request", f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
-                        "SIGNAL SQLSTATE '45000'"):
+    with update_trigger(
+        slow_demote,
+        "request",
+        f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
+        "SIGNAL SQLSTATE '45000'",
+    ):
         leader.start()
         wait_for("a refusal", lambda: "error=1644" in leader.log_text(), 15)
-    with update_trigger(slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'",
-                        "DO SLEEP(4)"):
+    with update_trigger(
+        slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"
+    ):
         wait_for("the lost answer", lambda: "no answer in time" in leader.log_text(), 15)
     for request in requests:
         assert wait_outcome(slow_demote, request) == UNKNOWN
@@ -121,17 +145,24 @@ def test_switchover_returns_when_next_controller_runs(slow_demote):
     assert done.returncode == 0, done.stderr
     stopped, leads = done.stdout.splitlines()
     assert stopped == f"{leader.name}: done: the controller is stopped and the lease is given back"
-    found = re.fullmatch(rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s",
-                         leads)
+    found = re.fullmatch(
+        rf"{other.name} leads now with epoch 2; no controller acted for about (\d+\.\d) s", leads
+    )
     assert found and float(found[1]) >= 1, leads
     # Hand the lease back, without a target and with JSON output.
     done = other.cli("step-down", "--json")
     answer = json.loads(done.stdout)
-    assert ((answer["done"], answer["member"], answer["leader"], answer["epoch"])
-            == (True, other.name, leader.name, 3)), done
+    assert (answer["done"], answer["member"], answer["leader"], answer["epoch"]) == (
+        True,
+        other.name,
+        leader.name,
+        3,
+    ), done
     sql = "SELECT at FROM galera_lease.event WHERE lease = %s AND epoch = %s AND what = %s"
-    stop, start = (slow_demote.lab.nodes[0].causal(sql, (slow_demote.lease, *event))[0][0]
-                   for event in ((2, "stopped"), (3, "leading")))
+    stop, start = (
+        slow_demote.lab.nodes[0].causal(sql, (slow_demote.lease, *event))[0][0]
+        for event in ((2, "stopped"), (3, "leading"))
+    )
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
@@ -146,17 +177,23 @@ def test_switchover_back_waits_for_no_heartbeat(group):
     wait_for("a follower", lambda: second.role() == "follower", 10)
     assert first.cli("step-down").returncode == 0
     priority = "SELECT priority FROM galera_lease.member WHERE lease = %s AND name = %s AND role = 'follower'"
-    wait_for("a member that can be named",
-             lambda: first.node.causal(priority, (group.lease, first.name)) == ((100,),), 6, strict=True)
+    wait_for(
+        "a member that can be named",
+        lambda: first.node.causal(priority, (group.lease, first.name)) == ((100,),),
+        6,
+        strict=True,
+    )
 
 
 @pytest.fixture
 def slow_promote(group):
     """m1 leads as soon as its promote hook finds the file "go"; m2 follows."""
     leader = group.add(1, promote_budget="40s")
-    leader.hook["promote"] = hook_script(leader, "promote",
-                                         f'while [ ! -e "{leader.dir}/go" ]; do sleep 0.05; done\n'
-                                         f'exec {leader.hook["promote"]}\n')
+    leader.hook["promote"] = hook_script(
+        leader,
+        "promote",
+        f'while [ ! -e "{leader.dir}/go" ]; do sleep 0.05; done\nexec {leader.hook["promote"]}\n',
+    )
     group.add(2)
     group.init()
     leader.start()
@@ -169,18 +206,24 @@ def slow_promote(group):
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
 def test_operator_can_abort_hung_promote(slow_promote, verb):
     leader, other = slow_promote.members
-    electable = ("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0",
-                 (slow_promote.lease, other.name))
+    electable = (
+        "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0",
+        (slow_promote.lease, other.name),
+    )
     wait_for("a follower that can lead", lambda: other.node.query(*electable), 10)
     hold = send_request(slow_promote, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
-    assert (done.returncode == 0 and "done: the controller is stopped and the lease is given back"
-            in done.stdout), (done.stdout, done.stderr)
+    assert (
+        done.returncode == 0 and "done: the controller is stopped and the lease is given back" in done.stdout
+    ), (done.stdout, done.stderr)
     # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
     # left alone by m1
-    assert request_row(slow_promote, hold)[:2] in (("open", ""), ("claimed", other.name),
-                                                   ("refused", other.name))
+    assert request_row(slow_promote, hold)[:2] in (
+        ("open", ""),
+        ("claimed", other.name),
+        ("refused", other.name),
+    )
     assert slow_promote.wait_leader(15) is other
     assert wait_outcome(slow_promote, hold) == "refused: it was meant for another epoch"
     wait_for("its controller", slow_promote.observer.spans, 5)
@@ -202,17 +245,21 @@ def test_switchover_reports_hung_successor(slow_demote):
     """The successor's promote hook hangs. The old leader has released, and the verb reports what blocks the
     start."""
     leader, other = slow_demote.members
-    other.hook["promote"] = hook_script(other, "promote",
-                                        f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\n'
-                                        f'exec {other.hook["promote"]}\n')
+    other.hook["promote"] = hook_script(
+        other,
+        "promote",
+        f'while [ ! -e "{other.dir}/go" ]; do sleep 0.05; done\nexec {other.hook["promote"]}\n',
+    )
     other.options["promote_budget"] = "60s"
     other.terminate()
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     done = leader.cli("switchover", "--to", other.name, "--timeout", "8s")
     assert (done.returncode, len(done.stdout.splitlines())) == (0, 1), done
-    assert ("nobody leads yet" in done.stderr
-            and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr), done.stderr
+    assert (
+        "nobody leads yet" in done.stderr
+        and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr
+    ), done.stderr
     assert other.role() == "promoting"
     (other.dir / "go").touch()
     assert slow_demote.wait_leader(10) is other

@@ -1,4 +1,5 @@
 """A sidecar in every role: terminated, killed, or frozen together with its guardian."""
+
 import os
 import re
 import signal
@@ -6,8 +7,16 @@ import time
 
 import pytest
 
-from expected_events import (FINDS_TWIN, LEADS, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events,
-                             expect_events_by_case, stops)
+from expected_events import (
+    FINDS_TWIN,
+    LEADS,
+    SIDECAR_DIES,
+    THEN_EXPIRES,
+    UNDISTURBED,
+    expect_events,
+    expect_events_by_case,
+    stops,
+)
 from freezer import freeze
 from member_steps import hook_script
 from observer import spans, wait_watched
@@ -16,9 +25,9 @@ from sidecars import boottime_ns, wait_for
 TTL = 6.0
 
 SLOW = {  # how to make a role last: which hook sleeps, and when
-    "boot": ("demote", "[ \"$GALERA_LEASE_REASON\" = start ] && sleep 2"),
+    "boot": ("demote", '[ "$GALERA_LEASE_REASON" = start ] && sleep 2'),
     "promoting": ("promote", "sleep 2"),
-    "demoting": ("demote", "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 1"),
+    "demoting": ("demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 1'),
     "fenced": ("fence", "sleep 0.5"),
 }
 
@@ -27,9 +36,11 @@ SLOW = {  # how to make a role last: which hook sleeps, and when
 def slow_claims(group):
     """Yields a function that delays every claim of the group's lease in the database."""
     node = group.lab.nodes[0]
-    yield lambda: node.query("CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease "
-                             f"FOR EACH ROW IF NEW.name = '{group.lease}' AND OLD.state = 'free' "
-                             "AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF")
+    yield lambda: node.query(
+        "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease "
+        f"FOR EACH ROW IF NEW.name = '{group.lease}' AND OLD.state = 'free' "
+        "AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF"
+    )
     group.end()
     node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
 
@@ -40,7 +51,7 @@ def enter_role(group, role, slow_claims):
     group.add(2)
     if role in SLOW:
         hook, pause = SLOW[role]
-        first.hook[hook] = hook_script(first, hook, f"{pause}\nexec {first.hook[hook]} \"$@\"\n")
+        first.hook[hook] = hook_script(first, hook, f'{pause}\nexec {first.hook[hook]} "$@"\n')
     group.init()
     if role == "acquiring":
         slow_claims()
@@ -57,13 +68,18 @@ def enter_role(group, role, slow_claims):
     if role == "demoting":
         first.cli("step-down", "--no-wait")
     if role == "fenced":
-        group.lab.nodes[0].query("UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s",
-                                 (group.lease,))
+        group.lab.nodes[0].query(
+            "UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,)
+        )
     wait_for(role, lambda: first.role() == role, 10)
     if role == "follower":  # it may not have read the member table yet, and writes no row before that
-        wait_for("its row",
-                 lambda: first.node.causal("SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s",
-                                           (group.lease, first.name)), 10)
+        wait_for(
+            "its row",
+            lambda: first.node.causal(
+                "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, first.name)
+            ),
+            10,
+        )
     if role in ("promoting", "acquiring"):
         group.members[1].start()
     return first
@@ -73,15 +89,17 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
 
 
 @pytest.mark.parametrize("role", ROLES)
-@expect_events_by_case({
-    "boot": "* leading * *",
-    "follower": LEADS + "; O stopped start *; L demoting shutdown 1",
-    "acquiring": ("L acquired free 1; O leading * *", "L acquired free 1; L released shutdown 1"),
-    "promoting": stops("shutdown", started="L acquired free 1; L promoting free 1"),
-    "leader": stops("shutdown"),
-    "demoting": stops("step-down"),
-    "fenced": FINDS_TWIN + THEN_EXPIRES,
-})
+@expect_events_by_case(
+    {
+        "boot": "* leading * *",
+        "follower": LEADS + "; O stopped start *; L demoting shutdown 1",
+        "acquiring": ("L acquired free 1; O leading * *", "L acquired free 1; L released shutdown 1"),
+        "promoting": stops("shutdown", started="L acquired free 1; L promoting free 1"),
+        "leader": stops("shutdown"),
+        "demoting": stops("step-down"),
+        "fenced": FINDS_TWIN + THEN_EXPIRES,
+    }
+)
 def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
     leads."""
@@ -89,30 +107,36 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     assert member.terminate(15) == 0
     assert [key for key in group.observer.watched if key[0] == member.name] == []
     assert re.search("event=signal .* signal=15 ", member.log_text()) and "event=end " in member.log_text()
-    assert group.lab.nodes[0].causal("SELECT role FROM galera_lease.member WHERE lease = %s AND name = %s",
-                                     (group.lease, member.name)) == (("ended",),)
+    assert group.lab.nodes[0].causal(
+        "SELECT role FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, member.name)
+    ) == (("ended",),)
     wait_for("the other to lead", lambda: group.leader() is group.members[1], 15)
 
 
-@pytest.mark.parametrize("later", (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
-                         ids=("at_once", "after_ttl"))
+@pytest.mark.parametrize(
+    "later",
+    (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
+    ids=("at_once", "after_ttl"),
+)
 @pytest.mark.parametrize("role", ROLES)
-@expect_events_by_case({
-    "boot-at_once": "* leading * *",
-    "boot-after_ttl": "* leading * *",
-    "follower-at_once": UNDISTURBED,
-    "follower-after_ttl": UNDISTURBED,
-    "acquiring-at_once": "* leading * *",
-    "acquiring-after_ttl": "* leading * *",
-    "promoting-at_once": "L acquired free 1; L promoting free 1; L fence * 1; * promoting * 2",
-    "promoting-after_ttl": "L acquired free 1; L promoting free 1; L fence sidecar-died 1" + THEN_EXPIRES,
-    "leader-at_once": SIDECAR_DIES + "; * promoting * 2",
-    "leader-after_ttl": SIDECAR_DIES + THEN_EXPIRES,
-    "demoting-at_once": LEADS + "; L demoting step-down 1; L fence sidecar-died 1; * promoting * 2",
-    "demoting-after_ttl": LEADS + "; L demoting step-down 1; L fence sidecar-died 1" + THEN_EXPIRES,
-    "fenced-at_once": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1; * promoting * 2",
-    "fenced-after_ttl": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1" + THEN_EXPIRES,
-})
+@expect_events_by_case(
+    {
+        "boot-at_once": "* leading * *",
+        "boot-after_ttl": "* leading * *",
+        "follower-at_once": UNDISTURBED,
+        "follower-after_ttl": UNDISTURBED,
+        "acquiring-at_once": "* leading * *",
+        "acquiring-after_ttl": "* leading * *",
+        "promoting-at_once": "L acquired free 1; L promoting free 1; L fence * 1; * promoting * 2",
+        "promoting-after_ttl": "L acquired free 1; L promoting free 1; L fence sidecar-died 1" + THEN_EXPIRES,
+        "leader-at_once": SIDECAR_DIES + "; * promoting * 2",
+        "leader-after_ttl": SIDECAR_DIES + THEN_EXPIRES,
+        "demoting-at_once": LEADS + "; L demoting step-down 1; L fence sidecar-died 1; * promoting * 2",
+        "demoting-after_ttl": LEADS + "; L demoting step-down 1; L fence sidecar-died 1" + THEN_EXPIRES,
+        "fenced-at_once": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1; * promoting * 2",
+        "fenced-after_ttl": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1" + THEN_EXPIRES,
+    }
+)
 def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims):
     member = enter_role(group, role, slow_claims)
     member.kill()
@@ -120,8 +144,11 @@ def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims)
         time.sleep(TTL * 1.1)
     member.start()
     group.wait_leader(20)
-    wait_for("two members at rest",
-             lambda: sorted(str(m.role()) for m in group.members) == ["follower", "leader"], 20)
+    wait_for(
+        "two members at rest",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "leader"],
+        20,
+    )
     wait_for("a controller", lambda: group.observer.watched, 10)
     time.sleep(1)
     assert len(group.observer.watched) == 1, "\n".join(m.log_text() for m in group.members)
@@ -136,9 +163,12 @@ def test_first_thawed_process_stops_controller(group, first):
     for index in (1, 2):
         member = group.add(index)
         if first == "sidecar":  # its demote hook would race with the detection of the lost lease
-            member.hook["demote"] = hook_script(member, "demote",
-                                                "[ \"$GALERA_LEASE_REASON\" != deadline ] || exec sleep 600\n"
-                                                f"exec {member.hook['demote']} \"$@\"\n")
+            member.hook["demote"] = hook_script(
+                member,
+                "demote",
+                '[ "$GALERA_LEASE_REASON" != deadline ] || exec sleep 600\n'
+                f'exec {member.hook["demote"]} "$@"\n',
+            )
     group.init().start()
     leader = group.wait_leader(10)
     wait_watched(group)

@@ -1,5 +1,6 @@
 """init on an existing schema adds what is missing, replaces what differs, and leaves rows and leaders
 alone."""
+
 import concurrent.futures
 import re
 import subprocess
@@ -18,15 +19,12 @@ DAMAGE = {
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
     "DROP VIEW galera_lease.lease_and_epoch": "added VIEW lease_and_epoch",
     "DROP FUNCTION galera_lease.file_drift": "added FUNCTION file_drift",
-    "DROP PROCEDURE galera_lease.hold":
-        "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
+    "DROP PROCEDURE galera_lease.hold": "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
     "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
     "DROP ROLE galera_lease_sidecar": "added ROLE galera_lease_sidecar",
     "DROP USER galera_lease_owner@localhost": "added USER galera_lease_owner@localhost",
-    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar":
-        "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar",
-    "REVOKE galera_lease_reader FROM galera_lease_operator":
-        "granted galera_lease_reader TO galera_lease_operator",
+    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar",
+    "REVOKE galera_lease_reader FROM galera_lease_operator": "granted galera_lease_reader TO galera_lease_operator",
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
     "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease "
@@ -68,8 +66,9 @@ def test_leader_stays_while_routines_are_replaced(group, lab):
     group.init().start()
     group.wait_leader(10)
     lab.nodes[0].query("CREATE DATABASE IF NOT EXISTS app")
-    lab.nodes[0].query("CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) "
-                       "ENGINE=InnoDB")
+    lab.nodes[0].query(
+        "CREATE TABLE IF NOT EXISTS app.written (id INT PRIMARY KEY AUTO_INCREMENT) ENGINE=InnoDB"
+    )
     writers = [LatencyProbe(node) for node in lab.nodes]
     try:
         for _ in range(3):
@@ -87,18 +86,23 @@ def test_init_keeps_objects_of_later_revision(initialized, lab):
     """This build's init runs after a later build's. It keeps the later view, and creates the missing
     objects."""
     root = lab.nodes[0].connect()
-    later = ("CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS "
-             "SELECT 'later' AS lease")
+    later = (
+        "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost VIEW galera_lease.alarms AS "
+        "SELECT 'later' AS lease"
+    )
     execute(root, later)
-    execute(root,
-            "UPDATE galera_lease.schema_code SET revision = 999, source = 'later' "
-            "WHERE object IN ('VIEW alarms', 'SCHEMA')")
+    execute(
+        root,
+        "UPDATE galera_lease.schema_code SET revision = 999, source = 'later' "
+        "WHERE object IN ('VIEW alarms', 'SCHEMA')",
+    )
     execute(root, "DROP VIEW galera_lease.requests")
     try:
         assert init(initialized) == ["added VIEW requests"]
         assert execute(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
-        assert execute(root,
-                       "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == ((999,),)
+        assert execute(root, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == (
+            (999,),
+        )
     finally:
         execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
@@ -106,16 +110,20 @@ def test_init_keeps_objects_of_later_revision(initialized, lab):
 def test_init_restores_rights_on_protected_tables(initialized, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
-    for sql in ("CREATE DATABASE `it's ``app`",
-                "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
-                f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
-                f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
-                "INSERT INTO `it's ``app`.`a table` VALUES (1)", "DROP USER galera_lease_owner@localhost"):
+    for sql in (
+        "CREATE DATABASE `it's ``app`",
+        "CREATE TABLE `it's ``app`.`a table` (id INT PRIMARY KEY) ENGINE=InnoDB",
+        f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
+        f"CALL galera_lease.protect_table('it''s `app', 'a table', '{group.lease}')",
+        "INSERT INTO `it's ``app`.`a table` VALUES (1)",
+        "DROP USER galera_lease_owner@localhost",
+    ):
         assert not isinstance(execute(root, sql), int), sql
     try:
         assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
-        assert ("granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost"
-                in init(initialized))
+        assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(
+            initialized
+        )
         for node in lab.nodes:  # a new connection, because privileges are read at login
             node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
         assert init(initialized) == []
@@ -130,14 +138,18 @@ def test_init_completes_dump_without_routines(group, lab):
     group.init()
     node = lab.nodes[0]
     client = ["--no-defaults", f"--socket={node.socket}", "--user=root"]
-    dump = subprocess.run(["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"],
-                          stdout=subprocess.PIPE, check=True).stdout
+    dump = subprocess.run(
+        ["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"],
+        stdout=subprocess.PIPE,
+        check=True,
+    ).stdout
     node.query_retry("DROP DATABASE galera_lease")
     restored = subprocess.run(["mariadb", *client], input=dump, capture_output=True)
     assert restored.returncode == 1 and b"file_drift does not exist" in restored.stderr
     repairs = init(member)
-    assert {"added FUNCTION file_drift", "added VIEW controllers",
-            "added PROCEDURE switchover"} <= set(repairs), repairs
+    assert {"added FUNCTION file_drift", "added VIEW controllers", "added PROCEDURE switchover"} <= set(
+        repairs
+    ), repairs
     assert init(member) == []
     member.start()
     group.wait_leader(20)
@@ -149,8 +161,12 @@ def test_printed_sql_equals_init(initialized, lab):
     sql = initialized.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
     node.query_retry("DROP VIEW galera_lease.leader")
     node.query_retry("DELETE FROM galera_lease.schema_code")
-    subprocess.run(["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"], input=sql,
-                   text=True, check=True)
+    subprocess.run(
+        ["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"],
+        input=sql,
+        text=True,
+        check=True,
+    )
     assert init(initialized) == []
 
 
@@ -159,37 +175,52 @@ def test_init_changes_nothing_without_privileges(initialized, group, lab):
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
     (group.dir / "dba").chmod(0o600)
-    for sql in ("CREATE OR REPLACE USER dba3@localhost IDENTIFIED BY 'secret'",
-                "GRANT SELECT ON mysql.* TO dba3@localhost",
-                "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION",
-                "DROP TABLE galera_lease.writer",
-                "CREATE OR REPLACE VIEW galera_lease.alarms AS SELECT 1 AS lease"):
+    for sql in (
+        "CREATE OR REPLACE USER dba3@localhost IDENTIFIED BY 'secret'",
+        "GRANT SELECT ON mysql.* TO dba3@localhost",
+        "GRANT ALL ON galera_lease.* TO dba3@localhost WITH GRANT OPTION",
+        "DROP TABLE galera_lease.writer",
+        "CREATE OR REPLACE VIEW galera_lease.alarms AS SELECT 1 AS lease",
+    ):
         assert not isinstance(execute(root, sql), int), sql
-    arguments = ("init", "--socket", str(initialized.node.socket), "--user", "dba3", "--password-file",
-                 str(group.dir / "dba"))
+    arguments = (
+        "init",
+        "--socket",
+        str(initialized.node.socket),
+        "--user",
+        "dba3",
+        "--password-file",
+        str(group.dir / "dba"),
+    )
     before = execute(root, DDL_COUNT)
     done = initialized.cli(*arguments)
-    assert (done.returncode == 1
-            and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr), done.stderr
+    assert (
+        done.returncode == 1 and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr
+    ), done.stderr
     assert execute(root, DDL_COUNT) == before
-    execute(root,
-            "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
-            "epoch BIGINT, PRIMARY KEY (lease, account))")
+    execute(
+        root,
+        "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
+        "epoch BIGINT, PRIMARY KEY (lease, account))",
+    )
     done = initialized.cli(*arguments)  # the remaining difference does no harm
-    assert (done.returncode == 0
-            and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n" in done.stdout), \
-        done.stdout + done.stderr
+    assert (
+        done.returncode == 0
+        and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n" in done.stdout
+    ), done.stdout + done.stderr
     execute(root, "DROP TABLE galera_lease.writer")
     execute(root, "DROP USER dba3@localhost")
     assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized))
 
 
-BODIES = ("SELECT 'procedure', routine_name, definer FROM information_schema.routines "
-          "WHERE routine_schema = 'galera_lease' "
-          "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers "
-          "WHERE trigger_schema = 'galera_lease' "
-          "UNION SELECT 'view', table_name, definer FROM information_schema.views "
-          "WHERE table_schema = 'galera_lease'")
+BODIES = (
+    "SELECT 'procedure', routine_name, definer FROM information_schema.routines "
+    "WHERE routine_schema = 'galera_lease' "
+    "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers "
+    "WHERE trigger_schema = 'galera_lease' "
+    "UNION SELECT 'view', table_name, definer FROM information_schema.views "
+    "WHERE table_schema = 'galera_lease'"
+)
 
 
 def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
@@ -204,16 +235,21 @@ def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     for _ in range(2):
         held_lease.init()
     assert sorted(execute(held_lease.root, BODIES)) == sorted(owned)
-    assert execute(held_lease.root,
-                   "SELECT epoch, holder, ttl_ms FROM galera_lease.lease "
-                   f"WHERE name = '{held_lease.lease}'") == ((7, "m1", 6000),)
-    assert execute(held_lease.root,
-                   f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == ((1,),)
+    assert execute(
+        held_lease.root,
+        f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held_lease.lease}'",
+    ) == ((7, "m1", 6000),)
+    assert execute(held_lease.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE id = {request}") == (
+        (1,),
+    )
     assert execute(held_lease.root, "SELECT version FROM galera_lease.schema_version") == ((1,),)
-    execute(held_lease.root,
-            f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held_lease.lease}'")
-    assert execute(held_lease.root,
-                   f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held_lease.lease}'") == ((8,),)
+    execute(
+        held_lease.root,
+        f"UPDATE galera_lease.lease SET epoch = 8, counter = 9 WHERE name = '{held_lease.lease}'",
+    )
+    assert execute(
+        held_lease.root, f"SELECT epoch FROM galera_lease.epoch WHERE name = '{held_lease.lease}'"
+    ) == ((8,),)
 
 
 def test_init_reaches_all_nodes_under_rsu(group, lab):
@@ -227,11 +263,13 @@ def test_init_reaches_all_nodes_under_rsu(group, lab):
     finally:
         execute(root, "SET GLOBAL wsrep_OSU_method = 'TOI'")
     lab.wait_complete()
-    assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s",
-                               group.lease) == ((1,),)
+    assert lab.nodes[1].causal("SELECT COUNT(*) FROM galera_lease.lease WHERE name = %s", group.lease) == (
+        (1,),
+    )
 
 
 # ---- forget
+
 
 def test_forget_removes_only_dead_member(three, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
@@ -257,9 +295,11 @@ def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
     """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
     epoch must be higher still. It also refuses a live member whose clock differs."""
     root = lab.nodes[0].connect()
-    execute(root,
-            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
-            f"role) VALUES ('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')")
+    execute(
+        root,
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
+        f"role) VALUES ('{group.lease}', 'm7', '', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 DAY, 'ended')",
+    )
     execute(root, "CREATE OR REPLACE USER alice@localhost IDENTIFIED BY 'secret'")
     execute(root, "GRANT galera_lease_operator TO alice@localhost")
     execute(root, "SET DEFAULT ROLE galera_lease_operator FOR alice@localhost")
@@ -268,8 +308,9 @@ def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
     assert execute(alice, call) == 1644
     execute(root, f"UPDATE galera_lease.lease SET epoch = 7, counter = 1 WHERE name = '{group.lease}'")
     assert execute(alice, call) == ((1,),)
-    assert (execute(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'")
-            == (("forgotten", "alice@localhost: gone"),))
+    assert execute(root, f"SELECT what, reason FROM galera_lease.history WHERE lease = '{group.lease}'") == (
+        ("forgotten", "alice@localhost: gone"),
+    )
     execute(root, "DROP USER alice@localhost")
 
 
@@ -277,9 +318,11 @@ def test_forget_refuses_member_after_write_stall(initialized, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
     execute(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
-    execute(root,
-            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
-            f"role) VALUES ('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')")
+    execute(
+        root,
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
+        f"role) VALUES ('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')",
+    )
     with concurrent.futures.ThreadPoolExecutor() as pool:
         forgetting = pool.submit(initialized.cli, "forget", "--member", "m8", timeout=60)
         time.sleep(7)

@@ -1,6 +1,7 @@
 """Servers with unusual options: galera-lease works there, or every verb names the option at fault.
 
 Each case starts a cluster of one node, with these options and without our schema."""
+
 import pathlib
 import subprocess
 import tempfile
@@ -15,25 +16,44 @@ PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-ad
 
 SUPPORTED = {
     "latin1": [
-        "--character-set-server=latin1", "--skip-character-set-client-handshake",
-        "--default-time-zone=-07:00", "--sql-mode=", "--lower-case-table-names=1",
-        "--default-storage-engine=Aria", "--old-mode="],
+        "--character-set-server=latin1",
+        "--skip-character-set-client-handshake",
+        "--default-time-zone=-07:00",
+        "--sql-mode=",
+        "--lower-case-table-names=1",
+        "--default-storage-engine=Aria",
+        "--old-mode=",
+    ],
     "transactions": [
-        "--autocommit=0", "--completion-type=CHAIN", "--transaction-read-only=1",
-        "--transaction-isolation=SERIALIZABLE", "--innodb-snapshot-isolation=ON", "--wsrep-sync-wait=15",
-        "--wsrep-osu-method=RSU", "--wsrep-trx-fragment-size=1",
-        "--sql-mode=ORACLE,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"],
+        "--autocommit=0",
+        "--completion-type=CHAIN",
+        "--transaction-read-only=1",
+        "--transaction-isolation=SERIALIZABLE",
+        "--innodb-snapshot-isolation=ON",
+        "--wsrep-sync-wait=15",
+        "--wsrep-osu-method=RSU",
+        "--wsrep-trx-fragment-size=1",
+        "--sql-mode=ORACLE,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH",
+    ],
     "limits": [
-        "--log-bin=b", "--innodb-strict-mode=OFF", "--sql-mode=ANSI_QUOTES,TRADITIONAL",
-        "--character-set-server=utf8mb4", "--collation-server=utf8mb4_unicode_520_ci", "--max-connections=10",
+        "--log-bin=b",
+        "--innodb-strict-mode=OFF",
+        "--sql-mode=ANSI_QUOTES,TRADITIONAL",
+        "--character-set-server=utf8mb4",
+        "--collation-server=utf8mb4_unicode_520_ci",
+        "--max-connections=10",
         # Galera itself does not start with these:
-        "SET GLOBAL innodb_force_primary_key = ON", "SET GLOBAL sql_safe_updates = 1",
-        "SET GLOBAL sql_select_limit = 1", "SET GLOBAL max_join_size = 1",
-        "SET GLOBAL max_statement_time = 0.001"],
+        "SET GLOBAL innodb_force_primary_key = ON",
+        "SET GLOBAL sql_safe_updates = 1",
+        "SET GLOBAL sql_select_limit = 1",
+        "SET GLOBAL max_join_size = 1",
+        "SET GLOBAL max_statement_time = 0.001",
+    ],
     "passwords": [*PASSWORD_PLUGINS, "--default-password-lifetime=1", "--disconnect-on-expired-password=ON"],
     "init_connect": [
         "--init-connect=SET NAMES latin1, autocommit=0, sql_mode='ANSI_QUOTES', completion_type=2; SET "
-        "SESSION TRANSACTION READ ONLY"],
+        "SESSION TRANSACTION READ ONLY"
+    ],
 }
 
 
@@ -48,41 +68,77 @@ def test_lease_works_with_server_options(start_cluster, group, name):
     member.start()
     group.wait_leader(10)
     wait_for("its member row", lambda: member.cli("list").returncode == 0, 5)
-    run_ok(member, "hold", "--for", "10s", "--reason", "it's \\ \"quoted\"")
+    run_ok(member, "hold", "--for", "10s", "--reason", 'it\'s \\ "quoted"')
     run_ok(member, "unhold")
-    assert "it's \\ \"quoted\"" in run_ok(member, "history")
+    assert 'it\'s \\ "quoted"' in run_ok(member, "history")
     assert "Acting as leader." in run_ok(member, "list")
     checked = member.cli("check")
     assert " 0 failed" in checked.stdout, checked.stdout
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
 
 
-RENEWED = ("UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, "
-           "acquired_at, renewed_at) ON galera_lease.lease")
+RENEWED = (
+    "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, "
+    "acquired_at, renewed_at) ON galera_lease.lease"
+)
 INIT = "init"
 # The damage, its undo, the reported reason, and the advice.
 CAUSES = {
-    "updates": ("ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1",
-                "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 0",
-                "has exceeded the 'max_updates_per_hour' resource", "MAX_UPDATES_PER_HOUR 0"),
-    "locked": ("ALTER USER sidecar@localhost ACCOUNT LOCK", "ALTER USER sidecar@localhost ACCOUNT UNLOCK",
-               "this account is locked", "ACCOUNT UNLOCK"),
-    "expired": ("ALTER USER sidecar@localhost PASSWORD EXPIRE",
-                f"ALTER USER sidecar@localhost IDENTIFIED BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
-                "You must SET PASSWORD", "PASSWORD EXPIRE NEVER"),
-    "init_connect": ("SET GLOBAL init_connect = 'SET nonsense = 1'", "SET GLOBAL init_connect = ''",
-                     "init_connect command failed", "fix init_connect"),
+    "updates": (
+        "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 1",
+        "ALTER USER sidecar@localhost WITH MAX_UPDATES_PER_HOUR 0",
+        "has exceeded the 'max_updates_per_hour' resource",
+        "MAX_UPDATES_PER_HOUR 0",
+    ),
+    "locked": (
+        "ALTER USER sidecar@localhost ACCOUNT LOCK",
+        "ALTER USER sidecar@localhost ACCOUNT UNLOCK",
+        "this account is locked",
+        "ACCOUNT UNLOCK",
+    ),
+    "expired": (
+        "ALTER USER sidecar@localhost PASSWORD EXPIRE",
+        f"ALTER USER sidecar@localhost IDENTIFIED BY '{PASSWORD}' PASSWORD EXPIRE NEVER",
+        "You must SET PASSWORD",
+        "PASSWORD EXPIRE NEVER",
+    ),
+    "init_connect": (
+        "SET GLOBAL init_connect = 'SET nonsense = 1'",
+        "SET GLOBAL init_connect = ''",
+        "init_connect command failed",
+        "fix init_connect",
+    ),
     "read_only": ("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0", "read-only", "read_only = 0"),
-    "reject": ("SET GLOBAL wsrep_reject_queries = 'ALL'", "SET GLOBAL wsrep_reject_queries = 'NONE'",
-               "WSREP has not yet prepared node", "wsrep_reject_queries = NONE"),
-    "right": (f"REVOKE {RENEWED} FROM galera_lease_sidecar", INIT, "UPDATE command denied",
-              "galera-lease init"),
-    "role": ("REVOKE galera_lease_sidecar FROM sidecar@localhost", INIT, "SELECT command denied",
-             "galera-lease init"),
-    "owner": ("DROP USER galera_lease_owner@localhost", INIT, "galera_lease_owner@localhost",
-              "galera-lease init"),
-    "table": ("DROP TABLE galera_lease.schema_version", INIT, "schema_version' doesn't exist",
-              "galera-lease init"),
+    "reject": (
+        "SET GLOBAL wsrep_reject_queries = 'ALL'",
+        "SET GLOBAL wsrep_reject_queries = 'NONE'",
+        "WSREP has not yet prepared node",
+        "wsrep_reject_queries = NONE",
+    ),
+    "right": (
+        f"REVOKE {RENEWED} FROM galera_lease_sidecar",
+        INIT,
+        "UPDATE command denied",
+        "galera-lease init",
+    ),
+    "role": (
+        "REVOKE galera_lease_sidecar FROM sidecar@localhost",
+        INIT,
+        "SELECT command denied",
+        "galera-lease init",
+    ),
+    "owner": (
+        "DROP USER galera_lease_owner@localhost",
+        INIT,
+        "galera_lease_owner@localhost",
+        "galera-lease init",
+    ),
+    "table": (
+        "DROP TABLE galera_lease.schema_version",
+        INIT,
+        "schema_version' doesn't exist",
+        "galera-lease init",
+    ),
 }
 
 
@@ -90,10 +146,14 @@ def assert_same_cause(member, reason, action):
     """Every verb gives this reason for the missing leader, and the same first step."""
     wait_for("its reason", lambda: reason in member.status().get("why_not_leader", ""), 10)
     status, listed, checked = (member.cli(verb) for verb in ("status", "list", "check"))
-    for verb, output in (("status", status.stdout), ("list", listed.stdout + listed.stderr),
-                         ("check", checked.stdout)):
-        assert reason in output and any("do:" in line and action in line
-                                        for line in output.splitlines()), f"{verb}: {output}"
+    for verb, output in (
+        ("status", status.stdout),
+        ("list", listed.stdout + listed.stderr),
+        ("check", checked.stdout),
+    ):
+        assert reason in output and any("do:" in line and action in line for line in output.splitlines()), (
+            f"{verb}: {output}"
+        )
     assert listed.returncode in (1, 3, 4) and checked.returncode == 2, checked.stdout
     assert " 0 failed" not in checked.stdout
 
@@ -103,8 +163,11 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     for name, (wrong, right, reason, action) in CAUSES.items():
         server.query(wrong)
         if name == "updates":  # use up the only allowed update
-            server.query("UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''", user="sidecar",
-                         password=PASSWORD)
+            server.query(
+                "UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''",
+                user="sidecar",
+                password=PASSWORD,
+            )
         member.start()
         try:
             assert_same_cause(member, reason, action)
@@ -141,9 +204,10 @@ def test_all_verbs_report_failing_check_hook(initialized_cluster, group):
 def test_init_reports_refused_password(start_cluster, group):
     server = start_cluster(*PASSWORD_PLUGINS)
     refused = add_member_on(group, server, "0a1b2c3d4e5f").cli("init", "--socket", str(server.socket))
-    assert (refused.returncode == 1
-            and "do: a password plugin of the server refuses the password in password_file"
-            in refused.stderr), refused.stderr
+    assert (
+        refused.returncode == 1
+        and "do: a password plugin of the server refuses the password in password_file" in refused.stderr
+    ), refused.stderr
 
 
 @pytest.mark.parametrize("option", ["--binlog-do-db=app", "--binlog-ignore-db=galera_lease"])
@@ -154,13 +218,18 @@ def test_init_refuses_binlog_filter(start_cluster, group, option):
     member = add_member_on(group, server)
     for _ in range(2):
         refused = member.cli("init", "--socket", str(server.socket))
-        assert (refused.returncode == 1 and "binlog_ignore_db or binlog_do_db" in refused.stderr
-                and "restart the server" in refused.stderr), refused.stderr
-    assert server.query("SELECT table_name FROM information_schema.tables "
-                        "WHERE table_schema = 'galera_lease'") == (("schema_lock",),)
+        assert (
+            refused.returncode == 1
+            and "binlog_ignore_db or binlog_do_db" in refused.stderr
+            and "restart the server" in refused.stderr
+        ), refused.stderr
+    assert server.query(
+        "SELECT table_name FROM information_schema.tables WHERE table_schema = 'galera_lease'"
+    ) == (("schema_lock",),)
     assert server.query("SELECT COUNT(*) FROM galera_lease.schema_lock") == ((0,),)
-    assert server.query("SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' "
-                        "OR User = 'sidecar'", ()) == ((0,),)
+    assert server.query(
+        "SELECT COUNT(*) FROM mysql.global_priv WHERE User LIKE 'galera%%' OR User = 'sidecar'", ()
+    ) == ((0,),)
 
 
 @pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
@@ -175,8 +244,19 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, right):
     if not right:
         server.query("REVOKE BINLOG ADMIN ON *.* FROM dba@localhost")
     sql = run_ok(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
-    ran = subprocess.run(["mariadb", "--no-defaults", "--skip-ssl", f"--socket={server.socket}", "--user=dba",
-                          f"--password={PASSWORD}"], input=sql, capture_output=True, text=True)
+    ran = subprocess.run(
+        [
+            "mariadb",
+            "--no-defaults",
+            "--skip-ssl",
+            f"--socket={server.socket}",
+            "--user=dba",
+            f"--password={PASSWORD}",
+        ],
+        input=sql,
+        capture_output=True,
+        text=True,
+    )
     assert ran.returncode == (0 if right else 1), ran.stderr
     output = run_ok(member, "init", "--socket", str(server.socket)) if right else "lease "
     assert output.startswith("lease "), output  # nothing was left to do
@@ -190,21 +270,35 @@ def test_init_lists_missing_privileges(start_cluster, group):
     creates everything."""
     server = start_cluster()
     member = add_member_on(group, server)
-    for sql in (f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'",
-                "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION", "CREATE ROLE dbas",
-                "GRANT CREATE USER, SET USER ON *.* TO dbas", "GRANT dbas TO dba@localhost",
-                "SET DEFAULT ROLE dbas FOR dba@localhost"):
+    for sql in (
+        f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'",
+        "GRANT ALL ON galera_lease.* TO dba@localhost WITH GRANT OPTION",
+        "CREATE ROLE dbas",
+        "GRANT CREATE USER, SET USER ON *.* TO dbas",
+        "GRANT dbas TO dba@localhost",
+        "SET DEFAULT ROLE dbas FOR dba@localhost",
+    ):
         server.query(sql)
-    as_dba = ("init", "--socket", str(server.socket), "--user", "dba", "--password-file",
-              str(group.dir / "password"))
+    as_dba = (
+        "init",
+        "--socket",
+        str(server.socket),
+        "--user",
+        "dba",
+        "--password-file",
+        str(group.dir / "password"),
+    )
 
     def refused(lacks):
         output = member.cli(*as_dba)
-        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, \
+        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, (
             output.stderr
+        )
+
     refused("SUPER, UPDATE ON mysql.*")
-    assert server.query("SELECT COUNT(*) FROM information_schema.tables "
-                        "WHERE table_schema = 'galera_lease'") == ((0,),)
+    assert server.query(
+        "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'"
+    ) == ((0,),)
     server.query("SET GLOBAL log_bin_trust_function_creators = 1")
     server.query("GRANT UPDATE ON mysql.* TO dbas")
     run_ok(member, *as_dba)
@@ -233,8 +327,9 @@ def test_all_verbs_report_server_out_of_space(lab, group):
         run_ok(member, "init", "--socket", str(server.socket))
         member.start()
         group.wait_leader(20)
-        subprocess.run(f"cat /dev/zero > {directory}/fill", shell=True, check=False,
-                       stderr=subprocess.DEVNULL)
+        subprocess.run(
+            f"cat /dev/zero > {directory}/fill", shell=True, check=False, stderr=subprocess.DEVNULL
+        )
         wait_for("its end", lambda: member.role() == "follower", 60)
         assert_same_cause(member, "answer", "full disk")
     finally:

@@ -1,4 +1,5 @@
 """In a write stall, a member holds at most eight server threads on a node (sidecar/db/route_stall.h)."""
+
 import collections
 import contextlib
 import threading
@@ -27,8 +28,10 @@ class ThreadSampler(threading.Thread):
         before = collections.defaultdict(set)
         while not self.done.wait(0.1):
             for cursor in self.cursors:
-                cursor.execute("SELECT id, time, LEFT(info, 60) FROM information_schema.processlist "
-                               "WHERE user = 'sidecar'")
+                cursor.execute(
+                    "SELECT id, time, LEFT(info, 60) FROM information_schema.processlist "
+                    "WHERE user = 'sidecar'"
+                )
                 rows = cursor.fetchall()
                 self.threads = max(self.threads, [r for r in rows if r[0] in before[cursor]], key=len)
                 # A pulse waits only for a donor's lock, and that wait times out.
@@ -80,8 +83,9 @@ def held_leader(group, endpoints=None, ttl="2s"):
 
 
 def counter(member, node=None):
-    return (node or member.node).query("SELECT counter FROM galera_lease.lease WHERE name = %s",
-                                       (member.group.lease,))[0][0]
+    return (node or member.node).query(
+        "SELECT counter FROM galera_lease.lease WHERE name = %s", (member.group.lease,)
+    )[0][0]
 
 
 def wait_renewal(member, timeout, node=None):
@@ -92,13 +96,22 @@ def wait_renewal(member, timeout, node=None):
 
 def endpoints_of(lab, shape):
     socket, tcp = f"unix:{lab.nodes[0].socket}", [f"{node.address}:3306" for node in lab.nodes]
-    return {"socket": [socket], "each": [socket, *tcp[1:]], "twice": [socket, *tcp],
-            "only-twice": [socket, tcp[0]]}[shape]
+    return {
+        "socket": [socket],
+        "each": [socket, *tcp[1:]],
+        "twice": [socket, *tcp],
+        "only-twice": [socket, tcp[0]],
+    }[shape]
 
 
 def connection_ids(lab, condition="TRUE"):
-    return {(node.name, number) for node in lab.nodes for number, in node.query(
-        f"SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND {condition}")}
+    return {
+        (node.name, number)
+        for node in lab.nodes
+        for (number,) in node.query(
+            f"SELECT id FROM information_schema.processlist WHERE user = 'sidecar' AND {condition}"
+        )
+    }
 
 
 def logins(lab):
@@ -126,9 +139,17 @@ def full(*values):
     return pytest.param(*values, marks=pytest.mark.full)
 
 
-@pytest.mark.parametrize("kind, shape, ttl", [
-    ("ddl", "only-twice", "2s"), full("ddl", "twice", "10s"), full("ddl", "socket", "1s"),
-    full("flow-control", "twice", "2s"), full("apart", "each", "2s"), full("donor", "twice", "2s")])
+@pytest.mark.parametrize(
+    "kind, shape, ttl",
+    [
+        ("ddl", "only-twice", "2s"),
+        full("ddl", "twice", "10s"),
+        full("ddl", "socket", "1s"),
+        full("flow-control", "twice", "2s"),
+        full("apart", "each", "2s"),
+        full("donor", "twice", "2s"),
+    ],
+)
 def test_threads_are_bounded(group, lab, kind, shape, ttl):
     """Monitoring verbs run, and the sidecar restarts twice."""
     member = held_leader(group, endpoints_of(lab, shape), ttl)
@@ -230,7 +251,12 @@ def test_history_survives_stall(group, lab):
     with write_stall.Ddl(lab, 10):
         wait_for("the stop", lambda: not group.leader(), 5)
     group.wait_leader(10)
-    wait_for("the entry", lambda: member.node.query(
-        "SELECT 1 FROM galera_lease.event WHERE lease = %s AND epoch = 1 AND what = 'stopped'",
-        (group.lease,)), 5)
+    wait_for(
+        "the entry",
+        lambda: member.node.query(
+            "SELECT 1 FROM galera_lease.event WHERE lease = %s AND epoch = 1 AND what = 'stopped'",
+            (group.lease,),
+        ),
+        5,
+    )
     assert "It is not stored" not in member.log_text()

@@ -1,4 +1,5 @@
 """Behaviour that depends on the version of MariaDB or its connector. Each test passes on all of them."""
+
 import os
 import subprocess
 
@@ -22,16 +23,24 @@ def test_init_accepts_this_server(group):
     assert init(member).stderr == ""
 
 
-@pytest.mark.parametrize("body, message", [
-    ("DO galera_lease.not_on_this_server()", "not_on_this_server does not exist"),
-    ("SET NEW.name = (SELECT MIN(name) FROM galera_lease.epoch), NEW.epoch = (SELECT epoch "
-     "FROM galera_lease.epoch WHERE name = NEW.name)", "stale controller can commit"),
-], ids=["fails", "accepts"])
+@pytest.mark.parametrize(
+    "body, message",
+    [
+        ("DO galera_lease.not_on_this_server()", "not_on_this_server does not exist"),
+        (
+            "SET NEW.name = (SELECT MIN(name) FROM galera_lease.epoch), NEW.epoch = (SELECT epoch "
+            "FROM galera_lease.epoch WHERE name = NEW.name)",
+            "stale controller can commit",
+        ),
+    ],
+    ids=["fails", "accepts"],
+)
 def test_init_reports_broken_guard(group, body, message):
     member = group.add(1)
     group.init()
-    member.node.query("CREATE TRIGGER galera_lease.spoil BEFORE INSERT ON galera_lease.guard "
-                      f"FOR EACH ROW {body}")
+    member.node.query(
+        f"CREATE TRIGGER galera_lease.spoil BEFORE INSERT ON galera_lease.guard FOR EACH ROW {body}"
+    )
     try:
         done = init(member)
     finally:
@@ -43,9 +52,23 @@ def test_init_reports_broken_guard(group, body, message):
 
 def test_enable_refuses_no_tls_with_old_connector(lab):
     lab.repair()
-    done = subprocess.run([BINARY, "enable", "--dry-run", "--lease", "plain", "--command", "/bin/sleep 600",
-                           "--no-tls", "--socket", lab.nodes[0].socket], capture_output=True, text=True,
-                          env=os.environ | {"LD_PRELOAD": str(BUILD / "tests/lib/libold_connector.so")})
+    done = subprocess.run(
+        [
+            BINARY,
+            "enable",
+            "--dry-run",
+            "--lease",
+            "plain",
+            "--command",
+            "/bin/sleep 600",
+            "--no-tls",
+            "--socket",
+            lab.nodes[0].socket,
+        ],
+        capture_output=True,
+        text=True,
+        env=os.environ | {"LD_PRELOAD": str(BUILD / "tests/lib/libold_connector.so")},
+    )
     assert done.returncode == 1 and "--no-tls needs Connector/C 3.3" in done.stderr, done.stderr
 
 
@@ -65,15 +88,18 @@ def test_protect_table_works_or_changes_nothing(group, table):
     node, lease = group.add(1).node, group.lease
     group.init()
     node.query(f"CALL galera_lease.allow_writer('root', '{lease}', 'm1')")
-    take = ("UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', holder = %s "
-            f"WHERE name = '{lease}'")
+    take = (
+        f"UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', holder = %s WHERE name = '{lease}'"
+    )
     protect = f"CALL galera_lease.protect_table('series', 'job', '{lease}')"
     if node.query("SELECT VERSION()")[0][0].startswith("10.5."):
         with pytest.raises(pymysql.MySQLError, match="needs MariaDB 10.6 or later; nothing was changed"):
             node.query(protect)
         assert node.query(TRIGGERS) == node.query(GRANTS) == ((0,),)
-        node.query("CREATE TRIGGER series.own BEFORE INSERT ON series.job FOR EACH ROW "
-                   f"CALL galera_lease.guard_writer('{lease}')")
+        node.query(
+            "CREATE TRIGGER series.own BEFORE INSERT ON series.job FOR EACH ROW "
+            f"CALL galera_lease.guard_writer('{lease}')"
+        )
     else:
         node.query(protect)
     node.query(take, "m1")

@@ -1,4 +1,5 @@
 """Two configurations on one host. Neither stops the other's controller, or mistakes it for its own."""
+
 import os
 
 import pytest
@@ -34,8 +35,9 @@ def test_same_names_in_two_databases_do_not_interfere(group, neighbour):
     group.init().start()
     group.wait_leader()
     neighbour.start()
-    wait_for("the neighbour's controller", lambda: neighbour.role() == "leader" and controllers(neighbour),
-             20)
+    wait_for(
+        "the neighbour's controller", lambda: neighbour.role() == "leader" and controllers(neighbour), 20
+    )
     for end in (neighbour.kill, neighbour.terminate):
         end()
         wait_for("the end of the neighbour's controller", lambda: not controllers(neighbour), 10)

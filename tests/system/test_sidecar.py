@@ -1,4 +1,5 @@
 """Faults of sidecar, guardian and controller. The group fixture checks overlap and epochs."""
+
 import contextlib
 import os
 import pathlib
@@ -8,8 +9,16 @@ import time
 
 import pytest
 
-from expected_events import (FORCED, LEADS, SIDECAR_DIES, THEN_EXPIRES, THEN_RESUMES, UNDISTURBED,
-                             expect_events, stops)
+from expected_events import (
+    FORCED,
+    LEADS,
+    SIDECAR_DIES,
+    THEN_EXPIRES,
+    THEN_RESUMES,
+    UNDISTURBED,
+    expect_events,
+    stops,
+)
 from member_steps import hook_script
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
 
@@ -65,7 +74,7 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
     killed = boottime_ns()
     leader.kill()
     wait_for("the controller's end", lambda: not three.observer.watched, 3)
-    (key, end), = three.observer.ends.items()
+    ((key, end),) = three.observer.ends.items()
     assert key[0] == leader.name
     # Fence starts within 0.1 s; killing and the check add little.
     assert (end - killed) / 1e9 < 0.5
@@ -74,10 +83,18 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
     wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
     # No sidecar was running to write the fence to the history when it happened.
-    history_sql = ("SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s "
-                   "ORDER BY at, number")
-    wait_for("the fence in the history", lambda: ("fenced", "sidecar-died", 1)
-             in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name)), 5)
+    history_sql = (
+        "SELECT what, reason, epoch FROM galera_lease.event WHERE lease = %s AND member = %s "
+        "ORDER BY at, number"
+    )
+    wait_for(
+        "the fence in the history",
+        lambda: (
+            ("fenced", "sidecar-died", 1)
+            in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name))
+        ),
+        5,
+    )
 
 
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
@@ -90,8 +107,10 @@ def test_lease_fails_over_when_sidecar_stays_dead(three):
     assert (start - killed) / 1e9 < TTL * 1.01 + 0.15 + 2.0
 
 
-@expect_events(LEADS + "; L fence deadline 1; O acquired expired 2; O promoting expired 2; "
-               "L fenced guardian 1; L lost lost 1")
+@expect_events(
+    LEADS + "; L fence deadline 1; O acquired expired 2; O promoting expired 2; "
+    "L fenced guardian 1; L lost lost 1"
+)
 def test_lease_fails_over_when_sidecar_freezes(three):
     leader = three.leader()
     leader.signal(signal.SIGSTOP)
@@ -106,8 +125,9 @@ def test_lease_fails_over_when_sidecar_freezes(three):
 def guardians(member):
     """The pids of the member's live guardians."""
     found = []
-    for pid in pathlib.Path(
-            f"/proc/{member.process.pid}/task/{member.process.pid}/children").read_text().split():
+    for pid in (
+        pathlib.Path(f"/proc/{member.process.pid}/task/{member.process.pid}/children").read_text().split()
+    ):
         with contextlib.suppress(OSError):
             if b"galera-lease-guardian" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
                 found.append(int(pid))
@@ -138,19 +158,22 @@ def test_leader_steps_down_after_guardian_deaths(three):
     assert "reason=guardian" in leader.log_text()
 
 
-@expect_events(LEADS + "; L demoting unhealthy 1; L stopped unhealthy 1; L promoting unhealthy 2; "
-               "L leading unhealthy 2; L demoting unhealthy 2; L promoting unhealthy 3; "
-               "L leading unhealthy 3; L demoting unhealthy 3; L stopped unhealthy 3; O acquired free 4; "
-               "O promoting free 4",
-               "L stopped unhealthy 3; L released unhealthy 3")
+@expect_events(
+    LEADS + "; L demoting unhealthy 1; L stopped unhealthy 1; L promoting unhealthy 2; "
+    "L leading unhealthy 2; L demoting unhealthy 2; L promoting unhealthy 3; "
+    "L leading unhealthy 3; L demoting unhealthy 3; L stopped unhealthy 3; O acquired free 4; "
+    "O promoting free 4",
+    "L stopped unhealthy 3; L released unhealthy 3",
+)
 def test_dead_controller_is_restarted_then_released(group):
     for index in (1, 2, 3):
         group.add(index, restarts=2)
     group.init().start()
     leader = group.wait_leader(10)
     for count in (1, 2, 3):
-        spans = wait_for("a controller",
-                         lambda c=count: len(group.observer.spans()) == c and group.observer.spans(), 10)
+        spans = wait_for(
+            "a controller", lambda c=count: len(group.observer.spans()) == c and group.observer.spans(), 10
+        )
         assert spans[-1][0] == leader.name
         wait_for("the watch on it", lambda: group.observer.watched, 5)
         os.kill(spans[-1][1], signal.SIGKILL)
@@ -164,10 +187,16 @@ def test_dead_controller_is_restarted_then_released(group):
 def test_rogue_controller_is_stopped(three):
     follower = next(m for m in three.members if m is not three.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
-    environment = {"GALERA_LEASE_HOOK": "promote", "GALERA_LEASE_NAME": three.lease,
-                   "GALERA_LEASE_MEMBER": follower.name, "GALERA_LEASE_STATEDIR": str(follower.state),
-                   "GALERA_LEASE_RUNDIR": str(follower.dir), "GALERA_LEASE_EPOCH": "0",
-                   "PATH": os.environ["PATH"], "GALERA_LEASE_PROCESS_CONF": str(rogue)}
+    environment = {
+        "GALERA_LEASE_HOOK": "promote",
+        "GALERA_LEASE_NAME": three.lease,
+        "GALERA_LEASE_MEMBER": follower.name,
+        "GALERA_LEASE_STATEDIR": str(follower.state),
+        "GALERA_LEASE_RUNDIR": str(follower.dir),
+        "GALERA_LEASE_EPOCH": "0",
+        "PATH": os.environ["PATH"],
+        "GALERA_LEASE_PROCESS_CONF": str(rogue),
+    }
     rogue.write_text(f'COMMAND="{TICKER} {ticks}"\n')
     # It runs outside the controller's cgroup, as from a shell. The check hook must still find it.
     environment["GALERA_LEASE_LIBEXECDIR"] = str(LIBEXEC)  # the hook is not installed
@@ -176,8 +205,16 @@ def test_rogue_controller_is_stopped(three):
     wait_for("the alarm", lambda: "event=rogue" in follower.log_text(), 10)
     wait_for("its end", lambda: not is_alive(pid), 10)
     wait_for("a follower again", lambda: follower.role() == "follower", 10)
-    wait_for("the stored alarm", lambda: ("rogue", follower.name) in three.lab.nodes[0].causal(
-        "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (three.lease,)), 5)
+    wait_for(
+        "the stored alarm",
+        lambda: (
+            ("rogue", follower.name)
+            in three.lab.nodes[0].causal(
+                "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (three.lease,)
+            )
+        ),
+        5,
+    )
     assert epochs(three) == [1]
 
 
@@ -191,7 +228,7 @@ def test_controller_ignoring_sigterm_is_killed(group):
     wait_for("its ticks", lambda: group.observer.watched, 5)
     assert leader.cli("step-down").returncode == 0
     group.wait_leader(10, other_than=leader)
-    (key, _), = group.observer.ends.items()
+    ((key, _),) = group.observer.ends.items()
     assert key[0] == leader.name
 
 
@@ -204,7 +241,7 @@ def test_controller_is_killed_without_cgroups(group):
     wait_for("its ticks", lambda: group.observer.watched, 5)
     leader.kill()
     group.wait_leader(15, other_than=leader)
-    (key, _), = group.observer.ends.items()
+    ((key, _),) = group.observer.ends.items()
     assert key[0] == leader.name
 
 
@@ -223,7 +260,7 @@ def test_hung_fence_script_does_not_block_others(group):
     wait_for("its ticks", lambda: group.observer.watched, 5)
     leader.kill()
     group.wait_leader(15, other_than=leader)
-    (key, _), = group.observer.ends.items()
+    ((key, _),) = group.observer.ends.items()
     assert key[0] == leader.name
 
 
@@ -231,7 +268,7 @@ def test_hung_fence_script_does_not_block_others(group):
 def test_hung_demote_is_fenced_before_release(group):
     for index in (1, 2):
         m = group.add(index)
-        m.hook["demote"] = hook_script(m, "demote", "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
+        m.hook["demote"] = hook_script(m, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 600\n')
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
@@ -239,31 +276,45 @@ def test_hung_demote_is_fenced_before_release(group):
     group.wait_leader(10, other_than=leader)
     wait_for("the next controller", lambda: len(group.observer.spans()) == 2, 5)
     log = leader.log_text()
-    assert log.index("event=fence") < log.index("event=stopped lease=%s member=%s epoch=1"
-                                                % (group.lease, leader.name))
+    assert log.index("event=fence") < log.index(
+        "event=stopped lease=%s member=%s epoch=1" % (group.lease, leader.name)
+    )
     assert re.search('event=hook-kill .* hook=demote .* why="its budget is used up"', log), log
 
 
-@expect_events(LEADS + "; L demoting step-down 1; L lost lost 1; L fenced lost *; L fence ordered 1; "
-               "L stopped lost *")
+@expect_events(
+    LEADS + "; L demoting step-down 1; L lost lost 1; L fenced lost *; L fence ordered 1; L stopped lost *"
+)
 def test_step_down_reports_lost_lease(group):
     """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was
     released."""
     leader = group.add(1)
-    leader.hook["demote"] = hook_script(leader, "demote",
-                                        "[ \"$GALERA_LEASE_REASON\" = start ] || sleep 600\n")
+    leader.hook["demote"] = hook_script(leader, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 600\n')
     group.init().start()
     group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
     leader.cli("step-down", "--no-wait")
     wait_for("the demote", lambda: leader.role() == "demoting", 5)
     query = leader.node.query
-    query("UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 "
-          "WHERE name = %s", (group.lease,))
-    (outcome,) = wait_for("the outcome", lambda: next((row for row in query(
-        "SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,)) if row[0]), None), 15)
+    query(
+        "UPDATE galera_lease.lease SET nonce = REPEAT('x', 16), mark = NULL, counter = counter + 1 "
+        "WHERE name = %s",
+        (group.lease,),
+    )
+    (outcome,) = wait_for(
+        "the outcome",
+        lambda: next(
+            (
+                row
+                for row in query("SELECT outcome FROM galera_lease.request WHERE lease = %s", (group.lease,))
+                if row[0]
+            ),
+            None,
+        ),
+        15,
+    )
     assert outcome == "done: the controller is stopped; the lease was not given back: it ran out or was lost"
-    assert 'event=lost ' in leader.log_text() and 'another member may lead' in leader.log_text()
+    assert "event=lost " in leader.log_text() and "another member may lead" in leader.log_text()
 
 
 @expect_events("* unstopped start *")
@@ -274,14 +325,17 @@ def test_check_exit_1_does_not_confirm_stop(group):
     m.hook["check"] = hook_script(m, "check", "exit 1\n")
     group.init().start()
     wait_for("the fence", lambda: "event=unstopped" in m.log_text(), 10)
-    reason = wait_value("the explanation", lambda: m.status().get("why_not_leader", ""),
-                        lambda w: "exit code 1" in w, 10)
+    reason = wait_value(
+        "the explanation", lambda: m.status().get("why_not_leader", ""), lambda w: "exit code 1" in w, 10
+    )
     assert "3: nothing of it is left" in reason
     assert m.terminate() == 1
     assert "It has started no controller" in m.log_text() and m.starts() == []
-    wait_for("the guardian's end",
-             lambda: not [cmdline for _, cmdline in group.leftovers() if "galera-lease-guardian" in cmdline],
-             5)
+    wait_for(
+        "the guardian's end",
+        lambda: not [cmdline for _, cmdline in group.leftovers() if "galera-lease-guardian" in cmdline],
+        5,
+    )
 
 
 @expect_events("* leading * *")
@@ -335,8 +389,10 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     parts = m.dir / "promote.d"
     parts.mkdir()
     (parts / "10-process").write_text(f"#!/bin/sh\nexec {m.hook['promote']}\n")
-    (parts / "20-slow").write_text(f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\n"
-                                   f"echo $! >{m.dir}/forked\necho $$ >{m.dir}/hook\nwait\n")
+    (parts / "20-slow").write_text(
+        f"#!/bin/sh\n[ ! -e {m.dir}/forked ] || exit 0\nsleep 600 &\n"
+        f"echo $! >{m.dir}/forked\necho $$ >{m.dir}/hook\nwait\n"
+    )
     for part in parts.iterdir():
         part.chmod(0o755)
     m.hook["promote"] = str(parts)

@@ -1,4 +1,5 @@
 """The SQL interface for operators: the procedures, their errors, and the views."""
+
 import json
 import shlex
 
@@ -10,10 +11,15 @@ from sql_session import execute, login, signal_text
 
 def test_history_shows_newest_500_events(held_lease):
     """There are more events than fit in one answer. The newest are shown, in order."""
-    rows = ", ".join(f"('{held_lease.lease}', {n}, 'm1', 'promoted', 'start {n}', "
-                     f"UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)" for n in range(1200))
-    execute(held_lease.root,
-            f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}")
+    rows = ", ".join(
+        f"('{held_lease.lease}', {n}, 'm1', 'promoted', 'start {n}', "
+        f"UTC_TIMESTAMP(3) - INTERVAL {2000 - n} SECOND)"
+        for n in range(1200)
+    )
+    execute(
+        held_lease.root,
+        f"INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES {rows}",
+    )
     done = held_lease.members[0].cli("history", "--json")
     assert done.returncode == 0 and "these are the newest 500" in done.stderr, done.stderr
     assert [e["epoch"] for e in json.loads(done.stdout)] == list(range(700, 1200))
@@ -22,102 +28,139 @@ def test_history_shows_newest_500_events(held_lease):
 
 
 def test_switchover_reports_target_in_backoff(held_lease, lab):
-    execute(held_lease.root,
-            "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or "
-            f"a step-down.' WHERE lease = '{held_lease.lease}' AND name = 'm2'")
-    text = signal_text(login(lab.nodes[0], "sql_operator"),
-                       f"CALL galera_lease.switchover('{held_lease.lease}', 'm2', 'back')")
+    execute(
+        held_lease.root,
+        "UPDATE galera_lease.member SET priority = 0, why_not = 'It backs off after a failed start or "
+        f"a step-down.' WHERE lease = '{held_lease.lease}' AND name = 'm2'",
+    )
+    text = signal_text(
+        login(lab.nodes[0], "sql_operator"),
+        f"CALL galera_lease.switchover('{held_lease.lease}', 'm2', 'back')",
+    )
     assert "m2 cannot take the lease now: It backs off after a failed start or a step-down." in text
 
 
 def test_switchover_to_ended_member_lists_candidates(held_lease, lab):
-    execute(held_lease.root,
-            "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
-            f"WHERE lease = '{held_lease.lease}' AND name = 'm3'")
-    text = signal_text(login(lab.nodes[0], "sql_operator"),
-                       f"CALL galera_lease.switchover('{held_lease.lease}', 'm3', 'back')")
-    assert ("m3 is not alive: its sidecar ended at 2026-01-02 03:04:05 (UTC). "
-            "Alive and able to lead: m2" in text)
+    execute(
+        held_lease.root,
+        "UPDATE galera_lease.member SET role = 'ended', priority = 0, seen_at = '2026-01-02 03:04:05' "
+        f"WHERE lease = '{held_lease.lease}' AND name = 'm3'",
+    )
+    text = signal_text(
+        login(lab.nodes[0], "sql_operator"),
+        f"CALL galera_lease.switchover('{held_lease.lease}', 'm3', 'back')",
+    )
+    assert (
+        "m3 is not alive: its sidecar ended at 2026-01-02 03:04:05 (UTC). Alive and able to lead: m2" in text
+    )
 
 
-@pytest.mark.parametrize("call, message", [
-    ("hold(NULL, 60, 'disks')", "which lease?"),
-    ("hold('', 60, 'disks')", "which lease?"),
-    ("hold('a b', 60, 'disks')", "cannot be the name of a lease"),
-    ("hold('{long}', 60, 'disks')", "cannot be the name of a lease"),
-    ("hold('nosuch', 60, 'disks')", "there is no such lease as nosuch"),
-    ("hold('{lease}', NULL, 'disks')", "1 to 86400"),
-    ("hold('{lease}', 0, 'disks')", "1 to 86400"),
-    ("hold('{lease}', 86401, 'disks')", "1 to 86400"),
-    ("hold('{lease}', -5, 'disks')", "1 to 86400"),
-    ("hold('{lease}', 1.5, 'disks')", "1 to 86400"),
-    ("hold('{lease}', '10m', 'disks')", "1 to 86400"),
-    ("hold('{lease}', 99999999999999999999, 'disks')", "1 to 86400"),
-    ("hold('{lease}', 60, NULL)", "why?"),
-    ("hold('{lease}', 60, '  ')", "why?"),
-    ("hold('{lease}', 60, REPEAT('x', 256))", "256 characters"),
-    ("hold('{lease}', 60, 'a\\nb')", "one line"),
-    ("alarm_ack('{lease}', '')", "why?"),
-    ("release_stopped('{lease}', 7, NULL)", "why?"),
-    ("release_stopped('nosuch', 7, 'off')", "there is no such lease as nosuch"),
-    ("switchover('{lease}', NULL, '')", "to which member?"),
-    ("switchover('{lease}', 'm2\\n', '')", "cannot be the name of a member"),
-    ("switchover('{lease}', 'm9', '')", "there is no such member as m9"),
-    ("switchover('{lease}', 'm1', '')", "m1 is the leader already"),
-    ("switchover('{lease}', 'm3', '')", "m3 cannot take the lease now: Its priority is 0"),
-    ("step_down('nosuch', '')", "there is no such lease as nosuch"),
-    ("request_outcome(0)", "there is no such request"),
-    ("request_outcome(NULL)", "there is no such request"),
-])
+@pytest.mark.parametrize(
+    "call, message",
+    [
+        ("hold(NULL, 60, 'disks')", "which lease?"),
+        ("hold('', 60, 'disks')", "which lease?"),
+        ("hold('a b', 60, 'disks')", "cannot be the name of a lease"),
+        ("hold('{long}', 60, 'disks')", "cannot be the name of a lease"),
+        ("hold('nosuch', 60, 'disks')", "there is no such lease as nosuch"),
+        ("hold('{lease}', NULL, 'disks')", "1 to 86400"),
+        ("hold('{lease}', 0, 'disks')", "1 to 86400"),
+        ("hold('{lease}', 86401, 'disks')", "1 to 86400"),
+        ("hold('{lease}', -5, 'disks')", "1 to 86400"),
+        ("hold('{lease}', 1.5, 'disks')", "1 to 86400"),
+        ("hold('{lease}', '10m', 'disks')", "1 to 86400"),
+        ("hold('{lease}', 99999999999999999999, 'disks')", "1 to 86400"),
+        ("hold('{lease}', 60, NULL)", "why?"),
+        ("hold('{lease}', 60, '  ')", "why?"),
+        ("hold('{lease}', 60, REPEAT('x', 256))", "256 characters"),
+        ("hold('{lease}', 60, 'a\\nb')", "one line"),
+        ("alarm_ack('{lease}', '')", "why?"),
+        ("release_stopped('{lease}', 7, NULL)", "why?"),
+        ("release_stopped('nosuch', 7, 'off')", "there is no such lease as nosuch"),
+        ("switchover('{lease}', NULL, '')", "to which member?"),
+        ("switchover('{lease}', 'm2\\n', '')", "cannot be the name of a member"),
+        ("switchover('{lease}', 'm9', '')", "there is no such member as m9"),
+        ("switchover('{lease}', 'm1', '')", "m1 is the leader already"),
+        ("switchover('{lease}', 'm3', '')", "m3 cannot take the lease now: Its priority is 0"),
+        ("step_down('nosuch', '')", "there is no such lease as nosuch"),
+        ("request_outcome(0)", "there is no such request"),
+        ("request_outcome(NULL)", "there is no such request"),
+    ],
+)
 def test_procedures_refuse_bad_arguments(held_lease, lab, call, message):
     connection = login(lab.nodes[0], "sql_operator")
     for mode in ("STRICT_TRANS_TABLES", ""):  # a lax mode must not truncate an argument to a valid one
         execute(connection, f"SET sql_mode = '{mode}'")
-        text = signal_text(connection,
-                           "CALL galera_lease." + call.format(lease=held_lease.lease, long="x" * 70))
+        text = signal_text(
+            connection, "CALL galera_lease." + call.format(lease=held_lease.lease, long="x" * 70)
+        )
         assert message in text and text.startswith("galera_lease." + call.split("(")[0] + ": "), text
-    assert execute(held_lease.root,
-                   f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held_lease.lease}'") == ((0,),)
+    assert execute(
+        held_lease.root, f"SELECT COUNT(*) FROM galera_lease.request WHERE lease = '{held_lease.lease}'"
+    ) == ((0,),)
 
 
 def test_only_alarm_ack_works_without_leader(held_lease, lab):
-    execute(held_lease.root,
-            "UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 "
-            f"WHERE name = '{held_lease.lease}'")
+    execute(
+        held_lease.root,
+        "UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 "
+        f"WHERE name = '{held_lease.lease}'",
+    )
     connection = login(lab.nodes[0], "sql_operator")
-    for call in ("step_down('{0}', '')", "switchover('{0}', 'm2', '')", "hold('{0}', 60, 'disks')",
-                 "unhold('{0}')", "release_stopped('{0}', 7, 'off')"):
+    for call in (
+        "step_down('{0}', '')",
+        "switchover('{0}', 'm2', '')",
+        "hold('{0}', 60, 'disks')",
+        "unhold('{0}')",
+        "release_stopped('{0}', 7, 'off')",
+    ):
         assert "nobody holds" in signal_text(connection, "CALL galera_lease." + call.format(held_lease.lease))
-    assert execute(connection,
-                   f"CALL galera_lease.alarm_ack('{held_lease.lease}', 'restored on purpose')")[0][0] > 0
+    assert (
+        execute(connection, f"CALL galera_lease.alarm_ack('{held_lease.lease}', 'restored on purpose')")[0][0]
+        > 0
+    )
 
 
 def test_requests_record_caller_and_replicate(held_lease, lab):
     operator = login(lab.nodes[0], "sql_operator")
     ids = {}
-    for action, call in (("hold", "hold('{0}', 600, 'new disks')"), ("unhold", "unhold('{0}')"),
-                         ("ack", "alarm_ack('{0}', 'seen')"),
-                         ("switchover", "switchover('{0}', 'm2', 'new kernel')"),
-                         ("step_down", "step_down('{0}', NULL)")):
+    for action, call in (
+        ("hold", "hold('{0}', 600, 'new disks')"),
+        ("unhold", "unhold('{0}')"),
+        ("ack", "alarm_ack('{0}', 'seen')"),
+        ("switchover", "switchover('{0}', 'm2', 'new kernel')"),
+        ("step_down", "step_down('{0}', NULL)"),
+    ):
         ids[action] = execute(operator, "CALL galera_lease." + call.format(held_lease.lease))[0][0]
     assert len(set(ids.values())) == 5
-    rows = execute(held_lease.root,
-                   "SELECT action, target, hold_ms, epoch, who, why FROM galera_lease.request "
-                   f"WHERE lease = '{held_lease.lease}' ORDER BY id")
+    rows = execute(
+        held_lease.root,
+        "SELECT action, target, hold_ms, epoch, who, why FROM galera_lease.request "
+        f"WHERE lease = '{held_lease.lease}' ORDER BY id",
+    )
     who = "sql_operator@localhost"  # the caller, not the owner of the procedure
-    assert rows == (("hold", "", 600000, 7, who, "new disks"), ("unhold", "", 0, 7, who, ""),
-                    ("ack", "", 0, 7, who, "seen"), ("switchover", "m2", 0, 7, who, "new kernel"),
-                    ("step_down", "", 0, 7, who, ""))
+    assert rows == (
+        ("hold", "", 600000, 7, who, "new disks"),
+        ("unhold", "", 0, 7, who, ""),
+        ("ack", "", 0, 7, who, "seen"),
+        ("switchover", "m2", 0, 7, who, "new kernel"),
+        ("step_down", "", 0, 7, who, ""),
+    )
 
-    execute(held_lease.root,
-            "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
-            f"finished_at = UTC_TIMESTAMP(3) WHERE id = {ids['hold']}")
+    execute(
+        held_lease.root,
+        "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'done: held until noon', "
+        f"finished_at = UTC_TIMESTAMP(3) WHERE id = {ids['hold']}",
+    )
     # wait until the node has applied the accounts
     lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")
     elsewhere = login(lab.nodes[1], "sql_operator")
     (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
-    assert (row[0] == ids["hold"] and row[2:7] == (held_lease.lease, "hold", "", 600, who)
-            and row[8:11] == ("done", "m1", "done: held until noon"))
+    assert (
+        row[0] == ids["hold"]
+        and row[2:7] == (held_lease.lease, "hold", "", 600, who)
+        and row[8:11] == ("done", "m1", "done: held until noon")
+    )
     (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['unhold']})")
     assert row[8] == "open"
 
@@ -129,29 +172,36 @@ def test_alarms_last_until_acknowledged(held_lease, lab):
     def outcome(call):
         request = execute(operator, "CALL galera_lease." + call.format(held_lease.lease))[0][0]
         return execute(operator, f"CALL galera_lease.request_outcome({request})")[0][8:11]
+
     assert outcome("alarm_ack('{0}', 'seen')") == ("refused", "", "refused: there is no open alarm")
     for member in ("m1", "m2"):
-        execute(held_lease.root,
-                "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
-                f"VALUES ('{held_lease.lease}', 7, '{member}', 'regression', UTC_TIMESTAMP(3), TRUE)")
-    assert (execute(operator, f"SELECT member, what FROM galera_lease.alarms {of_lease}")
-            == (("m1", "regression"), ("m2", "regression")))
+        execute(
+            held_lease.root,
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
+            f"VALUES ('{held_lease.lease}', 7, '{member}', 'regression', UTC_TIMESTAMP(3), TRUE)",
+        )
+    assert execute(operator, f"SELECT member, what FROM galera_lease.alarms {of_lease}") == (
+        ("m1", "regression"),
+        ("m2", "regression"),
+    )
     assert outcome("alarm_ack('{0}', 'restored on purpose')") == ("done", "", "done: 2 alarm(s) acknowledged")
     assert execute(operator, f"SELECT * FROM galera_lease.alarms {of_lease}") == ()
-    assert execute(operator,
-                   "SELECT DISTINCT acked_by, ack_reason FROM galera_lease.event "
-                   f"{of_lease} AND alarm") == (("sql_operator@localhost", "restored on purpose"),)
+    assert execute(
+        operator, f"SELECT DISTINCT acked_by, ack_reason FROM galera_lease.event {of_lease} AND alarm"
+    ) == (("sql_operator@localhost", "restored on purpose"),)
 
 
 def test_release_frees_only_the_given_epoch(held_lease, lab):
     operator = login(lab.nodes[0], "sql_operator")
-    row = ("SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease "
-           f"WHERE name = '{held_lease.lease}'")
+    row = (
+        "SELECT state, epoch, counter, HEX(nonce) = REPEAT('0', 32) FROM galera_lease.lease "
+        f"WHERE name = '{held_lease.lease}'"
+    )
     for epoch, state in (("6", "refused"), ("NULL", "refused"), ("8", "refused"), ("7", "done")):
         assert execute(held_lease.root, row) == (("held", 7, 1, 0),)
-        request = execute(operator,
-                          f"CALL galera_lease.release_stopped('{held_lease.lease}', {epoch}, "
-                          "'its host is off')")[0][0]
+        request = execute(
+            operator, f"CALL galera_lease.release_stopped('{held_lease.lease}', {epoch}, 'its host is off')"
+        )[0][0]
         assert execute(operator, f"CALL galera_lease.request_outcome({request})")[0][8] == state
     assert execute(held_lease.root, row) == (("free", 7, 2, 1),)
 
@@ -164,38 +214,68 @@ def columns(connection, view):
 
 def test_views_show_members_and_leader(held_lease, lab):
     reader = login(lab.nodes[0], "sql_reader")
-    assert columns(reader, "controllers") == ["lease", "name", "standing", "version", "address", "port",
-                                              "epoch", "seen_s", "priority", "comment"]
-    rows = execute(reader,
-                   "SELECT name, standing, epoch, comment FROM galera_lease.controllers "
-                   f"WHERE lease = '{held_lease.lease}'")
+    assert columns(reader, "controllers") == [
+        "lease",
+        "name",
+        "standing",
+        "version",
+        "address",
+        "port",
+        "epoch",
+        "seen_s",
+        "priority",
+        "comment",
+    ]
+    rows = execute(
+        reader,
+        "SELECT name, standing, epoch, comment FROM galera_lease.controllers "
+        f"WHERE lease = '{held_lease.lease}'",
+    )
     assert rows[0] == ("m1", "leader", 7, "Acting as leader.")
     assert rows[1] == ("m2", "follower", 7, "Accepting heartbeats.")
     assert rows[2][:3] == ("m3", "not seen", 7) and rows[2][3].startswith("Not seen since ")
 
-    execute(held_lease.root,
-            "UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' "
-            f"AND lease = '{held_lease.lease}'")
-    ((state, comment),) = execute(reader,
-                                  "SELECT standing, comment FROM galera_lease.controllers WHERE name = 'm2' "
-                                  f"AND lease = '{held_lease.lease}'")
+    execute(
+        held_lease.root,
+        f"UPDATE galera_lease.member SET role = 'ended' WHERE name = 'm2' AND lease = '{held_lease.lease}'",
+    )
+    ((state, comment),) = execute(
+        reader,
+        "SELECT standing, comment FROM galera_lease.controllers WHERE name = 'm2' "
+        f"AND lease = '{held_lease.lease}'",
+    )
     assert state == "ended" and comment.startswith("Ended at ")
 
-    assert columns(reader, "leader") == ["lease", "leader", "state", "epoch", "address", "port", "since",
-                                         "renewed_at", "ttl_ms", "hold_until", "hold_reason"]
-    assert execute(reader,
-                   "SELECT leader, state, epoch, address FROM galera_lease.leader "
-                   f"WHERE lease = '{held_lease.lease}'") == (("m1", "held", 7, "10.0.0.1"),)
-    execute(held_lease.root,
-            "UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 "
-            f"WHERE name = '{held_lease.lease}'")
-    assert execute(reader,
-                   "SELECT leader, state, address FROM galera_lease.leader "
-                   f"WHERE lease = '{held_lease.lease}'") == ((None, "free", None),)
+    assert columns(reader, "leader") == [
+        "lease",
+        "leader",
+        "state",
+        "epoch",
+        "address",
+        "port",
+        "since",
+        "renewed_at",
+        "ttl_ms",
+        "hold_until",
+        "hold_reason",
+    ]
+    assert execute(
+        reader,
+        f"SELECT leader, state, epoch, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'",
+    ) == (("m1", "held", 7, "10.0.0.1"),)
+    execute(
+        held_lease.root,
+        "UPDATE galera_lease.lease SET state = 'free', nonce = '', counter = 2 "
+        f"WHERE name = '{held_lease.lease}'",
+    )
+    assert execute(
+        reader, f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'"
+    ) == ((None, "free", None),)
     # A member that reports "leader" without holding the lease is not shown as leader.
-    assert execute(reader,
-                   "SELECT standing FROM galera_lease.controllers WHERE name = 'm1' "
-                   f"AND lease = '{held_lease.lease}'") == (("unclear",),)
+    assert execute(
+        reader,
+        f"SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND lease = '{held_lease.lease}'",
+    ) == (("unclear",),)
 
 
 # A member's files, the leader's files, and the message.
@@ -207,15 +287,21 @@ DRIFT = [
     ("?", "/etc/a:1", "Its files have not been read yet."),
     ("/etc/a:1", "?", ""),
     ("?", "?", ""),
-    ("/etc/a:1,/etc/b:2,/etc/c:3", "/etc/a:0,/etc/b:2,/etc/c:4",
-     "a differs from the leader's. c differs from the leader's."),
+    (
+        "/etc/a:1,/etc/b:2,/etc/c:3",
+        "/etc/a:0,/etc/b:2,/etc/c:4",
+        "a differs from the leader's. c differs from the leader's.",
+    ),
     ("/etc/a:missing", "/etc/a:1", "a is missing; the leader has it."),
     ("/etc/a:1", "/etc/a:missing", "a is missing on the leader's host."),
     ("/etc/a:unreadable", "/etc/a:1", "a is unreadable here."),
     ("/etc/a:1", "/etc/a:too-big", "a is too-big on the leader's host."),
     ("/etc/a:1,/etc/b:2", "/etc/b:2", "a is not among the leader's files."),
-    ("/etc/b:2", "/etc/a:1,/etc/b:2,/etc/c:3",
-     "a is among the leader's files only. c is among the leader's files only."),
+    (
+        "/etc/b:2",
+        "/etc/a:1,/etc/b:2,/etc/c:3",
+        "a is among the leader's files only. c is among the leader's files only.",
+    ),
     ("/etc/a/x:1,/etc/b/x:2", "/etc/a/x:1,/etc/b/x:3", "/etc/b/x differs from the leader's."),
     # neither path is found within another
     ("/x:1,/etc/x:2", "/x:2,/etc/x:2", "/x differs from the leader's."),
@@ -251,22 +337,37 @@ def test_history_records_events_and_caller(group):
     assert ' who="sidecar@' in line
 
     def rows():
-        return other.node.query("SELECT member, what, reason, who, epoch FROM galera_lease.history "
-                                "WHERE lease = %s", group.lease)
+        return other.node.query(
+            "SELECT member, what, reason, who, epoch FROM galera_lease.history WHERE lease = %s", group.lease
+        )
 
-    wait_for("the second leader",
-             lambda: [r[0] for r in rows() if r[1] == "leading"] == [leader.name, other.name], 10)
+    wait_for(
+        "the second leader",
+        lambda: [r[0] for r in rows() if r[1] == "leading"] == [leader.name, other.name],
+        10,
+    )
     wait_for("the answer", lambda: "answered: step_down" in [r[1] for r in rows()], 5)
     found = [r[1] for r in rows()]
     assert found.index("leading") < found.index("asked: step_down") < found.index("answered: step_down")
     asked = next(r for r in rows() if r[1] == "asked: step_down")
     assert asked[2] == FORGED and asked[3].startswith("sidecar@") and asked[4] == 1
     answered = next(r for r in rows() if r[1] == "answered: step_down")
-    assert (answered[0] == leader.name
-            and answered[2] == "done: the controller is stopped and the lease is given back")
-    wait_for("its standing",
-             lambda: other.node.query("SELECT name, standing FROM galera_lease.controllers WHERE lease = %s "
-                                      "AND standing = 'leader'", group.lease) == ((other.name, "leader"),), 5)
+    assert (
+        answered[0] == leader.name
+        and answered[2] == "done: the controller is stopped and the lease is given back"
+    )
+    wait_for(
+        "its standing",
+        lambda: (
+            other.node.query(
+                "SELECT name, standing FROM galera_lease.controllers WHERE lease = %s "
+                "AND standing = 'leader'",
+                group.lease,
+            )
+            == ((other.name, "leader"),)
+        ),
+        5,
+    )
 
 
 def examples():
@@ -285,14 +386,20 @@ def test_man_page_examples_run(group, lab):
     group.lease = "cmon"
     group.add(1)
     group.init()
-    for sql in ("UPDATE galera_lease.lease SET epoch = 42, counter = 1, nonce = '1', holder = 'node1', "
-                "state = 'held' WHERE name = 'cmon'",
-                *("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
-                  f"seen_at) VALUES ('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"
-                  for name in ("node1", "node2")), "CREATE DATABASE IF NOT EXISTS app",
-                "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
-                "INSERT INTO app.job VALUES (7, 0)", "DROP USER IF EXISTS alice@'%', cmon@'%'",
-                "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'"):
+    for sql in (
+        "UPDATE galera_lease.lease SET epoch = 42, counter = 1, nonce = '1', holder = 'node1', "
+        "state = 'held' WHERE name = 'cmon'",
+        *(
+            "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, "
+            f"seen_at) VALUES ('cmon', '{name}', '', 1, 42, UTC_TIMESTAMP(3))"
+            for name in ("node1", "node2")
+        ),
+        "CREATE DATABASE IF NOT EXISTS app",
+        "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
+        "INSERT INTO app.job VALUES (7, 0)",
+        "DROP USER IF EXISTS alice@'%', cmon@'%'",
+        "CREATE OR REPLACE USER dba2@localhost IDENTIFIED BY 'secret'",
+    ):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
     for sql in examples():

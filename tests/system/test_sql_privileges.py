@@ -1,4 +1,5 @@
 """Each SQL role may do what it needs, and nothing else."""
+
 import pymysql
 import pytest
 
@@ -8,14 +9,43 @@ from sql_session import execute, login
 NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
 # Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 MATRIX = [
-    *[(f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
-      for view in ("controllers", "leader", "history", "requests", "alarms", "lease", "lease_and_epoch",
-                   "member", "request", "event", "writer", "schema_version", "schema_code", "cluster",
-                   "flaws", "stops")],
+    *[
+        (f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
+        for view in (
+            "controllers",
+            "leader",
+            "history",
+            "requests",
+            "alarms",
+            "lease",
+            "lease_and_epoch",
+            "member",
+            "request",
+            "event",
+            "writer",
+            "schema_version",
+            "schema_code",
+            "cluster",
+            "flaws",
+            "stops",
+        )
+    ],
     *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
-    *[(f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
-      for table in ("lease", "epoch", "guard", "writer", "member", "request", "schema_version", "cluster",
-                    "leader", "controllers")],
+    *[
+        (f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
+        for table in (
+            "lease",
+            "epoch",
+            "guard",
+            "writer",
+            "member",
+            "request",
+            "schema_version",
+            "cluster",
+            "leader",
+            "controllers",
+        )
+    ],
     ("DELETE FROM galera_lease.event", "sidecar", NO_TABLE),
     ("UPDATE galera_lease.epoch SET epoch = 9", "", NO_TABLE),
     ("UPDATE galera_lease.writer SET epoch = 9", "", NO_TABLE),
@@ -34,10 +64,17 @@ MATRIX = [
     ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", NO_TABLE),
     ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) "
-     "VALUES ('x', 'ack', 1, 'x', NOW())", "", NO_TABLE),
-    ("INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
-     "sidecar", NO_TABLE),
+    (
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) "
+        "VALUES ('x', 'ack', 1, 'x', NOW())",
+        "",
+        NO_TABLE,
+    ),
+    (
+        "INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
+        "sidecar",
+        NO_TABLE,
+    ),
     ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", NO_PROCEDURE),
     ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", NO_PROCEDURE),
@@ -51,8 +88,10 @@ MATRIX = [
     ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
     ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
     ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", NO_PROCEDURE),
-    *[(f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (NO_TABLE, NO_COLUMN))
-      for column in ("stopped_at", "stopped_by", "stop_reason", "retired_at", "retired_by", "reviving")],
+    *[
+        (f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (NO_TABLE, NO_COLUMN))
+        for column in ("stopped_at", "stopped_by", "stop_reason", "retired_at", "retired_by", "reviving")
+    ],
     ("CALL galera_lease.ask('step_down', '{lease}', NULL, NULL, '')", "", NO_PROCEDURE),
     ("CALL galera_lease.guard('{lease}', 7)", "controller", NO_PROCEDURE),
     ("CALL galera_lease.guard_row('{lease}', 7)", "", NO_PROCEDURE),
@@ -74,7 +113,8 @@ MATRIX = [
     ("DROP TABLE galera_lease.guard", "", NO_TABLE),
     ("TRUNCATE TABLE galera_lease.event", "", NO_TABLE),
     ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (NO_TABLE, 1419)),
-    ("CREATE USER x", "", 1227),]
+    ("CREATE USER x", "", 1227),
+]
 
 
 @pytest.mark.deep
@@ -94,8 +134,9 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
                 wrong.append(f"{role}: {sql}: {refused}, not {expected}")
         connection.close()
     assert wrong == []
-    assert execute(held_lease.root,
-                   f"SELECT epoch FROM galera_lease.lease WHERE name = '{held_lease.lease}'") == ((7,),)
+    assert execute(
+        held_lease.root, f"SELECT epoch FROM galera_lease.lease WHERE name = '{held_lease.lease}'"
+    ) == ((7,),)
 
 
 def test_verbs_work_with_operator_role(held_lease):
@@ -112,6 +153,7 @@ def test_verbs_work_with_operator_role(held_lease):
 def test_owner_account_cannot_log_in(held_lease, lab):
     for password in ("", "invalid"):
         with pytest.raises(pymysql.MySQLError) as caught:
-            pymysql.connect(unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner",
-                            password=password)
+            pymysql.connect(
+                unix_socket=str(lab.nodes[0].socket), user="galera_lease_owner", password=password
+            )
         assert caught.value.args[0] in (1045, 1698, 4151)

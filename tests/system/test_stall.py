@@ -1,4 +1,5 @@
 """R15: the same controller runs through a write stall. See test_stall_faults.py and test_stall_start.py."""
+
 import contextlib
 import subprocess
 import time
@@ -38,12 +39,24 @@ def test_controller_survives_short_stall(three, lab):
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("kind, index", [
-    ("apart", 2),
-    pytest.param("alter", 2, marks=[pytest.mark.full, pytest.mark.alone]),
-    *(pytest.param(*case, marks=pytest.mark.full)
-      for case in (("ddl", 1), ("apart", 1), ("flow-control", 1), ("flow-control", 2),
-                   ("huge-transaction", 1), ("huge-transaction", 2)))])
+@pytest.mark.parametrize(
+    "kind, index",
+    [
+        ("apart", 2),
+        pytest.param("alter", 2, marks=[pytest.mark.full, pytest.mark.alone]),
+        *(
+            pytest.param(*case, marks=pytest.mark.full)
+            for case in (
+                ("ddl", 1),
+                ("apart", 1),
+                ("flow-control", 1),
+                ("flow-control", 2),
+                ("huge-transaction", 1),
+                ("huge-transaction", 2),
+            )
+        ),
+    ],
+)
 def test_controller_survives_long_stall(group, lab, kind, index):
     """The stall comes from the leader's node (1), or from a follower's."""
     start_members(group)
@@ -207,9 +220,18 @@ def test_arbitrator_leaves_the_row_unmarked(group, lab):
     start_members(group)
     wait_marked(group)
     node = lab.nodes[2]
-    with running_on(node, "garbd", "--group", "lab", "--address", f"gcomm://{lab.nodes[0].address}:4567",
-                    "--log", group.dir / "garbd.log", "--options",
-                    f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED_TIMEOUTS}"):
+    with running_on(
+        node,
+        "garbd",
+        "--group",
+        "lab",
+        "--address",
+        f"gcomm://{lab.nodes[0].address}:4567",
+        "--log",
+        group.dir / "garbd.log",
+        "--options",
+        f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED_TIMEOUTS}",
+    ):
         wait_for("the arbitrator", lambda: node.cluster_size() == 4, 20)
         wait_for("an unmarked row", lambda: not is_marked(group), 2 * TTL)
         assert_stays_unmarked(group)
@@ -222,14 +244,17 @@ def test_proxy_leaves_the_row_unmarked(group, lab):
     """There are as many endpoints as nodes, but two of them lead to one node."""
     first, second, _ = lab.nodes
     config = group.dir / "haproxy.cfg"
-    config.write_text("listen database\n timeout connect 5s\n timeout client 1h\n timeout server 1h\n"
-                      f" bind 127.0.0.1:3307,127.0.0.1:3308\n server only {second.address}:3306\n")
+    config.write_text(
+        "listen database\n timeout connect 5s\n timeout client 1h\n timeout server 1h\n"
+        f" bind 127.0.0.1:3307,127.0.0.1:3308\n server only {second.address}:3306\n"
+    )
     group.add(1).endpoints = [f"unix:{first.socket}", "127.0.0.1:3307", "127.0.0.1:3308"]
     group.add(3)
     with running_on(first, "haproxy", "-db", "-f", config):
         start_members(group)
         assert_stays_unmarked(group)
-        proxied = second.query("SELECT 1 FROM information_schema.processlist WHERE host LIKE %s",
-                               (f"{first.address}:%",))
+        proxied = second.query(
+            "SELECT 1 FROM information_schema.processlist WHERE host LIKE %s", (f"{first.address}:%",)
+        )
         assert len(proxied) >= 2
         assert_stops_in_a_stall(group)

@@ -1,4 +1,5 @@
 """R15: faults during a write stall. The observer of the `group` fixture rules out an overlap."""
+
 import contextlib
 import os
 import signal
@@ -38,9 +39,13 @@ def pulsing(group, kind=write_stall.Ddl, node=None, more_s=TTL + 2):
 
 @contextlib.contextmanager
 def port_blocked(node, port):
-    sh(*node.inside(), "nft", "add table inet stall; "
-       "add chain inet stall in { type filter hook input priority 0; }; "
-       f"add rule inet stall in tcp dport {port} drop; add rule inet stall in tcp sport {port} drop")
+    sh(
+        *node.inside(),
+        "nft",
+        "add table inet stall; "
+        "add chain inet stall in { type filter hook input priority 0; }; "
+        f"add rule inet stall in tcp dport {port} drop; add rule inet stall in tcp sport {port} drop",
+    )
     try:
         yield
     finally:
@@ -57,8 +62,9 @@ def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("index, kind", [(1, "ddl"), (1, "apart"), (2, "ddl")],
-                         ids=["leader-ddl", "leader-apart", "follower-ddl"])
+@pytest.mark.parametrize(
+    "index, kind", [(1, "ddl"), (1, "apart"), (2, "ddl")], ids=["leader-ddl", "leader-apart", "follower-ddl"]
+)
 def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
     with pulsing(group, write_stall.KINDS[kind]):
         lab.nodes[index - 1].cut()

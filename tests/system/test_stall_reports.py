@@ -1,4 +1,5 @@
 """What the verbs, HTTP and the SQL views report while writes are stalled, or a node is behind."""
+
 import contextlib
 import hashlib
 import json
@@ -45,8 +46,12 @@ def get(member, path):
 
 
 def view_states(member):
-    return [row[0] for row in member.node.query(
-        "SELECT standing FROM galera_lease.controllers WHERE lease = %s", (member.group.lease,))]
+    return [
+        row[0]
+        for row in member.node.query(
+            "SELECT standing FROM galera_lease.controllers WHERE lease = %s", (member.group.lease,)
+        )
+    ]
 
 
 def check(member):
@@ -146,7 +151,7 @@ def test_every_report_names_leader_in_stall(group, kind):
             assert m1.node.address in get(member, "/redirect").headers["Location"]
             assert view_states(member) == ["leader", "unclear", "unclear"]
         time.sleep(max(0, stall.left_s() - 1))
-        assert (m1.log_text()[logged[0]:], m2.log_text()[logged[1]:]) == ("", "")
+        assert (m1.log_text()[logged[0] :], m2.log_text()[logged[1] :]) == ("", "")
     wait_for("the history", lambda: "stall-ended" in m2.cli("history").stdout, 15)
     assert sentence in m2.cli("history").stdout
     wait_for("no stall", lambda: all(m.status()["write_stall"] is None for m in group.members), 5)
@@ -157,8 +162,12 @@ def test_dead_leader_is_not_reported_as_pulsing(group):
     m1, m2, _ = start_protected(group)
 
     def reports():
-        return [m2.cli("list").stdout, m2.cli("status").stdout, get(m2, "/status.json").body,
-                str(m2.node.query("SELECT * FROM galera_lease.write_stalls WHERE lease = %s", group.lease))]
+        return [
+            m2.cli("list").stdout,
+            m2.cli("status").stdout,
+            get(m2, "/status.json").body,
+            str(m2.node.query("SELECT * FROM galera_lease.write_stalls WHERE lease = %s", group.lease)),
+        ]
 
     with write_stall.Ddl(group.lab, 14):
         wait_for("pulses", lambda: all("keeps leading" in text for text in reports()), 6)

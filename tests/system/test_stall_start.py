@@ -1,4 +1,5 @@
 """R15: a controller that migrates its schema at its start, beyond promote_budget and start_timeout."""
+
 import os
 import signal
 
@@ -23,18 +24,28 @@ def migrating(group, lab):
     The health URL fails until both are done. The file `steps` records the progress."""
     write_stall.prepare(lab)
     server, answer = WebhookSink(group.dir, lab.nodes[1]), group.dir / "health"
-    member = group.add(2, promote_budget=f"{BUDGET_S}s", start_timeout=f"{BUDGET_S}s", restarts=1,
-                       health_url=server.url(f"/file{answer}"), health_timeout="300ms")
+    member = group.add(
+        2,
+        promote_budget=f"{BUDGET_S}s",
+        start_timeout=f"{BUDGET_S}s",
+        restarts=1,
+        health_url=server.url(f"/file{answer}"),
+        health_timeout="300ms",
+    )
     member.upgrade, member.steps = member.dir / "upgrade", member.dir / "steps"
     member.steps.touch()
     clients = [f"mariadb --no-defaults --skip-ssl -uroot --socket={node.socket}" for node in lab.nodes[1:]]
-    migrate = write_script(member.dir / "migrate",
-                           f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
-                           f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n")
-    member.hook["promote"] = write_script(member.dir / "promote",
-                                          f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n")
-    member.command = write_script(member.dir / "controller",
-                                  f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n")
+    migrate = write_script(
+        member.dir / "migrate",
+        f"[ -e {member.upgrade} ] || exit 0\necho begin >>{member.steps}\n"
+        f"{write_stall.migration(*clients, MIGRATION_S)}echo end >>{member.steps}\n",
+    )
+    member.hook["promote"] = write_script(
+        member.dir / "promote", f"echo 503 >{answer}\n{migrate} && exec {member.hook['promote']}\n"
+    )
+    member.command = write_script(
+        member.dir / "controller", f"({migrate} && echo 200 >{answer}) &\nexec {member.command}\n"
+    )
     yield member
     server.end()
 
@@ -45,8 +56,11 @@ def assert_migrates(group, member, starts):
 
     wait_for("the first migration", steps, 15)
     epoch = wait_for("the status", lambda: member.role() == "promoting" and member.status()["epoch"], 5)
-    wait_for("the end of the start",
-             lambda: len(steps()) >= 4 or member.role() not in ("promoting", "leader"), 3 * MIGRATION_S)
+    wait_for(
+        "the end of the start",
+        lambda: len(steps()) >= 4 or member.role() not in ("promoting", "leader"),
+        3 * MIGRATION_S,
+    )
     assert steps() == ["begin", "end"] * 2
     wait_for("a good answer", lambda: member.status()["health_url"]["state"] == "healthy", 5)
     assert_undisturbed(group, starts)
@@ -78,12 +92,17 @@ def switchover(leader):
     wait_for("the request", lambda: leader.cli("switchover", "--to", "m2", "--no-wait").returncode == 0, 10)
 
 
-HANDOVERS = {"switchover": switchover, "shutdown": lambda leader: leader.terminate(),
-             "killed-sidecar": lambda leader: leader.kill(), "cut": lambda leader: leader.node.cut()}
+HANDOVERS = {
+    "switchover": switchover,
+    "shutdown": lambda leader: leader.terminate(),
+    "killed-sidecar": lambda leader: leader.kill(),
+    "cut": lambda leader: leader.node.cut(),
+}
 
 
-@pytest.mark.parametrize("cause", [pytest.param(cause, marks=() if cause == "cut" else pytest.mark.full)
-                                   for cause in HANDOVERS])
+@pytest.mark.parametrize(
+    "cause", [pytest.param(cause, marks=() if cause == "cut" else pytest.mark.full) for cause in HANDOVERS]
+)
 def test_migration_completes_on_new_leader(group, migrating, cause):
     migrating.upgrade.touch()
     group.add(1)
@@ -98,8 +117,9 @@ def test_migration_completes_on_new_leader(group, migrating, cause):
 @pytest.mark.full
 def test_promote_budget_resumes_after_stall(group, migrating):
     migrating.upgrade.touch()
-    write_script(migrating.dir / "promote",
-                 f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n")
+    write_script(
+        migrating.dir / "promote", f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n"
+    )
     group.init().start()
     wait_for("the promote", lambda: migrating.role() == "promoting", 10)
     pause_s = MIGRATION_S + 1 + TTL  # the last round covers a ttl

@@ -1,4 +1,5 @@
 """stop, start and a retired lease, with running sidecars (R16). test_stop_sql.py tests the SQL alone."""
+
 import json
 import time
 
@@ -22,8 +23,9 @@ def stop(member):
 
 def call(group, procedure, *arguments):
     places = ", ".join(["%s"] * (1 + len(arguments)))
-    return group.lab.nodes[0].query_retry(f"CALL galera_lease.{procedure}({places})",
-                                          (group.lease, *arguments))
+    return group.lab.nodes[0].query_retry(
+        f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments)
+    )
 
 
 def wait_barred(members, reason):
@@ -41,8 +43,9 @@ def assert_no_claims(group, seconds):
 
 def test_controller_stays_stopped_until_start(group):
     first, second = group.add(1), group.add(2)
-    first.hook["demote"] = hook_script(first, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 1\n'
-                                                        f'exec {first.hook["demote"]} "$@"\n')
+    first.hook["demote"] = hook_script(
+        first, "demote", f'[ "$GALERA_LEASE_REASON" = start ] || sleep 1\nexec {first.hook["demote"]} "$@"\n'
+    )
     group.init()
     start_leader(first)
     start_follower(second)
@@ -58,8 +61,11 @@ def test_controller_stays_stopped_until_start(group):
     assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
     assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
     shown = json.loads(second.cli("list", "--json").stdout)
-    assert (shown["stopped"]["reason"] == REASON_ARGS[1] and shown["stopped"]["confirmed"]
-            and not shown["retired"])
+    assert (
+        shown["stopped"]["reason"] == REASON_ARGS[1]
+        and shown["stopped"]["confirmed"]
+        and not shown["retired"]
+    )
     wait_for("their rows", lambda: second.cli("list").stdout.count("The lease is stopped.") == 2, 10)
     assert "galera-lease start" in second.cli("status").stdout
     assert "WARN  members: the lease is stopped" in second.cli("check").stdout

@@ -1,4 +1,5 @@
 """Which writes the database rejects while a lease is stopped or retired (R16), without sidecars."""
+
 import pytest
 
 from sql_session import SIGNAL, execute, login, signal_text
@@ -10,8 +11,10 @@ WRITES = {
     "resume": "nonce = UNHEX(MD5(UUID())), state = 'held'",
     "bump": "epoch = epoch + 1",
     "release": "nonce = '', state = 'free'",
-    **{f"claim {name}": f"epoch = epoch + 1, nonce = UNHEX(MD5(UUID())), state = 'held', holder = '{name}'"
-       for name in ("m1", "m2")},
+    **{
+        f"claim {name}": f"epoch = epoch + 1, nonce = UNHEX(MD5(UUID())), state = 'held', holder = '{name}'"
+        for name in ("m1", "m2")
+    },
 }
 
 
@@ -29,9 +32,10 @@ class SidecarView:
         return f"CALL galera_lease.{procedure}({', '.join(map(self.db.escape, (self.name, *arguments)))})"
 
     def write(self, kind):
-        got = execute(self.db,
-                      f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} "
-                      f"WHERE name = '{self.name}'")
+        got = execute(
+            self.db,
+            f"UPDATE galera_lease.lease SET counter = counter + 1, {WRITES[kind]} WHERE name = '{self.name}'",
+        )
         assert got in ((), SIGNAL)
         return got == ()
 
@@ -71,13 +75,16 @@ def test_stopped_lease_rejects_claims(sidecar, held_lease):
     assert sidecar.call("retire", "m1") == ((0,),)
     sidecar.call("release_stopped", 7, "its host is off")
     held_lease.init()
-    assert (sidecar.row("state") == ("free",)
-            and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set())
+    assert (
+        sidecar.row("state") == ("free",)
+        and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set()
+    )
     assert sidecar.call("start") == ((1,),) and sidecar.call("start") == ((0,),)
     assert sidecar.accepted_writes() == set(WRITES)
     assert sidecar.rows("what, reason", "event") == [
         ("lease_stopped", "sql_sidecar@localhost: vendor's upgrade"),
-        ("lease_started", "sql_sidecar@localhost")]
+        ("lease_started", "sql_sidecar@localhost"),
+    ]
 
 
 def test_renewal_of_stopped_lease_requests_step_down(sidecar):
@@ -85,9 +92,11 @@ def test_renewal_of_stopped_lease_requests_step_down(sidecar):
     sidecar.call("stop", "upgrade")
     assert sidecar.write("renew") and sidecar.write("renew")
     assert sidecar.rows("action, epoch, why", "request") == [expected]
-    execute(sidecar.db,
-            "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
-            f"WHERE lease = '{sidecar.name}'")
+    execute(
+        sidecar.db,
+        "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
+        f"WHERE lease = '{sidecar.name}'",
+    )
     assert sidecar.write("renew")
     assert sidecar.rows("action, epoch, why", "request") == [expected, expected]
     sidecar.call("start")
@@ -127,9 +136,15 @@ def test_retirement_ends_without_claim(sidecar):
 
 
 def test_bad_arguments_change_nothing(sidecar):
-    for call, message in [(("stop", None), "why?"), (("stop", " "), "why?"), (("stop", "a\nb"), "one line"),
-                          (("stop", "x" * 256), "at most 255"), (("retire", None), "name of a member"),
-                          (("retire", "a b"), "name of a member"), (("revive", ""), "name of a member")]:
+    for call, message in [
+        (("stop", None), "why?"),
+        (("stop", " "), "why?"),
+        (("stop", "a\nb"), "one line"),
+        (("stop", "x" * 256), "at most 255"),
+        (("retire", None), "name of a member"),
+        (("retire", "a b"), "name of a member"),
+        (("revive", ""), "name of a member"),
+    ]:
         assert message in signal_text(sidecar.db, sidecar.call_sql(*call))
     for name in ("NULL", "'nosuch'", "'ü'"):
         assert "no such lease" in signal_text(sidecar.db, f"CALL galera_lease.start({name})")

@@ -1,4 +1,5 @@
 """step-down and switchover when no other member can lead, or one has only just led."""
+
 import time
 
 import pytest
@@ -29,7 +30,8 @@ def test_step_down_without_successor_warns_and_restarts(two_long_ttl, other):
     assert done.returncode == 0 and "m1 leads again with epoch 2" in done.stdout, done
     assert done.stderr.splitlines() == [
         "galera-lease: warning: no other member can lead now, so m1 restarts the controller",
-        *["  m2: Its priority is 0: it never leads."] * (other != "none")]
+        *["  m2: Its priority is 0: it never leads."] * (other != "none"),
+    ]
     wait_for("the next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 5)
     assert two_long_ttl.observer.longest_gap_s() < 4  # half a ttl is 10 s
 
@@ -52,8 +54,9 @@ def test_step_down_finds_new_standby(two_long_ttl):
     leader.options["priority"] = 200
     start_leader(leader)
     standby.start()
-    wait_for("its heartbeat", lambda: published_priority(standby)[0] > 0 and leader.node.causal("SELECT 1"),
-             10)
+    wait_for(
+        "its heartbeat", lambda: published_priority(standby)[0] > 0 and leader.node.causal("SELECT 1"), 10
+    )
     done = leader.cli("step-down")
     assert "m2 leads now" in done.stdout and done.stderr == "", done
 
@@ -67,8 +70,11 @@ def test_immediate_switchover_back_succeeds(group):
     time.sleep(7)
     assert first.cli("switchover", "--to", "m2", "--no-wait").returncode == 0
     reasons = set()
-    wait_for("the second leader",
-             lambda: reasons.add(published_priority(first)[1]) or second.role() == "leader", 10)
+    wait_for(
+        "the second leader",
+        lambda: reasons.add(published_priority(first)[1]) or second.role() == "leader",
+        10,
+    )
     assert not any("database has not answered" in reason for reason in reasons), reasons
     done = first.cli("switchover", "--to", "m1")
     assert done.returncode == 0 and "m1 leads now" in done.stdout, done

@@ -1,5 +1,6 @@
 """TLS to endpoints on other hosts: what is refused, with which message, and that the next endpoint takes
 over."""
+
 import re
 
 import pytest
@@ -19,8 +20,9 @@ def add_remote_member(group, **options):
 
 def endpoint_errors(member, node):
     """(error, text) of all lines about that endpoint."""
-    return re.findall(rf'event=database [^\n]*endpoint={node.address}:3306 error=(\d+) text="([^"]*)"',
-                      member.log_text())
+    return re.findall(
+        rf'event=database [^\n]*endpoint={node.address}:3306 error=(\d+) text="([^"]*)"', member.log_text()
+    )
 
 
 def in_use(member):
@@ -69,10 +71,16 @@ def disable_tls(group, node):
     node.wait_synced()
 
 
-@pytest.mark.parametrize("damage, expected",
-                         [(use_expired_certificate, "expired"), (use_wrong_host, "host"),
-                          (use_unknown_authority, "issuer"), (disable_tls, "the server does not support it")],
-                         ids=["expired", "wrong_host", "unknown_authority", "without_tls"])
+@pytest.mark.parametrize(
+    "damage, expected",
+    [
+        (use_expired_certificate, "expired"),
+        (use_wrong_host, "host"),
+        (use_unknown_authority, "issuer"),
+        (disable_tls, "the server does not support it"),
+    ],
+    ids=["expired", "wrong_host", "unknown_authority", "without_tls"],
+)
 def test_bad_tls_endpoint_is_refused_and_skipped(tls_lab, group, damage, expected):
     bad, good = tls_lab.nodes[1:]
     member = add_remote_member(group)
@@ -89,8 +97,9 @@ def test_bad_tls_endpoint_is_refused_and_skipped(tls_lab, group, damage, expecte
     member.options.pop("controller_endpoint")
     member.write_config()
     alone = member.cli("list", "--timeout", "5s", inside=True)
-    assert (alone.returncode != 0 and bad.address in alone.stderr
-            and expected.lower() in alone.stderr.lower()), alone.stderr
+    assert (
+        alone.returncode != 0 and bad.address in alone.stderr and expected.lower() in alone.stderr.lower()
+    ), alone.stderr
 
 
 @pytest.mark.deep

@@ -1,4 +1,5 @@
 """A sidecar's trace: written to a file, kept in memory for a failed assertion, and replayed."""
+
 import json
 import pathlib
 import re
@@ -14,8 +15,9 @@ from sidecars import BINARY, BUILD, wait_for
 
 
 def replay(binary, *args):
-    done = subprocess.run([str(binary), "replay", *map(str, args)], capture_output=True, text=True,
-                          timeout=60)
+    done = subprocess.run(
+        [str(binary), "replay", *map(str, args)], capture_output=True, text=True, timeout=60
+    )
     return done.returncode, done.stdout, done.stderr
 
 
@@ -46,8 +48,9 @@ def test_failed_assertion_fences_and_dumps_trace(group):
     switch.touch()
     dump = assert_aborted(group, leader)
     code, out, err = replay(BINARY, dump)
-    assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n",
-                                      out), out + err
+    assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n", out), (
+        out + err
+    )
     assert "expression=getrandom" in dump.read_text()
     switch.unlink()
     leader.start()
@@ -79,13 +82,18 @@ def test_invariant_failure_can_be_replayed(group):
     copy_sources(tree)
     source = tree / "sidecar/core/invariant.c"
     before = "    check_acting(l);\n"
-    wrong = ("    lease_assert(l->role != LEASE_LEADER ||\n"
-             "                 l->now.fast_ns < add_ns(l->role_since_fast_ns, 3 * LEASE_NS_PER_S));\n")
+    wrong = (
+        "    lease_assert(l->role != LEASE_LEADER ||\n"
+        "                 l->now.fast_ns < add_ns(l->role_since_fast_ns, 3 * LEASE_NS_PER_S));\n"
+    )
     assert source.read_text().count(before) == 1
     source.write_text(source.read_text().replace(before, wrong + before))
     subprocess.run(["meson", "setup", str(tree / "build"), str(tree)], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run(["ninja", "-C", str(tree / "build"), "sidecar/cli/galera-lease"], check=True,
-                   stdout=subprocess.DEVNULL)
+    subprocess.run(
+        ["ninja", "-C", str(tree / "build"), "sidecar/cli/galera-lease"],
+        check=True,
+        stdout=subprocess.DEVNULL,
+    )
     leader = group.add(1)
     leader.binary = tree / "build/sidecar/cli/galera-lease"
     group.init().start()
@@ -112,10 +120,18 @@ def test_trace_converts_to_scenario(group):
     assert code == 0, err
     path = group.dir / "scenario.txt"
     path.write_text(out)
-    played = subprocess.run([str(BUILD / "tests/scenario/scenario"), "--rewrite", str(path)],
-                            capture_output=True, text=True)
+    played = subprocess.run(
+        [str(BUILD / "tests/scenario/scenario"), "--rewrite", str(path)], capture_output=True, text=True
+    )
     assert played.returncode == 0, played.stderr
-    roles = re.findall("NOTE note=role from=([a-z]+) to=|NOTE note=role from=([a-z]+) role=([a-z]+)",
-                       path.read_text())
-    assert [r[2] for r in roles] == ["follower", "acquiring", "promoting", "leader", "demoting",
-                                     "follower"], roles
+    roles = re.findall(
+        "NOTE note=role from=([a-z]+) to=|NOTE note=role from=([a-z]+) role=([a-z]+)", path.read_text()
+    )
+    assert [r[2] for r in roles] == [
+        "follower",
+        "acquiring",
+        "promoting",
+        "leader",
+        "demoting",
+        "follower",
+    ], roles

@@ -1,4 +1,5 @@
 """R11: a member whose controller cannot start is not elected, reports why, and recovers by itself."""
+
 import subprocess
 import time
 

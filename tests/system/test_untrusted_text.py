@@ -1,4 +1,5 @@
 """Text from the database stays text, wherever it is shown or used."""
+
 import json
 import re
 import subprocess
@@ -15,9 +16,11 @@ pytestmark = pytest.mark.deep
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
 ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
 HOSTILE = "\x9b\u202e" + ASCII
-TEXTS = ("SELECT table_name, column_name, character_maximum_length, character_set_name "
-         "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
-         "AND table_name IN ('lease', 'member', 'request', 'event') AND column_name NOT IN ('lease', 'name')")
+TEXTS = (
+    "SELECT table_name, column_name, character_maximum_length, character_set_name "
+    "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
+    "AND table_name IN ('lease', 'member', 'request', 'event') AND column_name NOT IN ('lease', 'name')"
+)
 
 
 def assert_text(where, text):
@@ -29,22 +32,35 @@ def assert_text(where, text):
 def insert_hostile_rows(group, node):
     """Fills each text column of another member's rows with characters that a cut would split."""
     lease = group.lease
-    node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
-               "seen_at) VALUES (%s, 'm9', '', 1, 1, 80, UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE)", (lease,))
-    node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, outcome, "
-               "finished_at) VALUES (%s, 'hold', 99, '', UTC_TIMESTAMP(3), 'x', 'x', UTC_TIMESTAMP(3))",
-               (lease,))
+    node.query(
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
+        "seen_at) VALUES (%s, 'm9', '', 1, 1, 80, UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE)",
+        (lease,),
+    )
+    node.query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, claimed_by, outcome, "
+        "finished_at) VALUES (%s, 'hold', 99, '', UTC_TIMESTAMP(3), 'x', 'x', UTC_TIMESTAMP(3))",
+        (lease,),
+    )
     for number in range(5):
-        node.query("INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm, number) "
-                   "VALUES (%s, 99, '', '', UTC_TIMESTAMP(3), 1, %s)", (lease, number))
-    rows = {"lease": "name = %s", "member": "lease = %s AND name = 'm9'",
-            "request": "lease = %s AND epoch = 99", "event": "lease = %s AND epoch = 99"}
+        node.query(
+            "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm, number) "
+            "VALUES (%s, 99, '', '', UTC_TIMESTAMP(3), 1, %s)",
+            (lease, number),
+        )
+    rows = {
+        "lease": "name = %s",
+        "member": "lease = %s AND name = 'm9'",
+        "request": "lease = %s AND epoch = 99",
+        "event": "lease = %s AND epoch = 99",
+    }
     for table, column, length, charset in node.query(TEXTS):
         if table != "lease" or charset != "ascii":  # those names decide who leads
             text = (ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
             node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows[table]}", (text, lease))
-    node.query(f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0",
-               (lease,))
+    node.query(
+        f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0", (lease,)
+    )
 
 
 def test_every_output_escapes_database_text(group):
@@ -52,8 +68,11 @@ def test_every_output_escapes_database_text(group):
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
     group.init().start()
     wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
-    m.node.query("INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
-                 "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))", (group.lease, HOSTILE, HOSTILE))
+    m.node.query(
+        "INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
+        "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))",
+        (group.lease, HOSTILE, HOSTILE),
+    )
     wait_for("the next start", lambda: len(m.starts()) == 2, 15)
     insert_hostile_rows(group, m.node)
     try:
@@ -69,8 +88,9 @@ def test_every_output_escapes_database_text(group):
         shown = json.loads(fetch(m, "/status.json").body)
         assert len(shown["alarms"]) == 5
         assert [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
-        subprocess.run(["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True,
-                       check=True)
+        subprocess.run(
+            ["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True, check=True
+        )
         notified = (m.dir / "told").read_bytes().decode()
         assert_text("the notify hook", notified)
         assert "$(id)" in notified
@@ -90,18 +110,23 @@ def test_event_name_cannot_inject_sql(event_schema, tmp_path):
         cursor.execute(f"CREATE EVENT ev.`{quoted}` ON SCHEDULE EVERY 1 DAY DO SELECT 1".encode("gbk"))
     done = run_scheduler_hook(second, "promote", tmp_path)
     assert done.returncode == 0, done.stdout
-    assert second.query("SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
-                        "WHERE EVENT_SCHEMA = 'ev'") == ((name, "ENABLED", "gbk"),)
+    assert second.query(
+        "SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
+        "WHERE EVENT_SCHEMA = 'ev'"
+    ) == ((name, "ENABLED", "gbk"),)
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 
 def test_init_escapes_table_name(group):
     m = group.add(1)
     group.init()
-    for sql in ("CREATE DATABASE odd", "CREATE TABLE odd.`a\x1b[2J` (id INT PRIMARY KEY)",
-                f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
-                f"CALL galera_lease.protect_table('odd', 'a\x1b[2J', '{group.lease}')",
-                "REVOKE TRIGGER ON odd.`a\x1b[2J` FROM galera_lease_owner@localhost"):
+    for sql in (
+        "CREATE DATABASE odd",
+        "CREATE TABLE odd.`a\x1b[2J` (id INT PRIMARY KEY)",
+        f"CALL galera_lease.exempt_writer('root', '{group.lease}')",
+        f"CALL galera_lease.protect_table('odd', 'a\x1b[2J', '{group.lease}')",
+        "REVOKE TRIGGER ON odd.`a\x1b[2J` FROM galera_lease_owner@localhost",
+    ):
         m.node.query(sql)
     try:
         done = m.cli("init")

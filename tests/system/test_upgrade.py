@@ -1,4 +1,5 @@
 """A package manager installs another build while the sidecar runs."""
+
 import os
 import shutil
 import signal

@@ -1,4 +1,5 @@
 """Non-ASCII text keeps its bytes from the command line to the database and to all readers."""
+
 import json
 
 from sidecars import wait_for
@@ -18,7 +19,10 @@ def test_utf8_reason_is_preserved(group):
     assert REASON in leader.cli("list").stdout
     assert json.loads(leader.cli("list", "--json").stdout)["hold"]["reason"].endswith(REASON)
     # The leader's own event has the requester and the reason.
-    events = wait_for("the history", lambda: [e for e in json.loads(leader.cli("history", "--json").stdout)
-                                              if REASON in e["reason"]], 10)
+    events = wait_for(
+        "the history",
+        lambda: [e for e in json.loads(leader.cli("history", "--json").stdout) if REASON in e["reason"]],
+        10,
+    )
     assert events
     assert REASON in leader.cli("history").stdout

@@ -1,5 +1,6 @@
 """Every verb prints valid JSON, has the right exit code, and keeps its time limit, whatever the database
 does."""
+
 import json
 import re
 import signal
@@ -55,8 +56,13 @@ def call(member, verb, *extra):
     """(exit code, answer as JSON or None, stderr, seconds)"""
     started = time.monotonic()
     if VERBS[verb] is None:
-        done = subprocess.run([BINARY, verb, "--json", *extra], stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True, timeout=60)
+        done = subprocess.run(
+            [BINARY, verb, "--json", *extra],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=60,
+        )
     else:
         done = member.cli(verb, "--json", *VERBS[verb], *extra, timeout=60)
     took = time.monotonic() - started
@@ -78,8 +84,12 @@ def test_every_verb_answers_in_json(three):
     code, answer, stderr, _ = call(leader, "init", "--socket", str(leader.node.socket))
     assert code == OK and answer["lease"] == three.lease, stderr
     code, answer, stderr, _ = call(other, "hold")
-    assert (code == OK and answer["done"] and answer["member"] == leader.name
-            and answer["outcome"].startswith("done")), stderr
+    assert (
+        code == OK
+        and answer["done"]
+        and answer["member"] == leader.name
+        and answer["outcome"].startswith("done")
+    ), stderr
     code, answer, stderr, _ = call(other, "unhold")
     assert code == OK and answer["done"], stderr
     code, answer, stderr, _ = call(other, "unhold")
@@ -121,9 +131,14 @@ def test_every_verb_fails_quickly_without_quorum(group):
         wait_for("the loss of quorum", lambda: not any(n.synced() for n in group.lab.nodes), 30)
         for verb in database_verbs():
             extra = ["--socket", str(member.node.socket)] if verb == "init" else []
-            assert_fails_quickly(member, verb, 5, UNREACHABLE,
-                                 "has no quorum: nobody can lead until the quorum is back" if verb != "init"
-                                 else "", *extra)
+            assert_fails_quickly(
+                member,
+                verb,
+                5,
+                UNREACHABLE,
+                "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "",
+                *extra,
+            )
     finally:
         for node in group.lab.nodes:
             node.heal()
@@ -159,11 +174,20 @@ def test_timeout_leaves_request_write_uncertain(three):
     member = next(m for m in three.members if m is not three.leader())
     with member.node.connect() as lock, lock.cursor() as cursor:
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
-        client = subprocess.Popen([BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
-                                  stderr=subprocess.PIPE, text=True)
-        wait_for("its call", lambda: member.node.query("SELECT id FROM information_schema.processlist "
-                                                       "WHERE state LIKE 'Waiting for%' AND info LIKE "
-                                                       "'INSERT INTO galera_lease.request%'"), 3)
+        client = subprocess.Popen(
+            [BINARY, "step-down", "--config", member.config, "--timeout", "5s"],
+            stderr=subprocess.PIPE,
+            text=True,
+        )
+        wait_for(
+            "its call",
+            lambda: member.node.query(
+                "SELECT id FROM information_schema.processlist "
+                "WHERE state LIKE 'Waiting for%' AND info LIKE "
+                "'INSERT INTO galera_lease.request%'"
+            ),
+            3,
+        )
         member.node.signal(signal.SIGSTOP)
         _, stderr = client.communicate(timeout=10)
         member.node.signal(signal.SIGCONT)
@@ -178,17 +202,27 @@ def test_request_survives_death_of_its_node(group, endpoints):
     request continues."""
     leader, other = group.add(1), group.add(2)
     leader.hook["demote"] = hook_script(
-        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n"
+    )
     other.endpoints = [f"unix:{m.node.socket}" for m in (other, leader)][:endpoints]
     group.init()
     leader.start()
     group.wait_leader(15)
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    client = subprocess.Popen([BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s "
-                                                    "AND claimed_by <> ''", group.lease), 5)
+    client = subprocess.Popen(
+        [BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+    wait_for(
+        "its claim",
+        lambda: leader.node.query(
+            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease
+        ),
+        5,
+    )
     other.node.kill()
     out, stderr = client.communicate(timeout=20)
     if endpoints == 2:
@@ -203,16 +237,26 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
     leader, asked = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
     leader.hook["demote"] = hook_script(
-        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n")
+        leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n"
+    )
     asked.endpoints = [f"unix:{n.socket}" for n in (asked.node, leader.node)]
     group.init()
     asked.write_config()
     leader.start()
     group.wait_leader(15)
-    client = subprocess.Popen([BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    wait_for("its claim", lambda: leader.node.query("SELECT 1 FROM galera_lease.request WHERE lease = %s "
-                                                    "AND claimed_by <> ''", group.lease), 5)
+    client = subprocess.Popen(
+        [BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    )
+    wait_for(
+        "its claim",
+        lambda: leader.node.query(
+            "SELECT 1 FROM galera_lease.request WHERE lease = %s AND claimed_by <> ''", group.lease
+        ),
+        5,
+    )
     asked.node.signal(signal.SIGSTOP)
     try:
         out, stderr = client.communicate(timeout=30)
@@ -222,6 +266,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
 
 
 # ---- release on a lagging node
+
 
 @pytest.mark.parametrize("catches_up", [True, False])
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
@@ -240,9 +285,22 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     try:
         with applier_held(lab, 2):
             wait_for("its silence there", lambda: "Was leader" in other.cli("list", "--long").stdout, 15)
-            client = subprocess.Popen([BINARY, "release", "--i-stopped-it", "--reason", "it looks gone",
-                                       "--config", other.config, "--timeout", "20s" if catches_up else "3s"],
-                                      stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            client = subprocess.Popen(
+                [
+                    BINARY,
+                    "release",
+                    "--i-stopped-it",
+                    "--reason",
+                    "it looks gone",
+                    "--config",
+                    other.config,
+                    "--timeout",
+                    "20s" if catches_up else "3s",
+                ],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+            )
             if catches_up:
                 time.sleep(2.5)  # longer than the lease is watched
                 assert client.poll() is None
@@ -252,10 +310,12 @@ def test_release_refuses_on_lagging_node(group, lab, catches_up):
     finally:
         other.node.set_provider("gcs.fc_limit=16")
     assert client.returncode == FAILED, (out, stderr)
-    assert ("its sidecar is alive" if catches_up
-            else "it is unknown whether the leader is alive") in stderr, (out, stderr)
-    assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s",
-                             group.lease) == ((0,),)
+    assert (
+        "its sidecar is alive" if catches_up else "it is unknown whether the leader is alive"
+    ) in stderr, (out, stderr)
+    assert other.node.causal("SELECT COUNT(*) FROM galera_lease.request WHERE lease = %s", group.lease) == (
+        (0,),
+    )
     time.sleep(1)
     assert leader.role() == "leader" and [span[2] for span in group.observer.spans()] == [1]
 
@@ -274,8 +334,10 @@ def test_status_gives_reason_for_not_leading(group):
     """status gives one sentence, in every role that lasts long enough to query."""
     one = group.add(1, promote_budget="10s")
     hook = one.dir / "slow"
-    hook.write_text('#!/bin/sh\nwhile [ -e "$GALERA_LEASE_STATEDIR/slow" ]; do sleep 0.05; done\n'
-                    f'exec {one.hook["promote"]}\n')
+    hook.write_text(
+        '#!/bin/sh\nwhile [ -e "$GALERA_LEASE_STATEDIR/slow" ]; do sleep 0.05; done\n'
+        f"exec {one.hook['promote']}\n"
+    )
     hook.chmod(0o755)
     one.hook = one.hook | {"promote": str(hook), "demote": str(hook)}
     slow = one.state / "slow"
@@ -293,25 +355,35 @@ def test_status_gives_reason_for_not_leading(group):
     booting = wait_for("its boot", lambda: asked(one, "boot"), 5)
     assert booting["why_not_leader"] == "It is making sure that its controller is stopped."
     slow.unlink()
-    wait_for("the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"),
-             10)
+    wait_for(
+        "the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10
+    )
     group.wait_leader(15)
     assert asked(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    wait_for("its reason",
-             lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5)
+    wait_for(
+        "its reason", lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5
+    )
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
     assert line and line[1] == NOT_LEADER_REASONS["follower"]
     slow.touch()
     one.cli("step-down", "--no-wait")
-    assert wait_for("demoting", lambda: asked(one, "demoting"),
-                    5)["why_not_leader"] == NOT_LEADER_REASONS["demoting"]
+    assert (
+        wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"]
+        == NOT_LEADER_REASONS["demoting"]
+    )
     slow.unlink()
     # if the hook has exceeded its budget, the guardian stops the controller
     group.wait_leader(30, other_than=one)
-    wait_for("its back-off", lambda: "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
-             or (asked(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"], 10)
+    wait_for(
+        "its back-off",
+        lambda: (
+            "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
+            or (asked(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"]
+        ),
+        10,
+    )
     # Without a sidecar, status reads the database.
     other.signal(signal.SIGKILL)
     other.process.wait()
@@ -321,16 +393,20 @@ def test_status_gives_reason_for_not_leading(group):
 
 # ---- many former members
 
+
 def test_old_member_rows_do_not_hide_live_members(group):
     """Member rows are kept. Rows of departed hosts must not hide live members from the list or from each
     other."""
     for index in (1, 2):
         group.add(index)
     group.init()
-    group.members[0].node.query("INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, "
-                                "epoch_seen, role, seen_at) SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
-                                "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL "
-                                "1 DAY FROM galera_lease.seq_1_to_200", (group.lease,))
+    group.members[0].node.query(
+        "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, "
+        "epoch_seen, role, seen_at) SELECT %s, CONCAT('gone', LPAD(seq, 3, '0')), "
+        "'0', 1, 0, IF(seq %% 2, 'ended', 'follower'), UTC_TIMESTAMP(3) - INTERVAL "
+        "1 DAY FROM galera_lease.seq_1_to_200",
+        (group.lease,),
+    )
     group.start()
     leader = group.wait_leader(20)
     other = next(m for m in group.members if m is not leader)
@@ -345,6 +421,7 @@ def test_old_member_rows_do_not_hide_live_members(group):
 
 
 # ---- list --watch
+
 
 @pytest.mark.deep
 def test_watch_continues_after_endpoint_loss(three):
@@ -361,7 +438,8 @@ def test_watch_continues_after_endpoint_loss(three):
         stdout=out,
         stderr=subprocess.STDOUT,
         # a background job ignores SIGINT
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+    )
 
     def blocks():
         out.seek(0)
@@ -373,8 +451,9 @@ def test_watch_continues_after_endpoint_loss(three):
         count = len(blocks())
         wait_for("three more", lambda: len(blocks()) > count + 3, 20)
         last = blocks()[-2]
-        assert re.match(rf"{re.escape(three.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ",
-                        last), last
+        assert re.match(
+            rf"{re.escape(three.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ", last
+        ), last
         assert "Total: 3 controller(s)" in last and "\033" not in last
         watch.send_signal(signal.SIGINT)
         assert watch.wait(5) == -signal.SIGINT
@@ -385,10 +464,18 @@ def test_watch_continues_after_endpoint_loss(three):
 
 def test_watch_redraws_on_terminal(three):
     wait_for("three rows", lambda: "Total: 3 controller(s)" in three.members[0].cli("list").stdout, 5)
-    done = subprocess.run(["script", "-qec",
-                           f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config "
-                           f"{three.members[0].config}", "/dev/null"],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=20)
+    done = subprocess.run(
+        [
+            "script",
+            "-qec",
+            f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config {three.members[0].config}",
+            "/dev/null",
+        ],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        text=True,
+        timeout=20,
+    )
     screens = done.stdout.split("\033[H\033[J")
     assert screens[0].strip() == "" and len(screens) > 2
     assert all("Total: 3 controller(s)" in s for s in screens[1:-1])

@@ -1,4 +1,5 @@
 """Webhooks from a real sidecar to a real HTTP server: content, retries, and no effect on the lease."""
+
 import hashlib
 import hmac
 import json
@@ -24,7 +25,8 @@ def sinks():
 def hook(url, **extra):
     settings = " ".join(
         f"{k} = {json.dumps(v) if not isinstance(v, tuple) else '(' + ', '.join(map(json.dumps, v)) + ')'};"
-        for k, v in ({"url": url} | extra).items())
+        for k, v in ({"url": url} | extra).items()
+    )
     return "{ " + settings + " }"
 
 
@@ -49,9 +51,11 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
     secret = group.dir / "secret"
     secret.write_text("geheim and long\n")
     secret.chmod(0o600)
-    m.options["webhooks"] = webhooks(hook(sink.url("/ok/all"), secret_file=str(secret)),
-                                     hook(sink.url("/ok/alarms"), events=("alarm",)),
-                                     hook(sink.url("/ok/named"), events=("acquired", "released")))
+    m.options["webhooks"] = webhooks(
+        hook(sink.url("/ok/all"), secret_file=str(secret)),
+        hook(sink.url("/ok/alarms"), events=("alarm",)),
+        hook(sink.url("/ok/named"), events=("acquired", "released")),
+    )
     group.init().start()
     group.wait_leader(15)
     wait_for("the notice", lambda: any(b["role"] == "leader" for b in bodies(sink, "/ok/all")), 5)
@@ -68,8 +72,17 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
     at = time.mktime(time.strptime(leading.pop("at")[:19], "%Y-%m-%dT%H:%M:%S")) - time.timezone
     assert abs(now - at) < 60
     leading.pop("number")
-    assert leading == {"version": 1, "lease": group.lease, "member": "m1", "event": "role",
-                       "from": "promoting", "role": "leader", "reason": "free", "epoch": 1, "alarm": False}
+    assert leading == {
+        "version": 1,
+        "lease": group.lease,
+        "member": "m1",
+        "event": "role",
+        "from": "promoting",
+        "role": "leader",
+        "reason": "free",
+        "epoch": 1,
+        "alarm": False,
+    }
     wait_for("the named one", lambda: [b["event"] for b in bodies(sink, "/ok/named")] == ["acquired"], 5)
     # The secret may change while the sidecar runs. Without a usable one, nothing is sent unsigned.
     secret.write_text("another\n")
@@ -92,10 +105,20 @@ def test_alarms_arrive(group, sinks):
     assert group.wait_leader(15) is m
     # a booting member would stop the rogue silently
     wait_for("a follower", lambda: other.role() == "follower", 10)
-    rogue = subprocess.Popen(["sleep", "60"], env=os.environ | {
-        "GALERA_LEASE_CONTROLLER": "1", "GALERA_LEASE_NAME": group.lease, "GALERA_LEASE_MEMBER": other.name})
-    wait_for("the alarm", lambda: [(b["event"], b["alarm"], b["number"])
-                                   for b in bodies(sink, "/ok")] == [("rogue", True, 1)], 10)
+    rogue = subprocess.Popen(
+        ["sleep", "60"],
+        env=os.environ
+        | {
+            "GALERA_LEASE_CONTROLLER": "1",
+            "GALERA_LEASE_NAME": group.lease,
+            "GALERA_LEASE_MEMBER": other.name,
+        },
+    )
+    wait_for(
+        "the alarm",
+        lambda: [(b["event"], b["alarm"], b["number"]) for b in bodies(sink, "/ok")] == [("rogue", True, 1)],
+        10,
+    )
     rogue.wait(10)
 
 
@@ -111,19 +134,30 @@ def test_only_temporary_failures_are_retried(group, sinks):
     sinks.extend((sink, tls_sink))
     one_event = {"events": ("acquired",)}  # one notice each
     m.options["webhooks"] = webhooks(
-        hook(sink.url("/flaky/503/2"), **one_event), hook(sink.url("/flaky/429/1"), **one_event),
+        hook(sink.url("/flaky/503/2"), **one_event),
+        hook(sink.url("/flaky/429/1"), **one_event),
         hook(sink.url("/status/410"), **one_event),
-        hook("http://127.0.0.1:1/", tries=2, **one_event), hook(sink.url("/redirect"), **one_event),
+        hook("http://127.0.0.1:1/", tries=2, **one_event),
+        hook(sink.url("/redirect"), **one_event),
         hook(tls_sink.url("/ok"), ca_file=str(authority.certificate), **one_event),
         hook(tls_sink.url("/ok/stranger"), ca_file=str(other_ca.certificate), tries=1, **one_event),
-        hook(sink.url("/hang"), timeout="60s"))
+        hook(sink.url("/hang"), timeout="60s"),
+    )
     group.init().start()
     group.wait_leader(15)
     wait_for("all outcomes", lambda: all(counts(m, n).get("waiting") == 0 for n in range(1, 8)), 20)
-    outcome = {n: (counts(m, n)["delivered"], counts(m, n)["failed"], counts(m, n)["retries"])
-               for n in range(1, 8)}
-    assert outcome == {1: (1, 0, 2), 2: (1, 0, 1), 3: (0, 1, 0), 4: (0, 1, 1), 5: (0, 1, 0), 6: (1, 0, 0),
-                       7: (0, 1, 0)}
+    outcome = {
+        n: (counts(m, n)["delivered"], counts(m, n)["failed"], counts(m, n)["retries"]) for n in range(1, 8)
+    }
+    assert outcome == {
+        1: (1, 0, 2),
+        2: (1, 0, 1),
+        3: (0, 1, 0),
+        4: (0, 1, 1),
+        5: (0, 1, 0),
+        6: (1, 0, 0),
+        7: (0, 1, 0),
+    }
     assert len({r["body"] for r in sink.requests("/flaky/503/2")}) == 1  # the same notice, each time
     at = [r["at"] for r in sink.requests("/flaky/503/2")]
     assert at[1] - at[0] > 0.9 and at[2] - at[1] > 1.9  # pauses that double
@@ -132,11 +166,13 @@ def test_only_temporary_failures_are_retried(group, sinks):
     assert not sink.requests("/ok")
     assert "certificate" in counts(m, 7)["error"] and not tls_sink.requests("/ok/stranger")
     stuck = counts(m, 8)
-    assert (stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3
-            and len(sink.requests("/hang")) == 1)
+    assert (
+        stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3 and len(sink.requests("/hang")) == 1
+    )
     assert group.leader() is m and m.status()["loop_stall_own_max_us"] < 300_000
-    assert ("webhook3:   0 delivered, 1 failed, 0 dropped, 0 waiting: it answered 410"
-            in m.cli("status").stdout)
+    assert (
+        "webhook3:   0 delivered, 1 failed, 0 dropped, 0 waiting: it answered 410" in m.cli("status").stdout
+    )
     assert m.log_text().count("event=notice-lost") == 4
     start = time.monotonic()
     assert m.terminate() == 0  # the sidecar does not wait for the hanging receiver

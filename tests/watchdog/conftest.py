@@ -1,11 +1,13 @@
 """The system suite's cluster with one member. The leader runs in a guest with a watchdog."""
+
 import importlib.util
 import pathlib
 
 import pytest
 
-_spec = importlib.util.spec_from_file_location("system_conftest",
-                                               pathlib.Path(__file__).parents[1] / "system/conftest.py")
+_spec = importlib.util.spec_from_file_location(
+    "system_conftest", pathlib.Path(__file__).parents[1] / "system/conftest.py"
+)
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
 lab, group, pytest_runtest_makereport = _module.lab, _module.group, _module.pytest_runtest_makereport

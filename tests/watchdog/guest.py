@@ -2,6 +2,7 @@
 
 It runs from memory: Debian's kernel, busybox, and the programs under test with this host's libraries. It uses
 the network of a lab node, and reaches the database by its address. Its serial console is a root shell."""
+
 import fcntl
 import hashlib
 import json
@@ -22,8 +23,10 @@ DEVICES = {
     "i6300esb": (("-device", "i6300esb"), ("i6300esb",)),
     "iTCO_wdt": (Q35, ("lpc_ich", "iTCO_vendor_support", "intel_pmc_bxt", "iTCO_wdt")),
     "wdat_wdt": ((*Q35, "-acpitable", "sig=WDAT,data=wdat"), ("wdat_wdt",)),
-    "ipmi_watchdog": (("-device", "ipmi-bmc-sim,id=bmc", "-device", "isa-ipmi-kcs,bmc=bmc"),
-                      ("ipmi_msghandler", "ipmi_si", "ipmi_watchdog")),
+    "ipmi_watchdog": (
+        ("-device", "ipmi-bmc-sim,id=bmc", "-device", "isa-ipmi-kcs,bmc=bmc"),
+        ("ipmi_msghandler", "ipmi_si", "ipmi_watchdog"),
+    ),
 }
 MODULES = (*BASE_MODULES, "softdog", *(module for _, modules in DEVICES.values() for module in modules))
 KERNEL = BUILD / f"guest-kernel-{hashlib.sha256(' '.join(MODULES).encode()).hexdigest()[:8]}"
@@ -59,8 +62,9 @@ def _fetch():
     new = KERNEL.with_name(f"{KERNEL.name}.{os.getpid()}")
     shutil.rmtree(new, ignore_errors=True)
     new.mkdir(parents=True)
-    output = subprocess.run(["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True,
-                            text=True).stdout
+    output = subprocess.run(
+        ["apt-cache", "depends", "linux-image-amd64"], check=True, capture_output=True, text=True
+    ).stdout
     package = re.search(r"Depends: (linux-image-\S+)", output).group(1)
     subprocess.run(["apt-get", "download", "-q", package], check=True, cwd=new, capture_output=True)
     deb = next(new.glob("*.deb"))
@@ -82,24 +86,32 @@ def pack_initrd(directory):
     """Packs DIRECTORY as the guest's root. It is not compressed, because the guest would need seconds to
     unpack it."""
     names = subprocess.run(["find", ".", "-print0"], cwd=directory, check=True, capture_output=True).stdout
-    return subprocess.run(["cpio", "--null", "--create", "--format=newc", "--quiet"], cwd=directory,
-                          input=names, check=True, capture_output=True).stdout
+    return subprocess.run(
+        ["cpio", "--null", "--create", "--format=newc", "--quiet"],
+        cwd=directory,
+        input=names,
+        check=True,
+        capture_output=True,
+    ).stdout
 
 
 def wdat_table() -> bytes:
     """The body of an ACPI table that describes the TCO timer of q35, with its ticks of 600 ms."""
+
     def register(space: int, size: int, address: int) -> bytes:
         return struct.pack("<BBBBQ", space, 4 << size, 0, size, address)
 
     reload, control, timer = (register(1, 2, port) for port in (0x660, 0x668, 0x672))
     halt, write, write_time, preserve = 0x800, 2, 3, 0x80
-    actions = [(1, write, reload, 1, 0x3ff),  # feed
-               (6, write_time | preserve, timer, 0, 0x3ff),  # set the time-out
-               (9, write | preserve, control, 0, halt),  # start
-               (9, write, reload, 1, 0x3ff),
-               (11, write | preserve, control, halt, halt),  # stop
-               (17, write | preserve, register(0, 3, 0xfed1f410), 0, 0x20)]  # clear NO_REBOOT
-    head = struct.pack("<IHBBB3xIIIB3xI", 32, 0xff, 0xff, 0xff, 0xff, 600, 0x3ff, 4, 0x81, len(actions))
+    actions = [
+        (1, write, reload, 1, 0x3FF),  # feed
+        (6, write_time | preserve, timer, 0, 0x3FF),  # set the time-out
+        (9, write | preserve, control, 0, halt),  # start
+        (9, write, reload, 1, 0x3FF),
+        (11, write | preserve, control, halt, halt),  # stop
+        (17, write | preserve, register(0, 3, 0xFED1F410), 0, 0x20),
+    ]  # clear NO_REBOOT
+    head = struct.pack("<IHBBB3xIIIB3xI", 32, 0xFF, 0xFF, 0xFF, 0xFF, 600, 0x3FF, 4, 0x81, len(actions))
     return head + b"".join(struct.pack("<BB2x12sII", *action) for action in actions)
 
 
@@ -154,16 +166,44 @@ class Guest:
             (self.dir / f"qmp.{end}").unlink(missing_ok=True)
             os.mkfifo(self.dir / f"qmp.{end}")
         self.process = subprocess.Popen(
-            [*self.node.inside(), "qemu-system-x86_64", "-accel", "tcg", "-m", "512", "-display", "none",
-             "-serial", "stdio", "-nic", "user,model=e1000", *options, "-action", "watchdog=reset",
-             "-no-reboot", "-kernel", str(KERNEL / "vmlinuz"), "-initrd", str(self.dir / "initrd"),
-             "-append", "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
-             "-chardev", f"pipe,id=qmp,path={self.dir}/qmp", "-mon", "chardev=qmp,mode=control"],
-            cwd=self.dir, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            [
+                *self.node.inside(),
+                "qemu-system-x86_64",
+                "-accel",
+                "tcg",
+                "-m",
+                "512",
+                "-display",
+                "none",
+                "-serial",
+                "stdio",
+                "-nic",
+                "user,model=e1000",
+                *options,
+                "-action",
+                "watchdog=reset",
+                "-no-reboot",
+                "-kernel",
+                str(KERNEL / "vmlinuz"),
+                "-initrd",
+                str(self.dir / "initrd"),
+                "-append",
+                "console=ttyS0 quiet panic=-1 cryptomgr.notests no_timer_check",
+                "-chardev",
+                f"pipe,id=qmp,path={self.dir}/qmp",
+                "-mon",
+                "chardev=qmp,mode=control",
+            ],
+            cwd=self.dir,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         threading.Thread(target=self._listen, daemon=True).start()
         threading.Thread(target=self._note_events, daemon=True).start()
-        wait_for("the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None,
-                 60)
+        wait_for(
+            "the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None, 60
+        )
         self.run("true")
 
     def _listen(self):

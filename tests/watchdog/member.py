@@ -1,4 +1,5 @@
 """A sidecar in the guest, and assertions about its watchdog."""
+
 import json
 import time
 
@@ -7,9 +8,13 @@ from sidecars import wait_for
 TTL_S = 12
 # Under emulation a hook needs many times as long as on a host.
 BUDGETS = {"renew": "500ms", "demote_budget": "3s", "kill_budget": "3s", "check_budget": "1500ms"}
-FAULTS = {"missing": "there is no watchdog there", "nowayout": "(nowayout)",
-          "busy": "another program uses it", "too-slow": "too long for margin",
-          "undescribed": "the time of its reset is unknown"}
+FAULTS = {
+    "missing": "there is no watchdog there",
+    "nowayout": "(nowayout)",
+    "busy": "another program uses it",
+    "too-slow": "too long for margin",
+    "undescribed": "the time of its reset is unknown",
+}
 
 
 class Member:
@@ -18,11 +23,22 @@ class Member:
     def __init__(self, group, guest, watchdog, lease, port):
         self.guest, self.port, self.required = guest, port, watchdog == "required"
         self.dir = f"/{watchdog}"
-        settings = {"name": lease, "member": "guest", "user": "sidecar", "password_file": "/etc/password",
-                    "tls": False, "ttl": f"{TTL_S}s", "state_dir": f"{self.dir}/state",
-                    "run_dir": f"{self.dir}/run", "libexec_dir": "/opt", "restarts": 3, "stop_timeout": "10s",
-                    "controller_command": f"/opt/ticker /data/{watchdog}", "watchdog": watchdog,
-                    "http_listen": f"127.0.0.1:{port}"} | BUDGETS
+        settings = {
+            "name": lease,
+            "member": "guest",
+            "user": "sidecar",
+            "password_file": "/etc/password",
+            "tls": False,
+            "ttl": f"{TTL_S}s",
+            "state_dir": f"{self.dir}/state",
+            "run_dir": f"{self.dir}/run",
+            "libexec_dir": "/opt",
+            "restarts": 3,
+            "stop_timeout": "10s",
+            "controller_command": f"/opt/ticker /data/{watchdog}",
+            "watchdog": watchdog,
+            "http_listen": f"127.0.0.1:{port}",
+        } | BUDGETS
         lines = [f"{name} = {json.dumps(value)};" for name, value in settings.items()]
         guest.write("/etc/password", "secret\n", 0o600)
         lines.append(f'endpoints = ("{group.lab.nodes[0].address}:3306");')
@@ -49,7 +65,7 @@ class Member:
     def status(self):
         """Empty until the current process has written its status."""
         text = self.guest.run(f"cat {self.dir}/run/status.json 2>/dev/null")
-        output = json.loads(text[text.index("{"):text.rindex("}") + 1]) if "{" in text else {}
+        output = json.loads(text[text.index("{") : text.rindex("}") + 1]) if "{" in text else {}
         return output if output.get("pid") == self.pid else {}
 
     def wait_status(self, what, condition):
@@ -57,14 +73,17 @@ class Member:
             time.sleep(0.2)  # the guest has one slow CPU
             output = self.status()
             return output and condition(output) and output
+
         try:
             return wait_for(what, poll, 30)
         except TimeoutError as error:
             raise AssertionError(f"{error}\n{self.log()}") from None
 
     def wait_leader(self, armed=True):
-        return self.wait_status("a leader", lambda s: s["role"] == "leader" and not s["starting"]
-                                and s["watchdog"]["armed"] == armed)
+        return self.wait_status(
+            "a leader",
+            lambda s: s["role"] == "leader" and not s["starting"] and s["watchdog"]["armed"] == armed,
+        )
 
     def signal_both(self, name):
         """Freezes both processes first, so that neither reacts to the other's death."""

@@ -1,5 +1,6 @@
 """Real drivers that are unsuitable. The member reports that before an election, and its advice leads to a
 timely reset. unit/test_watchdog.c covers drivers that no emulator has."""
+
 import re
 
 import pytest
@@ -26,8 +27,9 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
     """Returns margin and ttl, in seconds."""
     found = re.search(r'margin = "(\d+)ms" and ttl = "(\d+)s"', advice)
     assert found, advice
-    member.guest.run(f"sed -i '/^ttl/d' {member.dir}/conf; "
-                     f"echo '{found[0].replace(' and', ';')};' >>{member.dir}/conf")
+    member.guest.run(
+        f"sed -i '/^ttl/d' {member.dir}/conf; echo '{found[0].replace(' and', ';')};' >>{member.dir}/conf"
+    )
     assert "watchdog" not in member.cli(CHECK_CONFIG) and member.exit_code() == 0
     member.start().wait_leader()
     return int(found[1]) / 1000, int(found[2])

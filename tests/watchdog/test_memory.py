@@ -1,4 +1,5 @@
 """The OOM killer. Only a guest lets a test lower a score, and run out of memory."""
+
 import pytest
 from member import TTL_S, Member
 
@@ -22,6 +23,7 @@ def test_only_fencing_processes_are_oom_protected(group, guest):
 
     def scores(*pids):
         return guest.run(f"for p in {' '.join(map(str, pids))}; do cat /proc/$p/oom_score_adj; done").split()
+
     assert scores(member.pid, status["guardian_pid"], "$(pidof galera-lease-launch)") == ["-999"] * 4
     assert scores("$(pidof ticker)", "$(pidof galera-lease-http)") == ["0", "0"]
     # The kernel picks the largest process that is not protected. By size alone that would be the sidecar.

@@ -2,6 +2,7 @@
 
 QEMU reports the time of the reset, and the database the time of the last renewal. A boot takes seconds, so
 one guest runs several cases. unit/test_watchdog.c covers unusual drivers."""
+
 import time
 
 import pytest
@@ -19,17 +20,24 @@ def test_orderly_exit_never_resets(member, guest):
     # A new guardian, a reload that cannot switch it off, and a hold that outlasts the ttl.
     guest.run(f"kill -9 {first['guardian_pid']}")
     guest.run(f"cp {member.dir}/conf /conf; sed -i '/^watchdog/d' {member.dir}/conf; kill -HUP {member.pid}")
-    member.wait_status("the reload", lambda s: s["reload"] != first["reload"]
-                       and s["guardian_pid"] not in (0, first["guardian_pid"]))
+    member.wait_status(
+        "the reload",
+        lambda s: s["reload"] != first["reload"] and s["guardian_pid"] not in (0, first["guardian_pid"]),
+    )
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
-    member.wait_status("a long time-out",
-                       lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S)
-    guest.run(f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; "
-              f"ip route del {guest.node.address}", 30)
+    member.wait_status(
+        "a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S
+    )
+    guest.run(
+        f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; "
+        f"ip route del {guest.node.address}",
+        30,
+    )
     member.cli("unhold")
-    member.wait_status("a short time-out",
-                       lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S)
+    member.wait_status(
+        "a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S
+    )
     assert member.wait_leader()["epoch"] == first["epoch"] and device(guest) == "active"
 
     # An upgrade: the files are replaced, then the service is restarted.
@@ -116,6 +124,8 @@ def test_host_resets_unless_orphan_confirms_stop(member, guest, group):
     member.start().wait_leader()
 
     # Without a record of the controller, it confirms nothing.
-    guest.type(f"{member.signal_both('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
-               + orphan.replace(f"{member.dir}/run", "/only"))
+    guest.type(
+        f"{member.signal_both('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
+        + orphan.replace(f"{member.dir}/run", "/only")
+    )
     assert_reset_before_the_deadline(guest, group)
