@@ -37,7 +37,9 @@ def build(directory, version):
         "DEBIAN/postinst": POSTINST,
         "usr/share/cmon/version": f"{version}\n",
         **{
-            f"usr/lib/systemd/system/{name}.service": f"[Service]\n{lines}\nRestart=always\n[Install]\nWantedBy=multi-user.target\n"
+            f"usr/lib/systemd/system/{name}.service": (
+                f"[Service]\n{lines}\nRestart=always\n[Install]\nWantedBy=multi-user.target\n"
+            )
             for name, lines in SERVICES.items()
         },
     }

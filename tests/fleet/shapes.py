@@ -149,7 +149,9 @@ def container(name):
 
 
 BUS_FILES = {
-    "/etc/dbus-1/system.d/vendor.conf": '<busconfig><policy user="root"><allow own="test.Vendor"/></policy></busconfig>\n',
+    "/etc/dbus-1/system.d/vendor.conf": (
+        '<busconfig><policy user="root"><allow own="test.Vendor"/></policy></busconfig>\n'
+    ),
     "/usr/local/sbin/own-name": """#!/usr/bin/python3
 import ctypes, os, sys
 systemd, bus = ctypes.CDLL("libsystemd.so.0"), ctypes.c_void_p()

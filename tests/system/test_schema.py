@@ -19,12 +19,18 @@ DAMAGE = {
     "DROP INDEX request_unanswered ON galera_lease.request": "added INDEX request_unanswered",
     "DROP VIEW galera_lease.lease_and_epoch": "added VIEW lease_and_epoch",
     "DROP FUNCTION galera_lease.file_drift": "added FUNCTION file_drift",
-    "DROP PROCEDURE galera_lease.hold": "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator",
+    "DROP PROCEDURE galera_lease.hold": (
+        "granted EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator"
+    ),
     "DROP TRIGGER galera_lease.lease_moves_epoch": "added TRIGGER lease_moves_epoch",
     "DROP ROLE galera_lease_sidecar": "added ROLE galera_lease_sidecar",
     "DROP USER galera_lease_owner@localhost": "added USER galera_lease_owner@localhost",
-    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar",
-    "REVOKE galera_lease_reader FROM galera_lease_operator": "granted galera_lease_reader TO galera_lease_operator",
+    "REVOKE UPDATE (ttl_ms) ON galera_lease.lease FROM galera_lease_sidecar": (
+        "granted UPDATE ON galera_lease.lease TO galera_lease_sidecar"
+    ),
+    "REVOKE galera_lease_reader FROM galera_lease_operator": (
+        "granted galera_lease_reader TO galera_lease_operator"
+    ),
     "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 1 AS lease": "replaced VIEW leader",
     "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 1": "replaced PROCEDURE guard",
     "CREATE OR REPLACE TRIGGER galera_lease.lease_keeps_epoch BEFORE INSERT ON galera_lease.lease "
