@@ -26,7 +26,7 @@ enum departure departure_decide(const struct departure_facts *f)
     if (lease->held && !f->leads) /* a sidecar on another host may have our name */
         return DEPARTURE_UNKNOWN;
     if (!f->leads && (!f->may_lead || lease->unelectable))
-        return DEPARTURE_UNABLE;
+        return DEPARTURE_CANNOT_LEAD;
     switch (f->successors) {
     case LIVENESS_UNWATCHED: return DEPARTURE_WATCH;
     case LIVENESS_ALIVE: return DEPARTURE_SUCCESSOR;

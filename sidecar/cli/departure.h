@@ -24,9 +24,9 @@ enum departure {
     DEPARTURE_BLOCKED, /* already */
     DEPARTURE_SUCCESSOR,
     DEPARTURE_STOPPED,
-    DEPARTURE_RETIRED, /* by another member */
-    DEPARTURE_UNABLE,  /* this host cannot run the controller */
-    DEPARTURE_UNKNOWN, /* another member may lead */
+    DEPARTURE_RETIRED,     /* by another member */
+    DEPARTURE_CANNOT_LEAD, /* this host cannot run the controller */
+    DEPARTURE_UNKNOWN,     /* another member may lead */
 };
 
 enum departure departure_decide(const struct departure_facts *facts);

@@ -20,15 +20,15 @@
 #define CONTEXT(l)                                                                                           \
     (&(const struct member_context){.row = (l)->row, .ttl_ms = (l)->ttl_ms, .freshness = (l)->freshness})
 
-char listing_sign(const struct listing *l, const struct rows_member *m)
+char listing_state_char(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_sign(CONTEXT(l), m);
+    return member_status_state_char(CONTEXT(l), m);
 }
 
 bool listing_has_leader(const struct listing *l)
 {
     for (size_t i = 0; i < l->count; i++)
-        if (listing_sign(l, &l->members[i]) == 'l')
+        if (listing_state_char(l, &l->members[i]) == 'l')
             return true;
     return false;
 }
@@ -103,7 +103,8 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
 
     if (!line)
         return -ENOMEM;
-    snprintf(cell[SIGN_VERSION], CELL_MAX, "%c %s", listing_sign(l, m), m->version[0] ? m->version : "-");
+    snprintf(cell[SIGN_VERSION], CELL_MAX, "%c %s", listing_state_char(l, m),
+             m->version[0] ? m->version : "-");
     snprintf(cell[NAME], CELL_MAX, "%s", m->member.name);
     snprintf(cell[ADDRESS], CELL_MAX, "%s", m->address[0] ? m->address : "-");
     snprintf(cell[PORT], CELL_MAX, "-");
@@ -205,8 +206,8 @@ void listing_print_notices(const struct listing *l, FILE *f)
         print_bar(l, f);
     if (member_status_mark_blocks(CONTEXT(l), l->members, l->count))
         fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
-    if (l->obstacle)
-        fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->obstacle);
+    if (l->unusable_reason)
+        fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->unusable_reason);
     if (l->local_reason && !l->bar)
         fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->local_reason);
     if (l->local_action && l->local_action[0] && !l->bar)
@@ -295,7 +296,7 @@ int listing_print_json(const struct listing *l, FILE *f)
 
     for (size_t i = 0; i < l->count; i++) {
         const struct rows_member *m = &l->members[i];
-        char text[CELL_MAX], s[2] = {listing_sign(l, m)};
+        char text[CELL_MAX], s[2] = {listing_state_char(l, m)};
 
         listing_comment(l, m, text, sizeof text);
         json_array_append_new(
@@ -311,7 +312,7 @@ int listing_print_json(const struct listing *l, FILE *f)
                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
                              (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
                              "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
-                             "obstacle", l->obstacle, "why_not_leader", l->local_reason, "action",
+                             "obstacle", l->unusable_reason, "why_not_leader", l->local_reason, "action",
                              l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
                              view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
                              member_status_mark_blocks(CONTEXT(l), l->members, l->count));

@@ -19,10 +19,10 @@ struct listing {
     uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
     const struct rows_member *members;
     size_t count;
-    const struct table *hold;   /* hold_until and hold_reason; no row: none */
-    const struct table *bar;    /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
-    const struct table *alarms; /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
-    const char *obstacle;       /* why nobody can lead through @endpoint; NULL: none is known */
+    const struct table *hold;    /* hold_until and hold_reason; no row: none */
+    const struct table *bar;     /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
+    const struct table *alarms;  /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
+    const char *unusable_reason; /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;
     const char *local_reason; /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
     const char *local_action; /* what to do; NULL or empty: see local_reason */
@@ -33,7 +33,7 @@ struct listing {
 #define LISTING_ALARMS 20 /* shown at most; the output says if there are more */
 
 /* l leader, f follower, - not seen lately, ? in transition or unknown. */
-char listing_sign(const struct listing *listing, const struct rows_member *member);
+char listing_state_char(const struct listing *listing, const struct rows_member *member);
 bool listing_has_leader(const struct listing *listing);
 
 /*

@@ -84,19 +84,19 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
         if (has_own_name(c, &members[i]))
             ret->unelectable = members[i].member.priority == 0;
         else
-            ret->others = ret->others || !has_ended(&members[i]);
+            ret->has_other_members = ret->has_other_members || !has_ended(&members[i]);
     return r;
 }
 
-void membership_snapshot_deinit(struct membership_snapshot *silent)
+void membership_silent_list_deinit(struct membership_silent_list *silent)
 {
     free(silent->list);
-    *silent = (struct membership_snapshot){0};
+    *silent = (struct membership_silent_list){0};
 }
 
 typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
 
-static bool is_unchanged(const struct membership_snapshot *before, const struct lease_member *m)
+static bool is_unchanged(const struct membership_silent_list *before, const struct lease_member *m)
 {
     for (size_t i = 0; i < before->count; i++) {
         const struct lease_member *b = &before->list[i].member;
@@ -110,7 +110,8 @@ static bool is_unchanged(const struct membership_snapshot *before, const struct 
 
 /* Counts the members that pass @filter, and whose heartbeat is not the one in @before. */
 static size_t count_changed(const struct config *c, member_filter filter,
-                            const struct membership_snapshot *now, const struct membership_snapshot *before)
+                            const struct membership_silent_list *now,
+                            const struct membership_silent_list *before)
 {
     size_t count = 0;
 
@@ -121,9 +122,9 @@ static size_t count_changed(const struct config *c, member_filter filter,
 
 /* Silence counts only while writes commit. */
 static enum liveness watch(struct blocking *db, const struct cli_options *o, const struct config *c,
-                           member_filter filter, struct membership_snapshot *silent)
+                           member_filter filter, struct membership_silent_list *silent)
 {
-    _cleanup_(membership_snapshot_deinit) struct membership_snapshot first = {0};
+    _cleanup_(membership_silent_list_deinit) struct membership_silent_list first = {0};
     uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
     struct blocking_error error = {0};
 
@@ -132,7 +133,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
     if (count_changed(c, filter, &first, silent) == 0)
         return LIVENESS_NONE;
     for (bool last = false; !last;) {
-        _cleanup_(membership_snapshot_deinit) struct membership_snapshot now = {0};
+        _cleanup_(membership_silent_list_deinit) struct membership_silent_list now = {0};
 
         poll(NULL, 0, WATCH_STEP_MS);
         last = clocks_boot_ns() >= until;
@@ -151,14 +152,14 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         session_failed("a test write failed. " ALIVE_ANYWAY, r, &error);
         return LIVENESS_UNKNOWN;
     }
-    membership_snapshot_deinit(silent);
+    membership_silent_list_deinit(silent);
     *silent = first;
     first.list = NULL;
     return LIVENESS_NONE;
 }
 
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
-                                          const struct config *c, struct membership_snapshot *silent)
+                                          const struct config *c, struct membership_silent_list *silent)
 {
     return watch(db, o, c, is_candidate, silent);
 }
@@ -166,7 +167,7 @@ enum liveness membership_watch_successors(struct blocking *db, const struct cli_
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
                                         const struct config *c)
 {
-    _cleanup_(membership_snapshot_deinit) struct membership_snapshot silent = {0};
+    _cleanup_(membership_silent_list_deinit) struct membership_silent_list silent = {0};
 
     return watch(db, o, c, has_own_name, &silent);
 }

@@ -7,8 +7,8 @@ struct membership {
     bool can_retire; /* the schema is new enough */
     bool held, stopped, retired;
     char holder[LEASE_NAME_MAX + 1], retired_by[LEASE_NAME_MAX + 1];
-    bool others;      /* another member is listed, and has not ended */
-    bool unelectable; /* this member runs, and says that it cannot lead */
+    bool has_other_members; /* another member is listed, and has not ended */
+    bool unelectable;       /* this member runs, and says that it cannot lead */
 };
 
 /* CLI_OK, or an exit code after a line on stderr. */
@@ -17,19 +17,19 @@ int membership_read(struct blocking *db, const struct config *config, struct mem
 enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE, LIVENESS_UNKNOWN };
 
 /* The members that an earlier watch has found silent. Begins as zero. */
-struct membership_snapshot {
+struct membership_silent_list {
     struct rows_member *list;
     size_t count;
 };
 
-void membership_snapshot_deinit(struct membership_snapshot *silent);
+void membership_silent_list_deinit(struct membership_silent_list *silent);
 
 /*
  * A member is alive if its heartbeat changes while we watch, so no wall clock decides. That takes a second or
  * two, and about a ttl for a silent member. LIVENESS_UNKNOWN: the database does not answer, or writes stall.
  */
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *options,
-                                          const struct config *config, struct membership_snapshot *silent);
+                                          const struct config *config, struct membership_silent_list *silent);
 
 /* The same for a sidecar that has this member's name. */
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *options,

@@ -82,8 +82,8 @@ static uint64_t query_limit_ns(const struct outcome_wait *w)
 
 /* A progress line on a terminal, because a stop may take a minute. */
 struct progress {
-    uint64_t begun_ns; /* 0: not yet */
-    uint64_t next_ns;  /* time of the next update; 0: no line is shown */
+    uint64_t started_ns; /* 0: not yet */
+    uint64_t next_ns;    /* time of the next update; 0: no line is shown */
 };
 
 static void progress_show(struct progress *p, const struct outcome_wait *w, const char *member)
@@ -92,11 +92,11 @@ static void progress_show(struct progress *p, const struct outcome_wait *w, cons
 
     if (!w->successor || !member[0] || now < p->next_ns || !isatty(STDERR_FILENO))
         return;
-    if (p->begun_ns == 0)
-        p->begun_ns = now;
+    if (p->started_ns == 0)
+        p->started_ns = now;
     p->next_ns = now + LEASE_NS_PER_S;
     fprintf(stderr, "\rstopping the controller on %s: %llu s of at most %llu s\033[K", member,
-            (unsigned long long)((now - p->begun_ns) / LEASE_NS_PER_S),
+            (unsigned long long)((now - p->started_ns) / LEASE_NS_PER_S),
             (unsigned long long)(w->config->stop_timeout_ns / LEASE_NS_PER_S));
 }
 

@@ -105,7 +105,7 @@ static bool is_absent(const char *path)
     return lstat(path, &st) < 0 && errno == ENOENT;
 }
 
-static bool is_ours(const char *path)
+static bool has_our_header(const char *path)
 {
     struct stat st;
     char head[sizeof PLAN_FILE_HEADER];
@@ -126,7 +126,7 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
 {
     if (has_text(path, text))
         return false;
-    if (!is_absent(path) && !is_ours(path)) {
+    if (!is_absent(path) && !has_our_header(path)) {
         output_error("%s exists, and galera-lease did not write it. Give it another name, then try again. "
                      "Nothing was changed",
                      path);
@@ -141,7 +141,7 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
 
 bool plan_remove(struct plan *plan, const char *path)
 {
-    if (!is_ours(path))
+    if (!has_our_header(path))
         return false;
     struct plan_step step = {STEP_REMOVE, join("remove", path), strdup(path)};
 

@@ -166,7 +166,8 @@ static void put_times(FILE *out, const struct lease_timing *t)
 
         times_substitute(row->formula, t, with, sizeof with);
         format_duration(row->value_ns(t), value, sizeof value);
-        fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, with, value, row->means);
+        fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, with, value,
+                row->description);
     }
 }
 
@@ -225,7 +226,8 @@ static json_t *time_json(const struct lease_timing *t, const struct times_row *r
 
     times_substitute(row->formula, t, with, sizeof with);
     return json_pack("{s:o, s:I, s:s, s:s, s:s, s:s}", "value", duration_json(ns), "ns", (json_int_t)ns,
-                     "name", row->name, "formula", row->formula, "with_values", with, "means", row->means);
+                     "name", row->name, "formula", row->formula, "with_values", with, "means",
+                     row->description);
 }
 
 static json_t *rule_json(const struct lease_timing *t, const struct times_rule *rule)

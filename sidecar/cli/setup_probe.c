@@ -115,7 +115,7 @@ int setup_refuse_second_host(struct blocking *db)
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
-static int check_first(const struct cli_options *o, struct blocking *db)
+static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 {
     struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD);
 
@@ -253,7 +253,7 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
             blocking_endpoint(db));
     r = check_cluster(o, db);
     if (r == CLI_OK)
-        r = check_first(o, db);
+        r = check_is_first_host(o, db);
     if (r == CLI_OK)
         r = find_nodes(o, db, s, ca, size);
     return r == CLI_OK ? find_ttl(db, s) : r;

@@ -11,7 +11,7 @@
 #define ARGUMENTS_MAX 4096
 
 /* Is @program what process @pid runs, by itself or by an interpreter? */
-static bool runs(const char *pid, const char *program)
+static bool process_runs_program(const char *pid, const char *program)
 {
     char path[64], arguments[ARGUMENTS_MAX] = "";
     size_t size = 0;
@@ -34,7 +34,7 @@ int stray_command_refuse(const char *command)
 
     setup_program(command, program, sizeof program);
     for (const struct dirent *e; processes && (e = readdir(processes));) {
-        if (!isdigit((unsigned char)e->d_name[0]) || !runs(e->d_name, program))
+        if (!isdigit((unsigned char)e->d_name[0]) || !process_runs_program(e->d_name, program))
             continue;
         return output_fail(
             CLI_FAILED,

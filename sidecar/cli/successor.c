@@ -47,28 +47,28 @@ static void print_reasons(const struct listing *l, const char *except)
     char comment[2 * ROWS_TEXT_MAX + 128];
 
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
-        if (listing_sign(l, m) == '-' || strcmp(m->member.name, except) == 0)
+        if (listing_state_char(l, m) == '-' || strcmp(m->member.name, except) == 0)
             continue;
         listing_comment(l, m, comment, sizeof comment);
         fprintf(stderr, "  %s: %s\n", m->member.name, comment);
     }
 }
 
-enum prospect { PROSPECT_NONE, PROSPECT_UNCLEAR, PROSPECT_GOOD };
+enum availability { AVAILABILITY_NONE, AVAILABILITY_UNCLEAR, AVAILABILITY_READY };
 
 /* The previous leader has priority 0 until it sees the current epoch. @target NULL: any member. */
-static enum prospect prospect_of(const struct listing *l, const char *target)
+static enum availability successor_availability(const struct listing *l, const char *target)
 {
-    enum prospect best = PROSPECT_NONE;
+    enum availability best = AVAILABILITY_NONE;
 
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
-        if (listing_sign(l, m) == '-' || strcmp(m->member.name, l->row->holder) == 0 ||
+        if (listing_state_char(l, m) == '-' || strcmp(m->member.name, l->row->holder) == 0 ||
             (target && strcmp(m->member.name, target) != 0))
             continue;
         if (m->member.priority > 0)
-            return PROSPECT_GOOD;
+            return AVAILABILITY_READY;
         if (m->member.epoch_seen < l->row->version.epoch)
-            best = PROSPECT_UNCLEAR;
+            best = AVAILABILITY_UNCLEAR;
     }
     return best;
 }
@@ -102,12 +102,12 @@ void successor_check(struct blocking *db, const struct config *c, const struct l
         if (blocking_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return;
         listing.members = members;
-        enum prospect prospect = prospect_of(&listing, o->to);
+        enum availability availability = successor_availability(&listing, o->to);
 
-        if (prospect == PROSPECT_UNCLEAR && clocks_boot_ns() < until_ns)
+        if (availability == AVAILABILITY_UNCLEAR && clocks_boot_ns() < until_ns)
             continue;
         /* In a stall all members look silent, also the leader. */
-        if (prospect != PROSPECT_GOOD && !o->to && listing_has_leader(&listing))
+        if (availability != AVAILABILITY_READY && !o->to && listing_has_leader(&listing))
             warn_about_no_candidate(&listing);
         return;
     }

@@ -12,7 +12,7 @@
 struct times_row {
     const char *name, *formula;
     uint64_t (*value_ns)(const struct lease_timing *t);
-    const char *means;
+    const char *description;
 };
 
 struct times_rule {

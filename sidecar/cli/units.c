@@ -120,7 +120,7 @@ int units_verify(const struct config *c, struct units *units, bool quiet)
         r = refuse(&problems, c->controller_accept_risk, "set controller_accept_risk = true on every host");
     else
         for (size_t i = 0; i < problems.count; i++)
-            units->tolerated |= !problems.list[i].acceptable || !c->controller_accept_risk;
+            units->legacy_accepted |= !problems.list[i].acceptable || !c->controller_accept_risk;
     if (r == CLI_OK && !quiet)
         warn(&problems);
     return r;

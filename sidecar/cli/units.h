@@ -13,7 +13,7 @@
 struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
-    bool tolerated;                  /* today's rules would refuse the units, but 0.1.0 has enabled them */
+    bool legacy_accepted;            /* today's rules would refuse the units, but 0.1.0 has enabled them */
     const struct config *config;     /* for the steps of units_plan_gate() */
 };
 

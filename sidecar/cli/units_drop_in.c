@@ -93,7 +93,7 @@ static void refuse_other_lease(struct plan *plan, const char *unit, const char *
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir,
-                                              c->controller_accept_risk || units->tolerated};
+                                              c->controller_accept_risk || units->legacy_accepted};
     char path[PATH_MAX], text[DROP_IN_SIZE];
     bool reload = false;
 
@@ -130,7 +130,7 @@ static void report_former_members(const struct config *c, const struct unit_set 
 /* True: the drop-in of 0.1.0 must stay for now. */
 static bool keeps_old_drop_in(const struct config *c, const struct units *units, bool old_sidecar)
 {
-    if (units->tolerated && units->set.count == 1) {
+    if (units->legacy_accepted && units->set.count == 1) {
         printf("the drop-in of the earlier version stays until these warnings are fixed\n");
         return true;
     }

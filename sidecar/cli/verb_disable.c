@@ -24,7 +24,7 @@ struct disable {
     struct service service;
     struct departure_facts facts;
     enum departure departure;
-    struct membership_snapshot silent;
+    struct membership_silent_list silent;
     bool sidecar_detaches; /* it is new enough to leave the units alone */
     bool unelectable;      /* the sidecar reported that before its end */
     bool retire_failed;
@@ -153,7 +153,7 @@ static void plan_sidecar_off(struct plan *plan, const struct disable *d)
 }
 
 /* The mark of detach() stays until the last step. So a second run knows that the first one did not finish. */
-static void plan_last(struct plan *plan, struct disable *d)
+static void plan_last_member(struct plan *plan, struct disable *d)
 {
     const struct membership *lease = &d->facts.lease;
 
@@ -201,7 +201,8 @@ static const char *departure_text(enum departure departure)
     case DEPARTURE_SUCCESSOR: return " Another member can run it.";
     case DEPARTURE_STOPPED: return " The lease is stopped, so no host runs it until galera-lease start.";
     case DEPARTURE_RETIRED: return " The last member runs it without the lease.";
-    case DEPARTURE_UNABLE: return " This host could not lead: galera-lease list shows whether another does.";
+    case DEPARTURE_CANNOT_LEAD:
+        return " This host could not lead: galera-lease list shows whether another does.";
     case DEPARTURE_UNKNOWN: return " It is not known whether another member runs it: see galera-lease list.";
     case DEPARTURE_WATCH:
     case DEPARTURE_NONE:
@@ -260,7 +261,7 @@ int verb_disable(const struct cli_options *o)
         _cleanup_(plan_free) struct plan plan = {0};
 
         if (d.departure == DEPARTURE_LAST)
-            plan_last(&plan, &d);
+            plan_last_member(&plan, &d);
         else
             plan_leave(&plan, &d);
         changed = changed || plan_has_changes(&plan);
@@ -273,6 +274,6 @@ int verb_disable(const struct cli_options *o)
     if (r == CLI_OK)
         print_result(&d, changed);
     units_free(&d.units);
-    membership_snapshot_deinit(&d.silent);
+    membership_silent_list_deinit(&d.silent);
     return r;
 }

@@ -232,7 +232,7 @@ static void plan_host(struct plan *plan, struct enable *e)
 }
 
 /* What the plan does to the controller, if the operator may not expect it. */
-static void warn_before(const struct enable *e)
+static void warn_about_side_effects(const struct enable *e)
 {
     const struct config *c = &e->config;
     const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : "the controller";
@@ -242,7 +242,7 @@ static void warn_before(const struct enable *e)
     if (e->lease.stopped)
         output_error("warning: the lease %s is stopped, so %s %s until galera-lease start", c->name,
                      controller, units_active(&e->units) ? "is stopped here, too," : "does not run");
-    else if (!e->lease.held && !e->lease.others && !units_active(&e->units) && c->priority > 0)
+    else if (!e->lease.held && !e->lease.has_other_members && !units_active(&e->units) && c->priority > 0)
         output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
                      "If it runs on another host, two run until you enable that host, too",
                      controller);
@@ -314,7 +314,7 @@ static int enable(struct enable *e)
         return r;
     plan_host(&plan, e);
     if (!plan.refused)
-        warn_before(e);
+        warn_about_side_effects(e);
     r = plan_run(&plan, o->dry_run);
     if (r == CLI_OK && !(e->first && o->dry_run))
         warn_about_stalls(&e->config);

@@ -77,7 +77,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
     if (code == CLI_NO_LEADER && blocking_check_replication(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
-        listing.obstacle = error.text;
+        listing.unusable_reason = error.text;
         listing.endpoint = error.endpoint;
     }
     if (code == CLI_NO_LEADER)

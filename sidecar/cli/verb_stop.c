@@ -189,7 +189,7 @@ static void warn_about_old_members(const struct job *job)
     for (size_t i = 0; i < listing.count; i++) {
         const struct rows_member *m = &listing.members[i];
 
-        if (m->pulse_column && !m->member.reads_pulse && listing_sign(&listing, m) != '-')
+        if (m->pulse_column && !m->member.reads_pulse && listing_state_char(&listing, m) != '-')
             fprintf(stderr,
                     "galera-lease stop: %s runs an earlier version. It starts no controller, but may not "
                     "stop one that a package or a person starts there: upgrade it\n",

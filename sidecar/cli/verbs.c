@@ -141,13 +141,13 @@ static size_t edit_distance(const char *a, const char *b)
     for (size_t j = 0; j <= length; j++)
         row[j] = j;
     for (size_t i = 1; i <= strlen(a); i++) {
-        size_t corner = row[0];
+        size_t diagonal = row[0];
 
         row[0] = i;
         for (size_t j = 1; j <= length; j++) {
-            size_t change = corner + (a[i - 1] != b[j - 1]);
+            size_t change = diagonal + (a[i - 1] != b[j - 1]);
 
-            corner = row[j];
+            diagonal = row[j];
             row[j] = row[j] < row[j - 1] ? row[j] + 1 : row[j - 1] + 1;
             if (change < row[j])
                 row[j] = change;

@@ -34,7 +34,7 @@ const char *sandbox_custom_program(const struct config *c)
 /* Follows symbolic links. A directory that does not exist yet is where its nearest parent is. */
 static bool is_in_system(const char *directory)
 {
-    static const char *const tops[] = {"/usr", "/etc", "/boot", "/efi"};
+    static const char *const system_dirs[] = {"/usr", "/etc", "/boot", "/efi"};
     char path[PATH_MAX], real[PATH_MAX];
 
     snprintf(path, sizeof path, "%s", directory);
@@ -46,8 +46,8 @@ static bool is_in_system(const char *directory)
         *slash = '\0';
     }
     real[1 + strcspn(real + 1, "/")] = '\0';
-    for (size_t i = 0; i < ARRAY_SIZE(tops); i++)
-        if (strcmp(real, tops[i]) == 0)
+    for (size_t i = 0; i < ARRAY_SIZE(system_dirs); i++)
+        if (strcmp(real, system_dirs[i]) == 0)
             return true;
     return false;
 }

@@ -57,7 +57,8 @@ static void timing_text(const struct lease_timing *t, char *buf, size_t size)
  * Finds the configured time that causes @problem, and resets it to its default. A time is the cause if it
  * gives the problem alone, or if the problem goes away without it. NULL: the ttl itself is too short or long.
  */
-static const struct option_row *timing_culprit(struct config_reader *r, enum lease_timing_problem problem)
+static const struct option_row *find_offending_option(struct config_reader *r,
+                                                      enum lease_timing_problem problem)
 {
     struct lease_timing *t = &r->config->timing, normal;
 
@@ -87,7 +88,7 @@ static void check_rules(struct config_reader *r)
 
     while ((problem = lease_timing_check(&r->config->timing)) != LEASE_TIMING_OK) {
         timing_text(&r->config->timing, sum, sizeof sum);
-        const struct option_row *o = timing_culprit(r, problem);
+        const struct option_row *o = find_offending_option(r, problem);
         const char *name = o ? o->name : "ttl";
 
         config_reject(r, name, "%s (%s)", lease_timing_problem_text(problem), sum);

@@ -10,7 +10,7 @@ static void promote(struct lease *l, struct lease_commands *out)
     }
     deadline_arm(l, out, l->own.epoch, &l->own.nonce);
     l->controller.stopped = false;
-    l->stop.owed = true;
+    l->stop.required = true;
     l->stop.phase = LEASE_STOP_NONE;
     lease_set_role(l, out, LEASE_PROMOTING, l->reason);
     lease_start_hook(l, out, LEASE_HOOK_PROMOTE, l->config.timing.promote_budget_ns);

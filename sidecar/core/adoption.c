@@ -16,7 +16,7 @@ uint64_t lease_adoption_wait_ns(const struct lease_timing *t)
 void adoption_begin(struct lease *l, const struct lease_saved_state *m)
 {
     /* A controller of the previous sidecar has an old epoch, or is incomplete. R7 decides about it. */
-    if (!m->adopt || l->stop.owed || m->unfinished)
+    if (!m->adopt || l->stop.required || m->unfinished)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
     l->adoption.until_fast_ns = from_now(l, lease_adoption_wait_ns(&l->config.timing));
@@ -91,7 +91,7 @@ static void claim_running(struct lease *l, struct lease_commands *out)
     follow_open_claim(l, out);
     l->adoption.state = LEASE_ADOPTION_CLAIMING;
     l->adoption.until_fast_ns = 0;
-    l->stop.owed = true;
+    l->stop.required = true;
     l->deadline_ns = from_now(l, lease_timing_valid_ns(l->config.timing.ttl_ns));
     deadline_arm(l, out, l->claim.epoch, &l->claim.nonce);
     lease_set_role(l, out, LEASE_ACQUIRING, LEASE_REASON_ADOPT);

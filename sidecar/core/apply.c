@@ -26,7 +26,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->election.poll_fast_ns = l->now.fast_ns;
     l->guardian.failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
-    l->stop.owed = !m->rebooted && !nonce_is_zero(&m->nonce);
+    l->stop.required = !m->rebooted && !nonce_is_zero(&m->nonce);
     adoption_begin(l, m);
     if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
         l->abandoned.rebooted_nonce = l->abandoned.nonce = m->nonce;

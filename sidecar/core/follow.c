@@ -5,7 +5,7 @@
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
 
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
-static uint64_t turn_after_bar_slow_ns(const struct lease *l, unsigned rank)
+static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned rank)
 {
     if (l->watch.unbarred_slow_ns == 0 || rank == 0 || watch_only_we_may_claim(l))
         return 0;
@@ -21,7 +21,7 @@ uint64_t follow_attempt_slow_ns(const struct lease *l)
 
     if (l->row.state == LEASE_ROW_FREE && peers_target_pending(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
-    return max_u64(at, turn_after_bar_slow_ns(l, rank));
+    return max_u64(at, rank_delay_after_bar_slow_ns(l, rank));
 }
 
 /*
@@ -51,10 +51,10 @@ bool follow_may_compete(const struct lease *l)
 
 uint32_t lease_effective_priority(const struct lease *l)
 {
-    bool able = follow_electable(l) && l->guardian.up && !l->shutting_down &&
-                l->now.fast_ns >= l->election.backoff_fast_ns && l->name.state == LEASE_NAME_OURS;
+    bool eligible = follow_electable(l) && l->guardian.up && !l->shutting_down &&
+                    l->now.fast_ns >= l->election.backoff_fast_ns && l->name.state == LEASE_NAME_OURS;
 
-    return able ? l->config.priority : 0;
+    return eligible ? l->config.priority : 0;
 }
 
 /* Kills a running check. Its result is unknown, so the next check is due at once. */
@@ -101,7 +101,7 @@ static void claim(struct lease *l, struct lease_commands *out)
 }
 
 /* R11: a stop may take a minute. Only the next leader needs to poll quickly during that time. */
-static bool is_next(const struct lease *l)
+static bool is_next_leader(const struct lease *l)
 {
     return lease_rank(l) == 0 && !peers_target_pending(l);
 }
@@ -125,7 +125,8 @@ static void poll_row(struct lease *l, struct lease_commands *out)
         return;
     /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
     bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.suspect &&
-                 follow_may_compete(l) && l->now.fast_ns < l->election.quick_until_fast_ns && is_next(l);
+                 follow_may_compete(l) && l->now.fast_ns < l->election.quick_until_fast_ns &&
+                 is_next_leader(l);
 
     l->election.poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */

@@ -45,7 +45,7 @@ static void check_commands(const struct lease *l, const struct lease_commands *o
         if (c->type == LEASE_COMMAND_HOOK && c->hook.hook == LEASE_HOOK_PROMOTE)
             lease_assert(l->role == LEASE_PROMOTING);
         if (c->type == LEASE_COMMAND_EXIT)
-            lease_assert((l->controller.stopped || !l->stop.owed) && !l->holding);
+            lease_assert((l->controller.stopped || !l->stop.required) && !l->holding);
     }
 }
 

@@ -180,7 +180,7 @@ static void decide(struct lease *l, struct lease_commands *out)
         stall_drive_probes(l, out);
 }
 
-static bool for_guardian(enum lease_command_type type)
+static bool is_guardian_command(enum lease_command_type type)
 {
     return type == LEASE_COMMAND_ARM || type == LEASE_COMMAND_EXTEND || type == LEASE_COMMAND_FENCE ||
            type == LEASE_COMMAND_DISARM;
@@ -195,7 +195,7 @@ static void put_guardian_first(struct lease_commands *out)
     size_t front = 0;
 
     for (size_t i = 0; i < out->count; i++) {
-        if (!for_guardian(out->list[i].type))
+        if (!is_guardian_command(out->list[i].type))
             continue;
         struct lease_command command;
 
@@ -230,7 +230,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
  * Ignores times that are already due. The last step handled them, and any remaining work waits for an answer.
  * Waking at once would be a busy loop.
  */
-static uint64_t earlier(const struct lease *l, uint64_t wake, uint64_t at)
+static uint64_t earlier_wakeup(const struct lease *l, uint64_t wake, uint64_t at)
 {
     return at > l->now.fast_ns && at < wake ? at : wake;
 }
@@ -238,11 +238,11 @@ static uint64_t earlier(const struct lease *l, uint64_t wake, uint64_t at)
 /* Surveys need no timer: polls and renewals wake us often enough. */
 static uint64_t wake_probes(const struct lease *l)
 {
-    uint64_t wake = earlier(l, LEASE_NEVER, stall_round_fast_ns(l));
+    uint64_t wake = earlier_wakeup(l, LEASE_NEVER, stall_round_fast_ns(l));
 
     if (l->probe.id != 0)
-        wake = earlier(l, wake, roster_probe_timeout_fast_ns(l));
-    return l->role == LEASE_ACQUIRING ? earlier(l, wake, roster_survey_wait_fast_ns(l)) : wake;
+        wake = earlier_wakeup(l, wake, roster_probe_timeout_fast_ns(l));
+    return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, roster_survey_wait_fast_ns(l)) : wake;
 }
 
 /* The earliest timer on the fast clock. */
@@ -251,34 +251,34 @@ static uint64_t wake_fast(const struct lease *l)
     uint64_t wake = wake_probes(l);
     bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
-    wake = earlier(l, wake, l->op.id != 0 ? settle_timeout_fast_ns(l) : l->next_send_fast_ns);
+    wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_timeout_fast_ns(l) : l->next_send_fast_ns);
     if (l->hook.id != 0)
-        wake = earlier(l, wake, l->hook.until_fast_ns);
+        wake = earlier_wakeup(l, wake, l->hook.until_fast_ns);
     else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED)
-        wake = earlier(l, wake, l->controller.check_fast_ns);
+        wake = earlier_wakeup(l, wake, l->controller.check_fast_ns);
     if (l->holding && l->op.id == 0)
-        wake = earlier(l, wake, add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns));
+        wake = earlier_wakeup(l, wake, add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns));
     if (l->deadline_ns != 0) { /* also of a lease that is being resumed */
-        wake = earlier(l, wake, deadline_demote_point(l));
-        wake = earlier(l, wake, l->deadline_ns);
+        wake = earlier_wakeup(l, wake, deadline_demote_point(l));
+        wake = earlier_wakeup(l, wake, l->deadline_ns);
     }
     if (l->shutting_down && l->stop.phase == LEASE_STOP_FENCE)
-        wake = earlier(l, wake, stop_fence_end_fast_ns(l));
+        wake = earlier_wakeup(l, wake, stop_fence_end_fast_ns(l));
     if (!l->guardian.up &&
         (is_leader || l->role == LEASE_PROMOTING || l->stop.phase == LEASE_STOP_LONG_DEMOTE ||
          l->adoption.state == LEASE_ADOPTION_CLAIMING))
-        wake = earlier(l, wake, deadline_unguarded_fast_ns(l));
+        wake = earlier_wakeup(l, wake, deadline_unguarded_fast_ns(l));
     if (l->handover.active && is_leader)
-        wake = earlier(l, wake, l->handover.due_fast_ns);
+        wake = earlier_wakeup(l, wake, l->handover.due_fast_ns);
     if (l->restart.wanted)
-        wake = earlier(l, wake, l->restart.due_fast_ns);
+        wake = earlier_wakeup(l, wake, l->restart.due_fast_ns);
     if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))
-        wake = earlier(l, wake, l->election.poll_fast_ns);
+        wake = earlier_wakeup(l, wake, l->election.poll_fast_ns);
     if (is_follower)
-        wake = earlier(l, wake, l->election.backoff_fast_ns);
+        wake = earlier_wakeup(l, wake, l->election.backoff_fast_ns);
     if (l->role == LEASE_ACQUIRING || (l->shutting_down && deadline_outlasts_ttl(l)))
-        wake = earlier(l, wake, give_up_fast_ns(l));
-    return earlier(l, wake, l->adoption.until_fast_ns);
+        wake = earlier_wakeup(l, wake, give_up_fast_ns(l));
+    return earlier_wakeup(l, wake, l->adoption.until_fast_ns);
 }
 
 struct lease_now lease_next_wakeup(const struct lease *l)

@@ -135,7 +135,7 @@ static bool give_up_release(struct lease *l, struct lease_commands *out)
  */
 bool leave_may_exit_unconfirmed(const struct lease *l)
 {
-    return l->shutting_down && !l->stop.owed && !l->holding && l->stop.phase == LEASE_STOP_FENCE &&
+    return l->shutting_down && !l->stop.required && !l->holding && l->stop.phase == LEASE_STOP_FENCE &&
            l->save.id == 0 && !write_under_way(l) && l->now.fast_ns >= stop_fence_end_fast_ns(l);
 }
 

@@ -7,7 +7,7 @@ static bool roster_equal(const struct lease_roster *a, const struct lease_roster
            memcmp(a->instance, b->instance, sizeof a->instance) == 0;
 }
 
-static bool enabled(const struct lease *l)
+static bool pulses_enabled(const struct lease *l)
 {
     return l->config.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->peers_read_pulse;
 }
@@ -15,7 +15,7 @@ static bool enabled(const struct lease *l)
 /* Does the next write mark the row? */
 bool roster_marks(const struct lease *l)
 {
-    return enabled(l) && l->survey.result.endpoints != 0;
+    return pulses_enabled(l) && l->survey.result.endpoints != 0;
 }
 
 static void set_result(struct lease *l, const struct lease_roster *roster)
@@ -155,7 +155,7 @@ void roster_drive_survey(struct lease *l, struct lease_commands *out)
     uint64_t interval_ns = l->config.timing.ttl_ns / (l->holding ? 1 : 5);
     uint32_t known = l->survey.result.endpoints;
 
-    if (!enabled(l) || l->probe.id != 0 || !(l->holding || claim_is_near(l)))
+    if (!pulses_enabled(l) || l->probe.id != 0 || !(l->holding || claim_is_near(l)))
         return;
     if (l->survey.sent_fast_ns != 0 && l->now.fast_ns < add_ns(l->survey.sent_fast_ns, interval_ns))
         return;

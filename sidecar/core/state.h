@@ -225,7 +225,7 @@ struct lease_startup {
 /* The controller's stop (R5, R6). */
 struct lease_stop {
     enum lease_stop_phase phase;
-    bool owed;              /* this or the previous sidecar started a controller; stop not confirmed */
+    bool required;          /* this or the previous sidecar started a controller; stop not confirmed */
     uint64_t fence_fast_ns; /* when the fence under way was ordered */
 };
 

@@ -64,7 +64,7 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
 void stop_record(struct lease *l)
 {
     l->controller.stopped = true;
-    l->stop.owed = false;
+    l->stop.required = false;
     l->controller.check_failures = 0;
     l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
 }

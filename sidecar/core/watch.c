@@ -3,7 +3,7 @@
 
 /* ------------------------------------------------------------------ bars */
 
-static bool revives(const struct lease *l, const struct lease_row *row)
+static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
 {
     return row->reviving && is_our_name(l, row->retired_by);
 }
@@ -14,14 +14,14 @@ static bool revives(const struct lease *l, const struct lease_row *row)
  * Only reads show the bar, because our own writes do not carry it. A leader does not read, and learns of a
  * stop through a step-down request.
  */
-static bool bars(const struct lease *l, const struct lease_row *row)
+static bool row_bars_us(const struct lease *l, const struct lease_row *row)
 {
-    return row->stopped || (row->retired && !revives(l, row));
+    return row->stopped || (row->retired && !we_are_reviving(l, row));
 }
 
 bool watch_barred(const struct lease *l)
 {
-    return l->watch.row_known && bars(l, &l->row);
+    return l->watch.row_known && row_bars_us(l, &l->row);
 }
 
 bool watch_only_we_may_claim(const struct lease *l)
@@ -34,7 +34,7 @@ static void watch_bar(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
         l->watch.unbarred_slow_ns = 0;
-    else if (watch_barred(l) && !bars(l, row))
+    else if (watch_barred(l) && !row_bars_us(l, row))
         l->watch.unbarred_slow_ns = l->now.slow_ns;
 }
 

@@ -16,7 +16,7 @@ static bool is_read_only(const char *directory)
 }
 
 /* A custom fence may fail in the sandbox, and that would show only when it is needed. */
-bool confinement_fits(const struct config *c)
+bool confinement_allows_config(const struct config *c)
 {
     const char *option = sandbox_custom_driver(c);
 

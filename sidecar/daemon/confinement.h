@@ -5,4 +5,4 @@
 #include "config/config.h"
 
 /* Logs what does not fit the sandbox. False: the sidecar must not start. True outside of a sandbox. */
-bool confinement_fits(const struct config *config);
+bool confinement_allows_config(const struct config *config);

@@ -156,7 +156,7 @@ static int prepare(struct node *n, struct lease_saved_state *saved)
 {
     const struct config *c = n->config;
 
-    if (!find_helpers(n) || !confinement_fits(c))
+    if (!find_helpers(n) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
     int r = directories_acquire(c, &n->lock_fd);
@@ -208,7 +208,7 @@ static void flush_writes(struct node *n)
 static void end_run(struct node *n)
 {
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
-    if (!n->lease.controller.stopped && !n->lease.stop.owed)
+    if (!n->lease.controller.stopped && !n->lease.stop.required)
         guardian_process_kill(&n->guardian.process);
     members_send_heartbeat(n);
     status_write(n);

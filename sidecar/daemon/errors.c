@@ -50,7 +50,7 @@ bool errors_logged_recently(struct node *n, const char *text)
 /* In a stall every write times out. With pulses, the stall has its own log lines. */
 static bool should_log(struct node *n)
 {
-    bool timeout = stall_status_explains(n->errors.database_code);
+    bool timeout = stall_status_is_stall_error(n->errors.database_code);
     bool lasts = n->clocks.fast_ns - n->stall_status.written_fast_ns > ERROR_REPEAT_NS;
 
     if (timeout && lease_stalled(&n->lease))

@@ -73,14 +73,14 @@ static bool is_alarm(const struct lease_command *c)
 }
 
 /* Names the two hosts that use the same member name (R10). Without an address, uses this host's name. */
-static void get_host_names(const struct node *n, char *here, size_t size, const char **ret_there)
+static void get_host_names(const struct node *n, char *own_host, size_t size, const char **ret_other_host)
 {
     if (n->config->address[0])
-        snprintf(here, size, "%s", n->config->address);
-    else if (gethostname(here, size) < 0)
-        snprintf(here, size, "this host");
-    *ret_there = n->members.duplicate_address[0] ? n->members.duplicate_address
-                                                 : "a host whose configuration has no address";
+        snprintf(own_host, size, "%s", n->config->address);
+    else if (gethostname(own_host, size) < 0)
+        snprintf(own_host, size, "this host");
+    *ret_other_host = n->members.duplicate_address[0] ? n->members.duplicate_address
+                                                      : "a host whose configuration has no address";
 }
 
 /* Why, and who asked for it. */
@@ -95,11 +95,11 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
         snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
                  n->requests.current.reason[0] ? ": " : "", n->requests.current.reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
-        char here[sizeof n->config->address];
-        const char *there;
+        char own_host[sizeof n->config->address];
+        const char *other_host;
 
-        get_host_names(n, here, sizeof here, &there);
-        snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), here, there);
+        get_host_names(n, own_host, sizeof own_host, &other_host);
+        snprintf(buf, size, "%s: on %s and on %s", lease_reason_name(reason), own_host, other_host);
     } else if (c->note.note == LEASE_NOTE_STALLED) {
         snprintf(buf, size, "writes are stalled; %s keeps %s", n->config->member,
                  n->lease.role == LEASE_DEMOTING ? "the lease while it stops" : "leading");
@@ -114,16 +114,16 @@ static void fill_reason(const struct node *n, const struct lease_command *c, cha
 
 static void log_duplicate(const struct node *n)
 {
-    char here[sizeof n->config->address];
-    const char *there;
+    char own_host[sizeof n->config->address];
+    const char *other_host;
 
-    get_host_names(n, here, sizeof here, &there);
+    get_host_names(n, own_host, sizeof own_host, &other_host);
     log_error("double",
               n->lease.name.state == LEASE_NAME_DUPLICATE
                   ? "Another sidecar has this member's name. This one ends"
                   : "Another sidecar has this member's name. This one leads and keeps the name",
               "Give each member its own name", "lease=%s member=%s this_host=%s other_host=%s",
-              n->config->name, n->config->member, LOG_QUOTE(here), LOG_QUOTE(there));
+              n->config->name, n->config->member, LOG_QUOTE(own_host), LOG_QUOTE(other_host));
 }
 
 /* Is this member stopping its controller without a request to do so? */

@@ -101,7 +101,7 @@ static bool renewals_announce_requests(const struct node *n)
     return t->renew_ns <= t->poll_ns && clocks_boot_ns() - n->requests.announced_ns < 2 * t->poll_ns;
 }
 
-static void poll_in(struct node *n, unsigned polls)
+static void schedule_poll(struct node *n, unsigned polls)
 {
     loop_timer_inexact(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
 }
@@ -119,7 +119,7 @@ static void requests_poll(void *userdata)
     if (!renewals_announce_requests(n))
         query_requests(n);
     if (n->requests.id != 0 || accepts_requests(n)) /* else requests_on_note() restarts the polling */
-        poll_in(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
+        schedule_poll(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
 }
 
 void requests_on_read(struct node *n, const struct client_answer *a)
@@ -135,7 +135,7 @@ void requests_on_read(struct node *n, const struct client_answer *a)
     n->requests.current = *q;
     n->requests.state = REQUEST_CLAIMING;
     n->requests.claiming = true;
-    poll_in(n, 1);
+    schedule_poll(n, 1);
     /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
              "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,

@@ -9,7 +9,7 @@
 #include "db/worker.h"
 #include "util/log.h"
 
-bool stall_status_explains(unsigned error)
+bool stall_status_is_stall_error(unsigned error)
 {
     return error == CR_SERVER_LOST || error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT;
 }
@@ -35,7 +35,7 @@ void stall_status_on_answer(struct node *n, const struct client_answer *a)
     struct stall_status *s = &n->stall_status;
     bool writes = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
 
-    if (s->written_fast_ns == 0 || (writes && !stall_status_explains(a->error))) {
+    if (s->written_fast_ns == 0 || (writes && !stall_status_is_stall_error(a->error))) {
         clocks_sample(&n->clocks);
         s->written_fast_ns = n->clocks.fast_ns;
     }

@@ -26,4 +26,4 @@ struct freshness stall_status_freshness(const struct node *node);
 uint64_t stall_status_holder_seen_ns(const struct node *node);
 
 /* Does a write stall cause this database error? */
-bool stall_status_explains(unsigned error);
+bool stall_status_is_stall_error(unsigned error);

@@ -190,7 +190,7 @@ static void log_write_error(struct node *n, const char *path, int error)
 }
 
 /* One line in `systemctl status`. */
-static void notify_service_manager(struct node *n, const char *why)
+static void notify_service_manager(struct node *n, const char *reason)
 {
     const struct lease *l = &n->lease;
     char text[sizeof n->status.service_text];
@@ -199,7 +199,7 @@ static void notify_service_manager(struct node *n, const char *why)
         snprintf(text, sizeof text, "STATUS=leader, epoch %" PRIu64 "%s", l->own.epoch,
                  lease_stalled(l) ? "; writes are stalled" : "");
     else
-        snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), why[0] ? ": " : "", why);
+        snprintf(text, sizeof text, "STATUS=%s%s%s", lease_role_name(l->role), reason[0] ? ": " : "", reason);
     if (strcmp(text, n->status.service_text) == 0)
         return;
     strcpy(n->status.service_text, text);

@@ -33,44 +33,44 @@ static bool holder_seen(const struct node *n)
 const char *why_not_reason(const struct node *n, char *buf, size_t size)
 {
     enum lease_status status = lease_status(&n->lease);
-    const char *why = lease_status_text(status), *unusable = client_unusable_reason(n->client);
+    const char *reason = lease_status_text(status), *unusable = client_unusable_reason(n->client);
     uint64_t unchanged_ns, left_ns;
 
     if (unusable && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
         return unusable;
 
     if (status == LEASE_STATUS_HELD && !holder_seen(n) && lease_waiting(&n->lease, &unchanged_ns, &left_ns)) {
-        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(why) - 1, why,
-                 (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
+        snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(reason) - 1,
+                 reason, (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;
     }
     bool unread = status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT;
 
     if (unread && n->errors.last[0]) {
-        snprintf(buf, size, "%.*s: %s", (int)strlen(why) - 1, why, n->errors.last);
+        snprintf(buf, size, "%.*s: %s", (int)strlen(reason) - 1, reason, n->errors.last);
         return buf;
     }
     const struct poller_result *health = &n->monitors.healthy;
 
     if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->good) {
-        snprintf(buf, size, "%s health_url said last: %s", why, health->text);
+        snprintf(buf, size, "%s health_url said last: %s", reason, health->text);
         return buf;
     }
     if (check_hook_misbehaves(n)) {
         snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".", why,
-                 n->hooks.check_code);
+                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".",
+                 reason, n->hooks.check_code);
         return buf;
     }
     if (status != LEASE_STATUS_UNFIT)
-        return why;
+        return reason;
     fitness_unfit_reason(n, buf, size);
     utf8_sanitise(buf);
     return buf;
 }
 
 /* The row is unchanged for a ttl, and names a much longer one: after a hold, or a manual edit. */
-static bool waits_long(const struct lease *l)
+static bool is_waiting_for_long_ttl(const struct lease *l)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns, unchanged_ns, left_ns;
     bool edited = l->role == LEASE_FOLLOWER && l->watch.suspect && l->row.ttl_ms > TTL_MAX_MS;
@@ -88,7 +88,7 @@ const char *why_not_action(const struct node *n, char *buf, size_t size)
                     (status == LEASE_STATUS_UNFIT && client_unreachable_reason(n->client))))
         advice = advice_for(n->errors.database_code);
 
-    if (!advice && waits_long(&n->lease))
+    if (!advice && is_waiting_for_long_ttl(&n->lease))
         return "wait; or " ADVICE_RELEASE;
     if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
         return "";

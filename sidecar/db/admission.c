@@ -76,17 +76,17 @@ static bool wait_expired(const struct link *link, const struct lane *lane, uint6
 
 bool admission_wait(struct link *link, bool writes, struct worker_result *result)
 {
-    uint64_t begun_ns = clocks_boot_ns(), pause_ns = link->stalled ? POLL_MAX_NS : POLL_MIN_NS;
+    uint64_t started_ns = clocks_boot_ns(), pause_ns = link->stalled ? POLL_MAX_NS : POLL_MIN_NS;
     struct lane lane;
 
-    if (!link->config->tag[0] || (writes && begun_ns < link->admitted_until_ns))
+    if (!link->config->tag[0] || (writes && started_ns < link->admitted_until_ns))
         return true;
     while (read_lane(link, result, &lane)) {
         if (!lane.occupied) {
             link->stalled = false;
             return true;
         }
-        if (wait_expired(link, &lane, clocks_boot_ns() - begun_ns)) {
+        if (wait_expired(link, &lane, clocks_boot_ns() - started_ns)) {
             link->stalled = true;
             return link_refuse(
                 result, WORKER_ERROR_STALLED,

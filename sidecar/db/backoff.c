@@ -111,13 +111,13 @@ static uint64_t add_file(uint64_t hash, const char *path)
     return hash_text(text);
 }
 
-static size_t kinds_obeyed(const struct worker_config *config)
+static size_t applicable_kind_count(const struct worker_config *config)
 {
     return config->command ? BACKOFF_LOGIN : BACKOFF_KINDS;
 }
 
 /* A start in the future is from an earlier boot. The difference then wraps, and the pause is over. */
-static bool pausing(const struct pause *p, size_t kind, uint64_t files, uint64_t now_ns)
+static bool is_paused(const struct pause *p, size_t kind, uint64_t files, uint64_t now_ns)
 {
     if (p->failures == 0 || p->since_ns == 0 || p->files != files)
         return false;
@@ -143,10 +143,10 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
     if (fd < 0)
         return true;
     lock_and_load(fd, &record);
-    for (size_t kind = 0; kind < kinds_obeyed(config); kind++) {
+    for (size_t kind = 0; kind < applicable_kind_count(config); kind++) {
         struct pause *p = &record.pauses[kind];
 
-        if (pausing(p, kind, ret_attempt->files[kind], now_ns)) {
+        if (is_paused(p, kind, ret_attempt->files[kind], now_ns)) {
             store_and_unlock(fd, NULL);
             return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED : "");
         }
@@ -168,7 +168,7 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
     if (fd < 0)
         return;
     lock_and_load(fd, &record);
-    for (size_t kind = 0; kind < kinds_obeyed(config); kind++) {
+    for (size_t kind = 0; kind < applicable_kind_count(config); kind++) {
         struct pause *p = &record.pauses[kind];
 
         if (p->failures != attempt->failures[kind])

@@ -103,7 +103,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
 }
 
 /* For writes, avoid a node that is read-only or has not caught up. */
-static bool suitable(const struct blocking_config *config, const struct worker_facts *facts)
+static bool is_suitable(const struct blocking_config *config, const struct worker_facts *facts)
 {
     return !config->writes || (facts->writable && (facts->synced || !facts->galera));
 }
@@ -134,7 +134,7 @@ static int connect_first(struct blocking *db, const struct blocking_config *conf
         uint64_t now_ns = clocks_boot_ns();
         uint64_t left_ns = sub_u64(db->end_ns, now_ns);
         r = try_endpoint(db, config, i, now_ns + left_ns / shares, ret_error);
-        if (r < 0 || (r == BLOCKING_OK && suitable(config, blocking_facts(db)))) {
+        if (r < 0 || (r == BLOCKING_OK && is_suitable(config, blocking_facts(db)))) {
             worker_abandon(fallback);
             return r;
         }

@@ -17,7 +17,7 @@
 
 /* ------------------------------------------------------------------ hedged reads */
 
-static bool watching(const struct client *client)
+static bool is_watching_mark(const struct client *client)
 {
     return mark_watched(&client->mark, client->route.now_ns, client->config.silence_ns);
 }
@@ -39,7 +39,7 @@ static void hedge_begin(struct client *client)
     struct row_op *op = &client->op;
     size_t endpoint = client->route.connections[CLIENT_LEASE].endpoint;
 
-    if (op->is_write || op->causal || op->role != CLIENT_LEASE || watching(client) ||
+    if (op->is_write || op->causal || op->role != CLIENT_LEASE || is_watching_mark(client) ||
         client->config.endpoints[endpoint].socket[0])
         return;
     op->hedge = HEDGE_WAITS;
@@ -181,9 +181,9 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 }
 
 /* No lease statement is running or of unknown outcome, and another server would restart no watch (R15). */
-static bool quiet(const struct client *client)
+static bool can_switch_safely(const struct client *client)
 {
-    return !client->op.active && !client->outcome_unknown && !watching(client);
+    return !client->op.active && !client->outcome_unknown && !is_watching_mark(client);
 }
 
 static void op_failed(struct client *client)
@@ -213,7 +213,7 @@ int client_dispatch(struct client *client)
             reach_on_background_result(&client->reach, &client->route, &result);
             background_queue_on_result(&client->background, &result);
         } else if (role == CLIENT_FAILBACK) {
-            route_on_failback_result(&client->route, &result, quiet(client));
+            route_on_failback_result(&client->route, &result, can_switch_safely(client));
         } else if (role == CLIENT_SPARE) {
             on_spare_result(client, &result);
         } else {
@@ -226,13 +226,13 @@ int client_dispatch(struct client *client)
     hedge_send_if_due(client);
     probe_dispatch(&client->probe);
     background_queue_send(&client->background);
-    route_stall_shed(&client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
+    route_stall_close_excess(&client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     return 0;
 }
 
 int client_tick(struct client *client, uint64_t now_ns)
 {
-    route_tick(&client->route, now_ns, quiet(client), client->background.count > 0);
+    route_tick(&client->route, now_ns, can_switch_safely(client), client->background.count > 0);
     reach_tick(&client->reach, &client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     background_queue_tick(&client->background);
     probe_tick(&client->probe);

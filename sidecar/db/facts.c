@@ -158,7 +158,7 @@ static bool accept_standalone(struct link *link)
  * replicated in full. So each renewal repairs a node whose row differs, such as after an unreplicated edit.
  * Not available in a schema of an earlier version, or in one that was created without the needed privilege.
  */
-static bool log_less(struct link *link, struct worker_result *result)
+static bool call_log_less(struct link *link, struct worker_result *result)
 {
     const char *sql =
         link->config->bookkeeping ? "CALL galera_lease.log_less(TRUE)" : "CALL galera_lease.log_less(FALSE)";
@@ -236,5 +236,5 @@ bool facts_read(struct link *link, struct worker_result *result)
     if (!link->config->lease_rules)
         return read_schema_version(link, result);
     return check_galera(link, result) && read_schema_version(link, result) && read_revision(link, result) &&
-           (link->config->standalone || (check_cluster(link, result) && log_less(link, result)));
+           (link->config->standalone || (check_cluster(link, result) && call_log_less(link, result)));
 }

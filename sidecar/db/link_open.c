@@ -193,18 +193,20 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
 
 static bool log_in(struct link *link, const char *password, struct worker_result *result)
 {
-    uint64_t begun_ns = clocks_boot_ns();
+    uint64_t started_ns = clocks_boot_ns();
     struct backoff_attempt attempt;
     bool secure;
 
-    if (!choose_transport(link, &secure, result) || !backoff_begin(link->config, begun_ns, &attempt, result))
+    if (!choose_transport(link, &secure, result) ||
+        !backoff_begin(link->config, started_ns, &attempt, result))
         return false;
     bool ok = handshake(link, password, secure, result);
     uint64_t now_ns = clocks_boot_ns();
 
     if (!ok)
         explain_mysql(link, result);
-    backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - begun_ns), result);
+    backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - started_ns),
+                result);
     if (ok && !duplicate_socket(link))
         return link_refuse(result, CR_SERVER_LOST, "cancelled");
     return ok;

@@ -3,7 +3,7 @@
 #include "db/answer.h"
 
 /* The errors that a stall causes. Waiting applications may use up all connections. */
-static bool busy(unsigned error)
+static bool is_stall_error(unsigned error)
 {
     return error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT || error == ER_LOCK_DEADLOCK ||
            error == CR_SERVER_LOST || answer_full(error);
@@ -11,7 +11,7 @@ static bool busy(unsigned error)
 
 void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
 {
-    if (!answer->error || busy(answer->error))
+    if (!answer->error || is_stall_error(answer->error))
         mark->admitted_ns = now_ns;
     if (answer_no_column(answer->error))
         mark->used = false;

@@ -26,7 +26,7 @@ static bool heartbeat_stalled(const struct member_context *s, const struct rows_
            m->seen_ms <= s->freshness.stale_ms + rows_silence_ms(s->ttl_ms, s->row);
 }
 
-char member_status_sign(const struct member_context *s, const struct rows_member *m)
+char member_status_state_char(const struct member_context *s, const struct rows_member *m)
 {
     if (leads_by_evidence(s, m))
         return 'l';
@@ -41,13 +41,13 @@ char member_status_sign(const struct member_context *s, const struct rows_member
 
 bool member_status_starting(const struct member_context *s, const struct rows_member *m)
 {
-    return member_status_sign(s, m) == 'l' && strcmp(m->why_not, ROWS_LEADER_STARTS) == 0;
+    return member_status_state_char(s, m) == 'l' && strcmp(m->why_not, ROWS_LEADER_STARTS) == 0;
 }
 
 void member_status_comment(const struct member_context *s, const struct rows_member *m, char *buf,
                            size_t size)
 {
-    switch (member_status_sign(s, m)) {
+    switch (member_status_state_char(s, m)) {
     case 'l': snprintf(buf, size, "Acting as leader."); break;
     case '-':
         if (rows_member_has_role(m, "ended"))
@@ -80,7 +80,7 @@ bool member_status_mark_blocks(const struct member_context *s, const struct rows
     for (size_t i = 0; i < count; i++) {
         const struct rows_member *m = &members[i];
 
-        if (member_status_sign(s, m) == '-')
+        if (member_status_state_char(s, m) == '-')
             continue;
         if (m->member.reads_pulse && (m->member.priority > 0 || member_status_holds(s, m)))
             return false;

@@ -13,7 +13,7 @@ struct member_context {
 bool member_status_holds(const struct member_context *member_context, const struct rows_member *member);
 
 /* l leader, f follower, - not seen lately, ? in transition, or unknown because the rows are old. */
-char member_status_sign(const struct member_context *member_context, const struct rows_member *member);
+char member_status_state_char(const struct member_context *member_context, const struct rows_member *member);
 
 /* The member leads, and its controller has given no healthy answer since its start. */
 bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);

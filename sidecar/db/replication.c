@@ -63,7 +63,7 @@ static bool check_options(const struct options *o, struct worker_result *result)
 }
 
 /* The event table is not writable for us, or not InnoDB. Skip the test write; lease writes are checked. */
-static bool without_proof(struct link *link, struct worker_result *result)
+static bool skip_proof(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
@@ -83,7 +83,7 @@ static bool prove(struct link *link, struct worker_result *result)
 
     snprintf(sql, sizeof sql, "%s" PROOF, tag, tag, tag, tag);
     if (!link_query(link, sql, result, &t))
-        return answer_permanent(result->error) && without_proof(link, result);
+        return answer_permanent(result->error) && skip_proof(link, result);
     if (strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0) {
         store_gtid(link, t, 1);
         link->proven = true;
@@ -92,7 +92,7 @@ static bool prove(struct link *link, struct worker_result *result)
     if (!read_options(link, result, &options) || !check_options(&options, result))
         return false;
     if (options.event_not_innodb)
-        return without_proof(link, result);
+        return skip_proof(link, result);
     return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTERED);
 }
 

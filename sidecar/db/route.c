@@ -128,7 +128,7 @@ static void connect_to(struct route *route, enum client_connection_role role, si
 }
 
 /* Connected, but maybe busy. */
-static bool established(const struct route *route, enum client_connection_role role)
+static bool is_established(const struct route *route, enum client_connection_role role)
 {
     return route->connections[role].worker && worker_connected(route->connections[role].worker);
 }
@@ -136,7 +136,7 @@ static bool established(const struct route *route, enum client_connection_role r
 /* Opens the spare, if possible not on the lease connection's endpoint. */
 static void spare_open(struct route *route, size_t endpoint)
 {
-    bool replaces_suspect = route->racing && established(route, CLIENT_LEASE); /* which may be dead */
+    bool replaces_suspect = route->racing && is_established(route, CLIENT_LEASE); /* which may be dead */
 
     if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
         endpoint = route_next(route, endpoint);
@@ -162,7 +162,7 @@ static void ping(struct route *route, enum client_connection_role role)
  * The spare's host may have just died, and that may be why the other nodes do not answer. So try the spare's
  * endpoint and a second endpoint in parallel. With only two endpoints, the second is the failed one.
  */
-static void race(struct route *route, size_t failed)
+static void connect_in_parallel(struct route *route, size_t failed)
 {
     struct route_connection *spare = &route->connections[CLIENT_SPARE];
     size_t other = route_next(route, failed);
@@ -233,7 +233,8 @@ void route_alternate(struct route *route)
 
 void route_switch(struct route *route)
 {
-    if (route_stall_full(route) && established(route, CLIENT_LEASE) && !established(route, CLIENT_SPARE)) {
+    if (route_stall_full(route) && is_established(route, CLIENT_LEASE) &&
+        !is_established(route, CLIENT_SPARE)) {
         /* Only a busy connection may race: an idle one gets the next statement at once. */
         route->racing = worker_busy(route->connections[CLIENT_LEASE].worker);
         return;
@@ -242,7 +243,7 @@ void route_switch(struct route *route)
 
     if (route_connected(route, CLIENT_SPARE))
         ping(route, CLIENT_SPARE);
-    race(route, failed);
+    connect_in_parallel(route, failed);
 }
 
 bool route_on_spare_result(struct route *route, const struct worker_result *result)

@@ -6,7 +6,7 @@ static const enum client_connection_role by_priority[CLIENT_CONNECTIONS] = {
     CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK};
 
 /* Longer than the time between two refusals of one connection, which includes a tick. */
-static bool recent(const struct route *route, uint64_t at_ns)
+static bool is_recent(const struct route *route, uint64_t at_ns)
 {
     return at_ns != 0 && route->now_ns - at_ns < 4 * route->config->silence_ns + 2 * LEASE_NS_PER_S;
 }
@@ -42,14 +42,14 @@ void route_stall_record_result(struct route *route, size_t endpoint, const struc
 bool route_stall_known(const struct route *route, size_t endpoint)
 {
     for (size_t i = 0; i < route->config->endpoint_count; i++)
-        if (same_server(route, i, endpoint) && recent(route, route->servers[i].stalled_ns))
+        if (same_server(route, i, endpoint) && is_recent(route, route->servers[i].stalled_ns))
             return true;
     return false;
 }
 
 bool route_stall_full(const struct route *route)
 {
-    return recent(route, route->full_ns);
+    return is_recent(route, route->full_ns);
 }
 
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint)
@@ -64,7 +64,7 @@ bool route_stall_has_room(const struct route *route, enum client_connection_role
     return ahead < CONNECTIONS_MAX || !route_stall_known(route, endpoint);
 }
 
-void route_stall_shed(struct route *route, bool controller_in_use)
+void route_stall_close_excess(struct route *route, bool controller_in_use)
 {
     for (size_t i = CONNECTIONS_MAX; i < CLIENT_CONNECTIONS; i++) {
         enum client_connection_role role = by_priority[i];
@@ -85,7 +85,7 @@ void route_stall_move(struct route *route, enum client_connection_role role)
     for (size_t i = route_next(route, c->endpoint); i != c->endpoint; i = route_next(route, i)) {
         bool taken = role == CLIENT_SPARE && same_server(route, i, route->connections[CLIENT_LEASE].endpoint);
 
-        if (!taken && !route_stall_known(route, i) && !recent(route, route->servers[i].failed_ns)) {
+        if (!taken && !route_stall_known(route, i) && !is_recent(route, route->servers[i].failed_ns)) {
             route_drop(route, role);
             c->endpoint = i;
             return;

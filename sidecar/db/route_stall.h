@@ -32,7 +32,7 @@ bool route_stall_full(const struct route *route);
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint);
 
 /* Closes the connections that have no room. @controller_in_use: a lease statement needs that one. */
-void route_stall_shed(struct route *route, bool controller_in_use);
+void route_stall_close_excess(struct route *route, bool controller_in_use);
 
 /* If this connection is on a stalled server and another one may work, closes it. It reopens there. */
 void route_stall_move(struct route *route, enum client_connection_role role);

@@ -13,7 +13,7 @@ static char member_state(const struct doctor_facts *facts, const struct rows_mem
     const struct member_context member_context = {
         .row = &facts->database.row, .ttl_ms = doctor_ttl_ms(facts), .freshness = facts->database.freshness};
 
-    return member_status_sign(&member_context, m);
+    return member_status_state_char(&member_context, m);
 }
 
 static bool is_alive(const struct doctor_facts *facts, const struct rows_member *m)
@@ -101,37 +101,39 @@ static void check_member(const struct doctor_facts *facts, const struct rows_mem
 #define TAKEOVER_TTLS 3
 
 /* Will the lease stay without a leader until an operator acts? */
-static bool needs_operator(const struct doctor_facts *facts, size_t live)
+static bool needs_operator(const struct doctor_facts *facts, size_t alive_count)
 {
     uint64_t ttl_s = facts->config->timing.ttl_ns / LEASE_NS_PER_S;
 
-    return live == 0 || facts->host.action[0] || facts->database.unrenewed_s > TAKEOVER_TTLS * (ttl_s + 1);
+    return alive_count == 0 || facts->host.action[0] ||
+           facts->database.unrenewed_s > TAKEOVER_TTLS * (ttl_s + 1);
 }
 
 /*
  * Reports each member's own reason. The local sidecar comes first: it may be unable to write to the database.
  */
-static void report_no_leader(const struct doctor_facts *facts, size_t live, struct findings *f)
+static void report_no_leader(const struct doctor_facts *facts, size_t alive_count, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct doctor_host *h = &facts->host;
-    bool own = doctor_sidecar_responds(h) && h->reason[0];
+    bool has_local_reason = doctor_sidecar_responds(h) && h->reason[0];
     char fix[sizeof h->log + 64];
 
-    findings_add(f, needs_operator(facts, live) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
-                 own && h->action[0] ? h->action
-                 : own || live > 0   ? "galera-lease list says why each member does not lead"
-                                     : "start the sidecars",
-                 "nobody leads; %zu member(s) alive%s%s", live, own ? "; this one says: " : "",
-                 own ? h->reason : "");
+    findings_add(f, needs_operator(facts, alive_count) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
+                 has_local_reason && h->action[0] ? h->action
+                 : has_local_reason || alive_count > 0
+                     ? "galera-lease list says why each member does not lead"
+                     : "start the sidecars",
+                 "nobody leads; %zu member(s) alive%s%s", alive_count,
+                 has_local_reason ? "; this one says: " : "", has_local_reason ? h->reason : "");
     snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log);
-    if (own && h->last_output[0])
+    if (has_local_reason && h->last_output[0])
         findings_add(f, FINDING_WARN, "members", NULL, fix, "the last output of this host's controller: %s",
                      h->last_output);
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
         bool stopping = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
-             reported = own && strcmp(m->member.name, facts->config->member) == 0;
+             reported = has_local_reason && strcmp(m->member.name, facts->config->member) == 0;
 
         if (!reported && !cannot_start(m) && is_alive(facts, m) && (m->member.priority == 0 || stopping) &&
             m->why_not[0])
@@ -171,7 +173,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct rows_member *leader = NULL;
-    size_t live = 0, able = 0;
+    size_t alive_count = 0, standby_count = 0;
 
     if (!d->connected || !d->lease_found)
         return;
@@ -179,12 +181,12 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         const struct rows_member *m = &d->members[i];
 
         check_member(facts, m, f);
-        live += is_alive(facts, m);
+        alive_count += is_alive(facts, m);
         if ((member_state(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
             strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
         else
-            able += is_alive(facts, m) && m->member.priority > 0;
+            standby_count += is_alive(facts, m) && m->member.priority > 0;
     }
     if (bar_is_set(&d->row)) {
         check_bar(&d->row, f);
@@ -195,10 +197,10 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,
-                     d->row.version.epoch, live);
+                     d->row.version.epoch, alive_count);
     else
-        report_no_leader(facts, live, f);
-    if (leader && able == 0)
+        report_no_leader(facts, alive_count, f);
+    if (leader && standby_count == 0)
         findings_add(f, FINDING_WARN, "members", NULL,
                      "start another member's sidecar; if one runs already, galera-lease list says why it "
                      "cannot lead (priority 0, files that differ, backing off)",

@@ -100,11 +100,11 @@ static void check_retransmission(const struct doctor_node *n, const struct evs *
                      FORMAT_DURATION(e->ns[RETRANS]), FORMAT_DURATION(e->ns[SUSPECT]));
 }
 
-static void check_proportions(const struct doctor_node *n, const struct evs *e, struct findings *f)
+static void check_timeout_ratios(const struct doctor_node *n, const struct evs *e, struct findings *f)
 {
     static const struct {
-        int less, more;
-        uint64_t times;
+        int smaller, larger;
+        uint64_t factor;
         const char *effect;
     } rules[] = {
         {KEEPALIVE, SUSPECT, 3, "a node is suspected after a single lost message"},
@@ -113,13 +113,13 @@ static void check_proportions(const struct doctor_node *n, const struct evs *e, 
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
-        if (e->ns[rules[i].less] * rules[i].times <= e->ns[rules[i].more])
+        if (e->ns[rules[i].smaller] * rules[i].factor <= e->ns[rules[i].larger])
             continue;
         findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
                      "keep the evs.* times in the same proportions as Galera's defaults",
-                     "%s %s does not fit %s %s: %s", keys[rules[i].less],
-                     FORMAT_DURATION(e->ns[rules[i].less]), keys[rules[i].more],
-                     FORMAT_DURATION(e->ns[rules[i].more]), rules[i].effect);
+                     "%s %s does not fit %s %s: %s", keys[rules[i].smaller],
+                     FORMAT_DURATION(e->ns[rules[i].smaller]), keys[rules[i].larger],
+                     FORMAT_DURATION(e->ns[rules[i].larger]), rules[i].effect);
     }
 }
 
@@ -225,7 +225,7 @@ void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
             continue;
         }
         check_retransmission(n, &e, f);
-        check_proportions(n, &e, f);
+        check_timeout_ratios(n, &e, f);
         if (first)
             check_nodes_agree(first, &of_first, n, &e, f);
         else

@@ -45,7 +45,7 @@ static bool needs_gate(const struct doctor_facts *facts)
 }
 
 /* R11. A custom promote hook may remove the obstacle. */
-static void check_obstacle(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
     const struct start_problem *o = &u->start_problem;
 
@@ -122,7 +122,7 @@ void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
 
         check_active(h, u, f);
         if (needs_gate(facts) || !u->unloaded)
-            check_obstacle(facts, u, f);
+            check_startable(facts, u, f);
         if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */
             check_start(facts, u, f);
     }

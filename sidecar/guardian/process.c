@@ -44,7 +44,7 @@ int guardian_process_start(struct guardian_process *p)
     const char *journal = getenv("JOURNAL_STREAM"); /* the guardian logs to the same place */
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
-    sigset_t early, every;
+    sigset_t blocked, all_signals;
     pid_t pid;
 
     snprintf(stream, sizeof stream, "JOURNAL_STREAM=%s", journal ? journal : "");
@@ -56,13 +56,13 @@ int guardian_process_start(struct guardian_process *p)
      * An early signal must stay pending, not kill the guardian. The guardian must also not inherit our
      * ignored signals.
      */
-    sigemptyset(&early);
-    sigaddset(&early, SIGTERM);
-    sigaddset(&early, SIGINT);
-    sigaddset(&early, SIGHUP);
-    sigfillset(&every);
-    posix_spawnattr_setsigmask(&attr, &early);
-    posix_spawnattr_setsigdefault(&attr, &every);
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGTERM);
+    sigaddset(&blocked, SIGINT);
+    sigaddset(&blocked, SIGHUP);
+    sigfillset(&all_signals);
+    posix_spawnattr_setsigmask(&attr, &blocked);
+    posix_spawnattr_setsigdefault(&attr, &all_signals);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     for (int i = 0; i < 5; i++) {
         posix_spawn_file_actions_adddup2(&actions, fds[i], CHILD_FD_BASE + i);

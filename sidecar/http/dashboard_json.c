@@ -101,7 +101,7 @@ static const struct rows_member *find_member(const struct context *s, const char
 static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "";
-    char state[2] = {member_status_sign(&s->member_context, m)};
+    char state[2] = {member_status_state_char(&s->member_context, m)};
     const char *url = s->v->site.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
 
     member_status_comment(&s->member_context, m, comment, sizeof comment);

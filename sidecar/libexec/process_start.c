@@ -26,7 +26,7 @@ static int find_own_tree(const char *run_dir)
     return -1;
 }
 
-static bool finds_nothing(const struct scan *scan)
+static bool scan_is_empty(const struct scan *scan)
 {
     char pids[4096];
     int r = scan_list(scan, pids, sizeof pids);
@@ -46,7 +46,7 @@ static bool may_start(const struct command *c, bool supervised)
 
     if (supervised && last.supervised)
         return true; /* our supervisor has made sure that the last tree has ended */
-    return finds_nothing(&marked) && finds_nothing(&(struct scan){.session = command_session(&last)});
+    return scan_is_empty(&marked) && scan_is_empty(&(struct scan){.session = command_session(&last)});
 }
 
 static _Noreturn void exec_command(const char *line, int log_fd)

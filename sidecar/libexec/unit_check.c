@@ -12,7 +12,7 @@
 #define OLD_REMAINS     "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
 
 /* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
-static bool only_reads(const struct unit_hook *h)
+static bool is_read_only_check(const struct unit_hook *h)
 {
     return strcmp(h->reason, "doctor") == 0;
 }
@@ -50,7 +50,7 @@ int unit_hook_refresh(struct unit_hook *h)
 {
     int r = health_read(&h->manager, h->names, h->run_dir, &h->set, &h->health);
 
-    if (r < 0 || only_reads(h))
+    if (r < 0 || is_read_only_check(h))
         return r;
     r = health_save(&h->health, h->run_dir);
     if (r == 0)
@@ -101,7 +101,7 @@ static enum controller_state probe_members(const struct unit_hook *h)
 {
     if (any_member_runs(h))
         return CONTROLLER_RUNNING;
-    if (only_reads(h))
+    if (is_read_only_check(h))
         return unit_probe_processes(h->run_dir);
     unit_gate_close(h->run_dir);
     return unit_probe(h->run_dir);
@@ -115,7 +115,7 @@ int unit_hook_check(struct unit_hook *h)
     if (wordlist_has("demoting fenced", h->role) && unit_hook_has_record(h) &&
         unit_probe(h->run_dir) != CONTROLLER_UNKNOWN)
         return report_probe(h, unit_probe(h->run_dir));
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 2;
+    h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
     if (unit_hook_refresh(h) < 0)
         return report_probe(h, unit_hook_has_record(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
@@ -125,7 +125,7 @@ int unit_hook_check(struct unit_hook *h)
     if (!leads)
         return report_probe(h, state);
     printf("%s%s\n", h->health.text, h->health.stopped_cleanly ? ". " HEALTH_RESTART_HINT : "");
-    if (!only_reads(h))
+    if (!is_read_only_check(h))
         controller_record_exit(h->run_dir, h->epoch, h->health.text);
     return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 1;
 }

@@ -6,7 +6,7 @@
 struct unit_hook {
     const char *names, *run_dir, *role, *reason;
     uint64_t epoch;
-    uint64_t begun_ns, budget_ns; /* CLOCK_BOOTTIME */
+    uint64_t started_ns, budget_ns; /* CLOCK_BOOTTIME */
     struct manager manager;
     struct unit_set set;
     struct health health;

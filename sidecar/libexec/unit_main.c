@@ -35,7 +35,7 @@ int main(void)
     uint64_t budget_ms = 0;
 
     setlinebuf(stdout);
-    h.begun_ns = clocks_boot_ns();
+    h.started_ns = clocks_boot_ns();
     /* A sidecar of 0.1.0 sets only UNIT, and so may a script that wraps the hook. */
     h.names = getenv_or_empty("GALERA_LEASE_UNITS");
     if (!wordlist_has(h.names, getenv_or_empty("GALERA_LEASE_UNIT")))

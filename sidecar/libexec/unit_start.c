@@ -75,8 +75,8 @@ static int write_files(struct unit_hook *h)
     return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
 }
 
-static bool reaches_stopped(struct unit_hook *h, const char *names, enum dependencies_kind kind,
-                            char ret[UNIT_NAME_SIZE])
+static bool has_stopped_dependency(struct unit_hook *h, const char *names, enum dependencies_kind kind,
+                                   char ret[UNIT_NAME_SIZE])
 {
     return dependencies_find_stopped(&h->manager, &h->set, h->run_dir, names, kind, ret) > 0;
 }
@@ -96,9 +96,9 @@ static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
         const struct unit_info *member = unit_set_find(&h->set, name.word);
 
         if (member ? unit_set_role(&h->set, member) != UNIT_JOB
-                   : reaches_stopped(h, name.word, DEPENDENCIES_REQUIRED, stopped))
+                   : has_stopped_dependency(h, name.word, DEPENDENCIES_REQUIRED, stopped))
             continue;
-        bool alone = member || reaches_stopped(h, name.word, DEPENDENCIES_ALL, stopped);
+        bool alone = member || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
 
         manager_start(&h->manager, name.word, alone ? "ignore-requirements" : "fail");
     }
@@ -110,7 +110,7 @@ static bool wants_stopped_service(struct unit_hook *h)
     char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
 
     UNIT_SET_FOREACH (u, &h->set)
-        if (reaches_stopped(h, list_dependencies(u, list), DEPENDENCIES_ALL, stopped)) {
+        if (has_stopped_dependency(h, list_dependencies(u, list), DEPENDENCIES_ALL, stopped)) {
             printf("%s wants %s, which was stopped on this host and stays stopped\n", u->id, stopped);
             return true;
         }
@@ -168,13 +168,13 @@ static void forbid_restarts(const struct unit_hook *h)
 
 int unit_hook_promote(struct unit_hook *h)
 {
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 4;
+    h->manager.deadline_ns = h->started_ns + h->budget_ns / 4;
     int r = unit_hook_refresh(h);
 
     if (r == 0 && !may_start(h))
         return 1;
     /* The sidecar ends this hook. Only it knows for how long a write stall has paused the budget (R15). */
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns + STALL_MAX_NS;
+    h->manager.deadline_ns = h->started_ns + h->budget_ns + STALL_MAX_NS;
     if (r == 0)
         r = reset_members(h);
     if (r == 0)

@@ -82,9 +82,9 @@ static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
 
 static int kill_rest(struct unit_hook *h)
 {
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 10 * 9;
+    h->manager.deadline_ns = h->started_ns + h->budget_ns / 10 * 9;
     if (h->budget_ns > 5 * KILL_NS)
-        h->manager.deadline_ns = h->begun_ns + h->budget_ns - KILL_NS / 2;
+        h->manager.deadline_ns = h->started_ns + h->budget_ns - KILL_NS / 2;
     if (!await_empty(h, h->manager.deadline_ns, unit_kill))
         return 1;
     if (unit_probe(h->run_dir) == CONTROLLER_UNKNOWN)
@@ -96,7 +96,7 @@ static int kill_rest(struct unit_hook *h)
 
 int unit_hook_demote(struct unit_hook *h)
 {
-    uint64_t kill_ns = h->begun_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_NS);
+    uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_NS);
     uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_NS);
     bool planned = wordlist_has("shutdown step-down switchover", h->reason);
 
@@ -122,7 +122,7 @@ int unit_hook_demote(struct unit_hook *h)
 int unit_hook_fence(struct unit_hook *h)
 {
     unit_kill(h->run_dir);
-    h->manager.deadline_ns = h->begun_ns + h->budget_ns / 2;
+    h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
     unit_hook_refresh(h);
     unit_hook_stop_members(h);
     return kill_rest(h);

@@ -49,7 +49,7 @@ bool schema_plan_ok(const struct schema_plan *plan)
 }
 
 /* Frees the result of a SELECT COUNT(*). False also if it failed: we may not read the grant tables. */
-static bool any_counted(struct table *table)
+static bool count_is_positive(struct table *table)
 {
     uint64_t count = 0;
 
@@ -73,7 +73,7 @@ static bool is_foreign(const struct sink *sink, const struct schema_account *acc
         "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
         "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))";
 
-    return sink->db && any_counted(blocking_select(sink->db, sql, account->user, account->host, role));
+    return sink->db && count_is_positive(blocking_select(sink->db, sql, account->user, account->host, role));
 }
 
 /* True if the login is as configured, or uses a plugin that an administrator chose. */
@@ -94,7 +94,8 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
 
     if (!account->user)
         return true;
-    return sink->db && any_counted(blocking_select(sink->db, sql, role, account->user, account->host)) &&
+    return sink->db &&
+           count_is_positive(blocking_select(sink->db, sql, role, account->user, account->host)) &&
            (login_ok(sink, account) || is_foreign(sink, account, role));
 }
 
@@ -104,7 +105,7 @@ static bool has_role(const struct sink *sink, const struct schema_account *accou
     static const char sql[] =
         "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'";
 
-    return sink->db && any_counted(blocking_select(sink->db, sql, account->user, account->host, role));
+    return sink->db && count_is_positive(blocking_select(sink->db, sql, account->user, account->host, role));
 }
 
 static int set_up_account(struct sink *sink, const struct schema_account *account, const char *role,
@@ -163,7 +164,7 @@ int schema_accounts_check_role(struct sink *sink, const char *role)
                               "AND NOT EXISTS (SELECT 1 FROM information_schema.applicable_roles "
                               "WHERE role_name = '%s' AND is_grantable = 'YES')";
 
-    if (!any_counted(blocking_select(sink->db, sql, role, role)))
+    if (!count_is_positive(blocking_select(sink->db, sql, role, role)))
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
     return SCHEMA_ROLES;

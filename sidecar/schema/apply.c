@@ -77,7 +77,7 @@ static int accept_cluster(struct sink *sink)
 }
 
 /* Optional: this part needs a privilege that not every administrator may grant. */
-static int log_less(struct schema_work *w)
+static int install_log_less(struct schema_work *w)
 {
     if (!w->needs_log_file)
         return 0;
@@ -142,10 +142,10 @@ static int install(struct schema_work *w)
         r = schema_accounts_run(w->sink, w->plan);
     if (r == 0 && !w->skip_schema)
         r = schema_work_grant_triggers(w);
-    return r == 0 ? log_less(w) : r; /* last: a refusal replaces the connection */
+    return r == 0 ? install_log_less(w) : r; /* last: a refusal replaces the connection */
 }
 
-static bool ready(const struct schema_work *w)
+static bool is_up_to_date(const struct schema_work *w)
 {
     bool unguarded = w->survey.unguarded && w->survey.unguarded->rows > 0;
     bool schema = w->version == SCHEMA_VERSION &&
@@ -214,7 +214,7 @@ static int check_preconditions(struct schema_work *w)
 }
 
 /* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */
-static int complete(struct schema_work *w, struct schema_lock *lock)
+static int apply_missing(struct schema_work *w, struct schema_lock *lock)
 {
     bool proven = false;
 
@@ -224,7 +224,7 @@ static int complete(struct schema_work *w, struct schema_lock *lock)
         if (r == 0 && !proven)
             r = schema_proof_replication(w->sink, w->plan);
         proven = true;
-        if (r != 0 || ready(w))
+        if (r != 0 || is_up_to_date(w))
             return r;
         if (lock->held) {
             w->sink->lock = lock;
@@ -258,7 +258,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     if (r == 0)
         r = sink_statement(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)
-        r = complete(&work, &lock);
+        r = apply_missing(&work, &lock);
     if (r == 0)
         schema_password_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);

@@ -4,7 +4,7 @@
 
 #define GRANT_MAX 4096 /* enough for the names of all privileges */
 
-static const char *after(const char *text, const char *start)
+static const char *skip_prefix(const char *text, const char *start)
 {
     size_t length = strlen(start);
 
@@ -85,7 +85,7 @@ static bool covers(const struct privilege *given, const struct privilege *wanted
 static bool line_grants(const char *line, const char *wanted)
 {
     const char *on = strstr(wanted, " ON "), *line_on = strstr(line, " ON ");
-    const char *rest = after(line_on ? line_on : line, on ? on : wanted);
+    const char *rest = skip_prefix(line_on ? line_on : line, on ? on : wanted);
     struct privilege need, have;
 
     if (!on != !line_on || !rest || (*rest && *rest != ' '))
@@ -118,11 +118,12 @@ static bool on_schema(const char *object, const char *schema)
 {
     size_t length = strcspn(object, ".%");
 
-    if (after(object, "*.* "))
+    if (skip_prefix(object, "*.* "))
         return true;
     if (!schema || strncmp(object, schema, length) != 0)
         return false;
-    return after(object + length, "%.* ") || (length == strlen(schema) && after(object + length, ".* "));
+    return skip_prefix(object + length, "%.* ") ||
+           (length == strlen(schema) && skip_prefix(object + length, ".* "));
 }
 
 bool schema_grants_allow(const char *privilege, const char *schema, const struct table *lines)

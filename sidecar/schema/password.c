@@ -140,7 +140,7 @@ static struct table *read_accounts(const struct sink *sink, const struct schema_
     return blocking_select(sink->db, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
 }
 
-enum other { OTHER_FINE, OTHER_OUTDATED, OTHER_NOT_OURS };
+enum other { OTHER_CURRENT, OTHER_OUTDATED, OTHER_NOT_OURS };
 
 /* An account with only unix_socket has no password. Another lease may rely on it. */
 static enum other classify(const struct table *accounts, size_t row, const char *password)
@@ -149,7 +149,7 @@ static enum other classify(const struct table *accounts, size_t row, const char 
 
     if (login_check(table_text(accounts, row, 2), password) == LOGIN_SAME ||
         strcmp(plugin, "unix_socket") == 0)
-        return OTHER_FINE;
+        return OTHER_CURRENT;
     return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_NOT_OURS;
 }
 
@@ -204,7 +204,7 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
     for (size_t i = 0; t && i < t->rows; i++) {
         enum other verdict = classify(t, i, plan->sidecar.password);
 
-        if (verdict == OTHER_FINE || (verdict == OTHER_NOT_OURS && !plan->change_logins))
+        if (verdict == OTHER_CURRENT || (verdict == OTHER_NOT_OURS && !plan->change_logins))
             continue;
         utf8_copy(host, sizeof host, table_text(t, i, 0));
         utf8_copy(plugin, sizeof plugin, table_text(t, i, 1));

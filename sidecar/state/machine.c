@@ -28,7 +28,7 @@ static bool read_sys(const char *sys, const char *name, const char *file, char r
  * Adds the firmware's ids, which only root can read. Some vendors reuse one UUID, so the serial numbers are
  * added too.
  */
-static bool add_firmware(const char *sys, uint64_t *h)
+static bool hash_firmware_ids(const char *sys, uint64_t *h)
 {
     static const char *const files[] = {"product_uuid", "product_serial", "board_serial"};
     char text[TEXT_MAX];
@@ -46,7 +46,7 @@ static bool add_firmware(const char *sys, uint64_t *h)
  * Adds the addresses of the network cards, in any order. Addresses that the kernel generated change with each
  * boot, so they count only if no card has a permanent address.
  */
-static bool add_cards(const char *sys, uint64_t *h)
+static bool hash_network_cards(const char *sys, uint64_t *h)
 {
     char path[PATH_MAX], address[TEXT_MAX], type[TEXT_MAX];
     uint64_t permanent = 0, generated = 0;
@@ -78,7 +78,7 @@ struct machine_mark machine_mark(const char *sys, const char *dir)
     uint64_t h = HASH_INIT;
     struct stat st;
 
-    if (stat(dir, &st) < 0 || (!add_firmware(sys, &h) && !add_cards(sys, &h)))
+    if (stat(dir, &st) < 0 || (!hash_firmware_ids(sys, &h) && !hash_network_cards(sys, &h)))
         return mark;
     h = hash_bytes(h, &st.st_ino, sizeof st.st_ino);
     mark.known = true;

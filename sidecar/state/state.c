@@ -78,7 +78,7 @@ size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID
     return text.length;
 }
 
-static int damaged_or_other(const char *text, size_t length)
+static int classify_undecodable(const char *text, size_t length)
 {
     const size_t title = strlen(TITLE);
 
@@ -107,14 +107,14 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
     struct state_record r = {0};
 
     if (length >= sizeof copy)
-        return damaged_or_other(text, length);
+        return classify_undecodable(text, length);
     memcpy(copy, text, length);
     copy[length] = '\0';
     if (sscanf(copy, STATE_SCAN, ret_boot, &r.epoch_seen, nonce, &r.epoch, &r.remaining_ns, &r.at.boot_ns,
                &r.at.raw_ns, &r.at.mono_ns) != 8 ||
         parse_hex(nonce, r.nonce.bytes, sizeof r.nonce.bytes) < 0 || !decode_next(copy, &r.next) ||
         state_encode(&r, ret_boot, again) != length || memcmp(again, text, length) != 0)
-        return damaged_or_other(text, length);
+        return classify_undecodable(text, length);
     *ret_record = r;
     return STATE_OK;
 }

@@ -14,7 +14,7 @@
 
 #define PENDING_NS UINT64_C(200000000)
 
-static bool failed(const struct unit_info *u)
+static bool has_failed(const struct unit_info *u)
 {
     return strcmp(u->active_state, "failed") == 0 || (u->result[0] && strcmp(u->result, "success") != 0);
 }
@@ -52,7 +52,7 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
 }
 
 /* By a condition of its own: our gate was open at its last start. */
-static bool skipped(const struct unit_info *u)
+static bool was_skipped(const struct unit_info *u)
 {
     return u->condition_timestamp != 0 && !u->condition_result;
 }
@@ -60,15 +60,16 @@ static bool skipped(const struct unit_info *u)
 /* Is it in order that this worker has no process now? */
 static bool worker_may_idle(const struct unit_set *set, const struct unit_info *u)
 {
-    if (failed(u))
+    if (has_failed(u))
         return false;
     if (!unit_info_inactive(u) || u->job != 0)
         return true;
     if (unit_set_trigger(set, u, "socket"))
-        return !skipped(u);
+        return !was_skipped(u);
     UNIT_SET_FOREACH (other, set)
-        if (unit_name_is(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP && !skipped(other))
-            return skipped(u); /* an optional worker */
+        if (unit_name_is(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP &&
+            !was_skipped(other))
+            return was_skipped(u); /* an optional worker */
     return false;
 }
 
@@ -91,7 +92,7 @@ static enum health_state assess_service(const struct unit_set *set, const struct
         e->main = pidref_alive(e->main) ? e->main : 0;
         return HEALTH_RUNNING;
     }
-    bool starts = strcmp(u->active_state, "activating") == 0 && !failed(u);
+    bool starts = strcmp(u->active_state, "activating") == 0 && !has_failed(u);
 
     return starts || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
@@ -129,7 +130,7 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
                                        struct record_entry *e)
 {
     enum unit_role role = unit_set_role(set, u);
-    bool unproven = e->kind == RECORD_EXTERNAL && failed(u) && needs_successful_stop(u);
+    bool unproven = e->kind == RECORD_EXTERNAL && has_failed(u) && needs_successful_stop(u);
 
     if (role == UNIT_SLICE)
         return assess_slice(set, e);
@@ -153,10 +154,10 @@ static void describe(const struct unit_info *u, const struct record_entry *e, st
     char how[128] = "ended, or was stopped by hand";
 
     h->stopped_cleanly = false;
-    if (failed(u) && u->exec_main_status != 0)
+    if (has_failed(u) && u->exec_main_status != 0)
         snprintf(how, sizeof how, "%s %" PRIu64,
                  u->exec_main_code == CLD_EXITED ? "exit status" : "killed by signal", u->exec_main_status);
-    else if (failed(u))
+    else if (has_failed(u))
         snprintf(how, sizeof how, "failed with result %s", u->result);
     else if (unit_info_active(u))
         strcpy(how, e->kind == RECORD_EXTERNAL ? "active without a process" : "its main process has ended");
@@ -206,7 +207,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
         enum health_state state = assess_member(set, u, e);
 
         /* A failure is the cause; other members may have been stopped for it. */
-        if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && failed(u))) {
+        if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && has_failed(u))) {
             h->state = state;
             describe(u, e, h);
         }

@@ -96,7 +96,7 @@ static bool check_identity(const struct member *m)
 }
 
 /* These may or may not do the controller's work. A unit that the gate skips still satisfies Requires=. */
-static void add_undecided(const struct member *m, char missing[UNIT_SET_NAMES_SIZE])
+static void add_possible_members(const struct member *m, char missing[UNIT_SET_NAMES_SIZE])
 {
     const char *const lists[] = {m->role == UNIT_SLICE ? "" : m->unit->required_by, m->unit->upholds,
                                  m->unit->on_success};
@@ -116,7 +116,7 @@ static void check_relatives(const struct member *m)
 
     unit_set_missing(m->shape->set, u, m->shape->excluded, missing);
     if (!u->accept)
-        add_undecided(m, missing);
+        add_possible_members(m, missing);
     for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
         WORDLIST_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
@@ -139,7 +139,7 @@ static void check_relatives(const struct member *m)
                missing, how_to_add(m), how_to_exclude(m));
 }
 
-static bool repeats(const struct unit_info *timer)
+static bool timer_repeats(const struct unit_info *timer)
 {
     return timer->timers_calendar[0] || strstr(timer->timers_monotonic, "OnUnit");
 }
@@ -154,7 +154,8 @@ static void check_job(const struct member *m)
 
     UNIT_SET_FOREACH (other, set)
         started = started || wordlist_has(other->wants, u->id) || wordlist_has(other->requires_, u->id);
-    if (timer && strcmp(u->type, "oneshot") != 0 && (strcmp(u->restart, "always") == 0 || !repeats(timer)))
+    if (timer && strcmp(u->type, "oneshot") != 0 &&
+        (strcmp(u->restart, "always") == 0 || !timer_repeats(timer)))
         report(m, RISK,
                "looks like a daemon that a timer only delays, and its death would not be seen\n"
                "name the service, and leave out %s %s",

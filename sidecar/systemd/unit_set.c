@@ -111,7 +111,7 @@ const struct unit_info *unit_set_trigger(const struct unit_set *set, const struc
 }
 
 /* Like Debian's postgresql.service: it runs true(1), and its parts do the work. */
-static bool only_groups(const struct unit_set *set, const struct unit_info *service)
+static bool is_grouping_service(const struct unit_set *set, const struct unit_info *service)
 {
     WORDLIST_FOREACH (argument, service->exec_start)
         if (strcmp(basename(argument.word), "true") != 0)
@@ -130,7 +130,7 @@ enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info 
         return UNIT_SLICE;
     if (unit_set_trigger(set, u, "timer path") || (strcmp(u->type, "oneshot") == 0 && !u->remain_after_exit))
         return UNIT_JOB;
-    if (!unit_name_is(u->id, "service") || only_groups(set, u))
+    if (!unit_name_is(u->id, "service") || is_grouping_service(set, u))
         return UNIT_GROUP;
     if (unit_set_trigger(set, u, "socket") || unit_set_find(set, u->part_of) ||
         unit_set_find(set, u->binds_to))
@@ -147,7 +147,7 @@ bool unit_set_has_role(const struct unit_set *set, enum unit_role role)
 }
 
 /* Must @u wait for one of the members from index @first on? */
-static bool waits(const struct unit_set *set, const struct unit_info *u, size_t first)
+static bool must_wait(const struct unit_set *set, const struct unit_info *u, size_t first)
 {
     for (size_t i = first; i < set->count; i++)
         if (wordlist_has(u->after, set->units[i].id) || wordlist_has(set->units[i].before, u->id))
@@ -160,7 +160,7 @@ void unit_set_sort(struct unit_set *set)
     for (size_t first = 0; first < set->count; first++) {
         size_t next = first;
 
-        while (next + 1 < set->count && waits(set, &set->units[next], first))
+        while (next + 1 < set->count && must_wait(set, &set->units[next], first))
             next++;
         struct unit_info u = set->units[next];
 

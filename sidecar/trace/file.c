@@ -37,7 +37,7 @@ static int trim_partial_line(int fd, uint64_t *size)
 }
 
 /* Accepts only a trace or an empty file that this user owns. */
-static int check_ours(int fd, uint64_t *ret_size)
+static int check_is_own_trace(int fd, uint64_t *ret_size)
 {
     char first[8];
     struct stat st;
@@ -65,7 +65,7 @@ int trace_file_open(const char *path, uint64_t *ret_size)
 
     if (fd < 0)
         return -errno;
-    int s = check_ours(fd, ret_size);
+    int s = check_is_own_trace(fd, ret_size);
 
     if (s < 0)
         return s;
@@ -84,7 +84,7 @@ int trace_file_check_old(const char *path)
         return -EEXIST;
     if (fd < 0)
         return errno == ENOENT ? 0 : -errno;
-    int s = check_ours(fd, &size);
+    int s = check_is_own_trace(fd, &size);
 
     return s == -EINVAL ? -EEXIST : s;
 }

@@ -191,18 +191,18 @@ class Lease:
             for span in activity.spans([machine], f"work/{self.name}.{name}")
         ]
 
-    def has_worked(self, machine, since, begun_after=0):
+    def has_worked(self, machine, since, started_after=0):
         return all(
-            any(s.end > since and s.begin > begun_after for s in self.spans(machine, part))
+            any(s.end > since and s.begin > started_after for s in self.spans(machine, part))
             for part in self.shape.parts
         )
 
-    def wait_work(self, machine, begun_after=0, seconds=30):
+    def wait_work(self, machine, started_after=0, seconds=30):
         """Waits until each part of the work has written a new timestamp."""
         since = now()
         wait_for(
-            f"{self.name}: {'new ' if begun_after else ''}work on {machine.name}",
-            lambda: self.has_worked(machine, since, begun_after),
+            f"{self.name}: {'new ' if started_after else ''}work on {machine.name}",
+            lambda: self.has_worked(machine, since, started_after),
             seconds,
         )
 
@@ -210,7 +210,7 @@ class Lease:
         """Kills a daemon. The sidecar sees that within a second, and restarts the set in a new epoch."""
         epoch, before = self.status(leader)["epoch"], now()
         killed = kill(leader, pid)
-        self.wait_work(leader, begun_after=before)
+        self.wait_work(leader, started_after=before)
         seen = wait_for(
             "the change of role in the log",
             lambda: re.search(r"(?m)^(\S+) .*from=leader", self.journal(leader, before)),

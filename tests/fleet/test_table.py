@@ -114,7 +114,7 @@ def main_killed(table, lease):
     pid, before = lease.main_pid(leader), now()
     if lease.shape.on_demand:
         kill(leader, pid)
-        lease.wait_work(leader, begun_after=before)
+        lease.wait_work(leader, started_after=before)
     else:
         lease.assert_death_is_seen(leader, pid)
 
@@ -172,7 +172,7 @@ COLUMNS = (adoption, switchover, reload, main_killed, cut, follower_rebooted, si
 
 @pytest.fixture(scope="module")
 def table(fleet, request):
-    selected = [test.callspec.params for test in request.session.items if test.function is test_cell]
+    selected = [test.callspec.params for test in request.session.items if test.function is test_shape_survives_fault]
     table = Table(fleet, [(params["column"], params["shape"]) for params in selected])
     yield table
     for lease in table.leases.values():
@@ -185,7 +185,7 @@ def table(fleet, request):
     "shape", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full) for name in SHAPES]
 )
 @pytest.mark.parametrize("column", COLUMNS)
-def test_cell(table, column, shape):
+def test_shape_survives_fault(table, column, shape):
     lease = table.leases[shape]
     since = lease.checked_until
     try:

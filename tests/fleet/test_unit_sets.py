@@ -107,7 +107,7 @@ def test_cron_restart_by_hand_gets_new_epoch(install):
     lease.adopt()
     epoch, before = lease.status(lease.first)["epoch"], now()
     lease.first.run("systemctl restart cron")
-    lease.wait_work(lease.first, begun_after=before)
+    lease.wait_work(lease.first, started_after=before)
     assert lease.status(lease.first)["epoch"] > epoch
 
 
@@ -125,8 +125,8 @@ def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     before = now()
     try:
         lease.first.run(f"{crash} systemctl stop mariadb")
-        stopped, able = now(), lease.machines if relation == "Wants" else [lease.second]
-        wait_for("the next start", lambda: any(lease.has_worked(m, stopped, before) for m in able), 60)
+        stopped, candidates = now(), lease.machines if relation == "Wants" else [lease.second]
+        wait_for("the next start", lambda: any(lease.has_worked(m, stopped, before) for m in candidates), 60)
         assert lease.first.run("systemctl is-active mariadb", check=False).stdout == "inactive\n"
     finally:
         lease.first.run("systemctl start mariadb")
@@ -146,7 +146,7 @@ def test_start_leaves_stopped_service_stopped(install, relation):
     before = now()
     try:
         lease.first.run(f"systemctl enable {name}-store && systemctl stop {name}-store {name}")
-        lease.wait_work(lease.first if relation == "Wants" else lease.second, begun_after=before)
+        lease.wait_work(lease.first if relation == "Wants" else lease.second, started_after=before)
         assert lease.first.run(f"systemctl is-active {name}-store", check=False).stdout == "inactive\n"
         advice = lease.run(lease.first, "check", check=False).stdout
         assert (f"systemctl start {name}-store" in advice) == (relation == "Requires")

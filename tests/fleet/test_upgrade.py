@@ -105,7 +105,7 @@ def assert_gate_holds(lease):
     started = follower.run(f"systemctl start {unit}; systemctl is-active {unit}", check=False)
     assert started.stdout in ("inactive\n", "failed\n")  # a fence leaves it failed
     leader.run(f"systemctl restart {unit}")
-    lease.wait_work(leader, begun_after=before)
+    lease.wait_work(leader, started_after=before)
     old, new = lease.spans(leader, "main")[-2:]
     assert int(new.epoch) > int(old.epoch)
     lease.settle()

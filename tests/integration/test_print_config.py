@@ -152,6 +152,6 @@ def test_refused_times_are_shown(config):
 
 
 @pytest.mark.parametrize("text", ['ttl = "4";\n', "ttl = 4;\n", "ttl = = 4;\n"])
-def test_unreadable_times_show_nothing(config, text):
+def test_unparsable_times_print_only_the_error(config, text):
     code, out, err = run("run", "--print-config", "--config", config(VALID_CONFIG + text))
     assert (code, out) == (2, "") and len(err.splitlines()) == 1

@@ -223,7 +223,7 @@ WARNINGS = {
 
 
 @pytest.mark.parametrize("form", WARNINGS)
-def test_doubtful_value_gets_a_warning(directory, form):
+def test_suspicious_value_gets_a_warning(directory, form):
     text, message = WARNINGS[form]
     assert check(directory, VALID_CONFIG + text) == (0, [message])
 

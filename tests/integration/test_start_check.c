@@ -72,7 +72,7 @@ static void expect(const char *expected)
         fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", o.reason, o.remedy);
 }
 
-static void test_state_dir(void **state)
+static void test_full_or_read_only_state_dir_is_found(void **state)
 {
     static const struct {
         const char *damage, *expected, *repair;
@@ -92,7 +92,7 @@ static void test_state_dir(void **state)
     shell("test -z \"$(ls state)\"");
 }
 
-static void test_nothing_is_written_at_rest(void **state)
+static void test_state_dir_is_written_only_after_failed_save(void **state)
 {
     (void)state;
     shell("mount -o remount,size=8m,nr_inodes=1k state && touch -d @1 state");
@@ -135,7 +135,7 @@ static void test_broken_promote_hook_is_found(void **state)
     expect(NULL);
 }
 
-static void test_command(void **state)
+static void test_missing_or_non_executable_command_is_found(void **state)
 {
     static const struct {
         const char *command, *expected;
@@ -179,11 +179,11 @@ static void test_links_are_followed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_state_dir),
-        TEST(test_nothing_is_written_at_rest),
+        TEST(test_full_or_read_only_state_dir_is_found),
+        TEST(test_state_dir_is_written_only_after_failed_save),
         TEST(test_full_run_dir_counts_where_the_hook_needs_space),
         TEST(test_broken_promote_hook_is_found),
-        TEST(test_command),
+        TEST(test_missing_or_non_executable_command_is_found),
         TEST(test_links_are_followed),
     };
 

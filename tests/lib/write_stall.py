@@ -205,7 +205,7 @@ def threads_running(node, statement):
     ]
 
 
-class Apart(Stall):
+class DdlFinishedApart(Stall):
     """NODE finishes a DDL statement at once, and the others lag. NODE commits until flow control stops it."""
 
     def __init__(self, lab, seconds, node=None):
@@ -312,5 +312,5 @@ KINDS = {
     "alter": Alter,
     "flow-control": FlowControl,
     "huge-transaction": HugeTransaction,
-    "apart": Apart,
+    "apart": DdlFinishedApart,
 }

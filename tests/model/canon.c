@@ -61,7 +61,7 @@ static void add_host(struct host *h)
     add_file(&h->save.record, h->fast_ns);
     clean_page(h);
     if (h->guardian.fences)
-        canon_age(&h->guardian.begun_fast_ns, h->fast_ns, FAR_NS);
+        canon_age(&h->guardian.started_fast_ns, h->fast_ns, FAR_NS);
 }
 
 /* ------------------------------------------------------------------ all of it as words */
@@ -124,7 +124,7 @@ static void put_host(const struct host *h, bool wakes)
     put(h->page.epoch << 9 | h->page.promote << 3 | h->page.anchor_seq << 2 | h->demoted_slowly << 1 |
         h->demoted);
     put(h->page.word);
-    put(g->view_word << 60 | g->begun_fast_ns);
+    put(g->view_word << 60 | g->started_fast_ns);
 }
 
 /* Clears the state that no remaining fault can make relevant again. */

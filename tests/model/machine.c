@@ -133,7 +133,7 @@ static bool guard(struct world *w, unsigned i)
             page_begin_fence(&page, &view);
         store_page(h);
         g->fences = true;
-        g->begun_fast_ns = h->fast_ns;
+        g->started_fast_ns = h->fast_ns;
         g->view_word = view.word;
         g->event_pending = !g->parent_dead;
         return true;
@@ -161,7 +161,7 @@ static bool guardian_kill(struct world *w, unsigned i)
         g->event_pending = !g->parent_dead;
     store_page(h);
     g->fences = false;
-    g->view_word = g->begun_fast_ns = 0;
+    g->view_word = g->started_fast_ns = 0;
     return true;
 }
 
@@ -180,7 +180,7 @@ static bool guardian_can_wait(const struct host *h, uint64_t next_fast_ns)
     if (!g->alive)
         return !h->alive;
     if (g->fences)
-        return next_fast_ns <= g->begun_fast_ns + TICK_NS;
+        return next_fast_ns <= g->started_fast_ns + TICK_NS;
     struct page_view view = read_page(h);
 
     if (view.state == PAGE_STATE_FENCING || g->parent_dead)

@@ -303,22 +303,22 @@ static bool discover_old_sidecar(struct world *w, unsigned i)
 static bool inject_fault(struct world *w, unsigned i, enum fault fault)
 {
     struct host *h = &w->hosts[i];
-    bool able = h->alive && !h->paused;
+    bool runnable = h->alive && !h->paused;
 
     switch ((unsigned)fault) {
     case FAULT_PAUSE:
-        if (!able || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
+        if (!runnable || h->guardian.gone || !world_spend_fault(w, FAULT_PAUSE))
             return false;
         h->paused = true;
         return true;
     case FAULT_DISK:
-        if (!able || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
+        if (!runnable || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
             return false;
         saved(w, i, false);
         return true;
     case FAULT_STEP_DOWN:
     case FAULT_SWITCHOVER:
-    case FAULT_STOP: return able && operator_request(w, i, fault);
+    case FAULT_STOP: return runnable && operator_request(w, i, fault);
     case FAULT_KILL:
     case FAULT_BOTH:
     case FAULT_BOTH_PERMANENT:
@@ -332,28 +332,28 @@ bool member_act(struct world *w, struct action a)
 {
     unsigned i = a.host;
     struct host *h = &w->hosts[i];
-    bool able = h->alive && !h->paused;
+    bool runnable = h->alive && !h->paused;
 
     if (a.variant != 0)
         return false;
     switch ((unsigned)a.move) {
     case MOVE_GUARDIAN_EVENT:
-        if (!able || !h->guardian.event_pending)
+        if (!runnable || !h->guardian.event_pending)
             return false;
         deliver_guardian_event(w, i);
         return true;
     case MOVE_GUARDIAN_RESTART:
-        if (!able || !h->guardian.gone)
+        if (!runnable || !h->guardian.gone)
             return false;
         restart_guardian(w, i);
         return true;
     case MOVE_SAVED:
-        if (!able || !h->save.pending)
+        if (!runnable || !h->save.pending)
             return false;
         saved(w, i, true);
         return true;
     case MOVE_WAKE:
-        if (!able || !member_due(w, i))
+        if (!runnable || !member_due(w, i))
             return false;
         member_feed(w, i, &(struct lease_event){.type = LEASE_EVENT_TICK});
         return true;

@@ -15,21 +15,21 @@ static void start_controller(struct world *w, unsigned host, uint64_t epoch)
     check_start(w, host);
 }
 
-static void s1(struct world *w, bool broken)
+static void exercise_s1(struct world *w, bool broken)
 {
     start_controller(w, 0, 1);
     w->hosts[0].controller.alive = broken;
     start_controller(w, 1, 2);
 }
 
-static void s2(struct world *w, bool broken)
+static void exercise_s2(struct world *w, bool broken)
 {
     start_controller(w, 0, 5);
     w->hosts[0].controller.alive = false;
     start_controller(w, 1, broken ? 5 : 6);
 }
 
-static void s4(struct world *w, bool broken)
+static void exercise_s4(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_RELEASE}};
 
@@ -38,7 +38,7 @@ static void s4(struct world *w, bool broken)
     check_command(w, 0, &c);
 }
 
-static void s4_starting(struct world *w, bool broken)
+static void exercise_s4_during_start(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_RELEASE}};
 
@@ -55,13 +55,13 @@ static void run_promote(struct world *w, uint64_t epoch, uint64_t shown)
     check_command(w, 0, &c);
 }
 
-static void s5(struct world *w, bool broken)
+static void exercise_s5(struct world *w, bool broken)
 {
     run_promote(w, 1, 1);
     run_promote(w, broken ? 1 : 2, broken ? 1 : 2);
 }
 
-static void s5_demote(struct world *w, bool broken)
+static void exercise_s5_demote(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_HOOK, .hook = {.hook = LEASE_HOOK_DEMOTE, .epoch = 1}};
 
@@ -73,7 +73,7 @@ static void s5_demote(struct world *w, bool broken)
     check_command(w, 0, &c);
 }
 
-static void r3(struct world *w, bool broken)
+static void exercise_r3(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_ACQUIRE}};
 
@@ -83,13 +83,13 @@ static void r3(struct world *w, bool broken)
     check_command(w, 0, &c);
 }
 
-static void r9(struct world *w, bool broken)
+static void exercise_r9(struct world *w, bool broken)
 {
     run_promote(w, 2, broken ? 1 : 2);
 }
 
 /* Corrupts the role in the real core. The core's own invariant must end the step. */
-static void core(struct world *w, bool broken)
+static void exercise_core_assertion(struct world *w, bool broken)
 {
     if (broken) {
         w->leases[0].role = LEASE_LEADER;
@@ -117,14 +117,14 @@ static void block_next_sidecar(struct world *w)
     h->guardian = (struct guardian){.alive = true};
 }
 
-static void l1(struct world *w, bool broken)
+static void exercise_l1(struct world *w, bool broken)
 {
     if (broken)
         block_next_sidecar(w);
     search_all(w);
 }
 
-static void stuck(struct world *w, bool broken)
+static void exercise_stuck(struct world *w, bool broken)
 {
     if (broken) {
         block_next_sidecar(w);
@@ -133,7 +133,7 @@ static void stuck(struct world *w, bool broken)
     search_all(w);
 }
 
-static void l2(struct world *w, bool broken)
+static void exercise_l2(struct world *w, bool broken)
 {
     struct lease_command c = {
         .type = LEASE_COMMAND_NOTE,
@@ -143,7 +143,7 @@ static void l2(struct world *w, bool broken)
     check_command(w, 0, &c);
 }
 
-static void reach(struct world *w, bool broken)
+static void exercise_reach(struct world *w, bool broken)
 {
     if (broken)
         w->leases[0].config.stall_timeout_ns = 0;
@@ -164,19 +164,19 @@ unsigned selftest_run(void)
         void (*test)(struct world *, bool);
         const struct spec *in;
     } tests[] = {
-        {RULE_S1, "two act at once", s1, &both},
-        {RULE_S2, "an epoch is started twice", s2, &both},
-        {RULE_S4, "a release before the stop", s4, &both},
-        {RULE_S4, "a release while a start is under way", s4_starting, &both},
-        {RULE_S5, "promote twice", s5, &both},
-        {RULE_S5, "demote twice", s5_demote, &both},
-        {RULE_R3, "a second nonce", r3, &both},
-        {RULE_R9, "an epoch that was not shown", r9, &both},
-        {RULE_L1, "no member ever leads", l1, &alone},
-        {RULE_L2, "a leader stops", l2, &both},
-        {RULE_REACH, "no pulse extends a lease", reach, &led},
-        {RULE_STUCK, "nothing can happen", stuck, &alone},
-        {RULE_CORE, "an assertion", core, &both},
+        {RULE_S1, "two act at once", exercise_s1, &both},
+        {RULE_S2, "an epoch is started twice", exercise_s2, &both},
+        {RULE_S4, "a release before the stop", exercise_s4, &both},
+        {RULE_S4, "a release while a start is under way", exercise_s4_during_start, &both},
+        {RULE_S5, "promote twice", exercise_s5, &both},
+        {RULE_S5, "demote twice", exercise_s5_demote, &both},
+        {RULE_R3, "a second nonce", exercise_r3, &both},
+        {RULE_R9, "an epoch that was not shown", exercise_r9, &both},
+        {RULE_L1, "no member ever leads", exercise_l1, &alone},
+        {RULE_L2, "a leader stops", exercise_l2, &both},
+        {RULE_REACH, "no pulse extends a lease", exercise_reach, &led},
+        {RULE_STUCK, "nothing can happen", exercise_stuck, &alone},
+        {RULE_CORE, "an assertion", exercise_core_assertion, &both},
     };
     static struct world w;
     unsigned wrong = 0, tested = 0;

@@ -193,7 +193,7 @@ struct controller {
 
 struct guardian {
     bool alive, gone, parent_dead, fences, event_pending;
-    uint64_t view_word, begun_fast_ns;
+    uint64_t view_word, started_fast_ns;
 };
 
 /* The changing part of the guardian's page. Bits 0 and 1 of the word are its state, the deadline in us begins

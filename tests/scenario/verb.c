@@ -56,8 +56,8 @@ static int verb_saved(struct play *p, char *words[], unsigned count, const char 
 
 static int verb_guardian(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const news[] = {"up", "down", "fencing", "stopped", NULL};
-    int n = count == 1 ? verb_choose(words[0], news) : -1;
+    static const char *const event_names[] = {"up", "down", "fencing", "stopped", NULL};
+    int n = count == 1 ? verb_choose(words[0], event_names) : -1;
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN, .guardian = {.epoch = p->lease.guardian.epoch}};
 
     if (n < 0)

@@ -9,9 +9,9 @@ bool fault_active(const struct world *w, const struct host *h, enum fault fault)
 }
 
 /* Does the controller wait for the database by now? Its promote hook then hangs, and its health fails. */
-bool fault_stall_blocks_controller(const struct world *w, uint64_t patience_ns)
+bool fault_stall_blocks_controller(const struct world *w, uint64_t tolerance_ns)
 {
-    return w->now < w->db.write_stall_until && w->now >= w->db.write_stall_since + patience_ns;
+    return w->now < w->db.write_stall_until && w->now >= w->db.write_stall_since + tolerance_ns;
 }
 
 static uint64_t draw_duration(struct world *w)

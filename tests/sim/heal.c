@@ -80,9 +80,10 @@ static bool releases_after_reboot(const struct world *w)
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct host *h = &w->hosts[i];
         const struct state_file *f = &h->cache;
-        bool knows = f->exists && f->boot != h->boot && f->machine == i && nonces_equal(&f->nonce, nonce);
+        bool has_saved_nonce =
+            f->exists && f->boot != h->boot && f->machine == i && nonces_equal(&f->nonce, nonce);
 
-        if (knows && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
+        if (has_saved_nonce && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
             database_head(w)->row.state != LEASE_ROW_FREE &&
             (!h->sidecar.alive || nonces_equal(&h->sidecar.lease.abandoned.nonce, nonce)))
             return true;

@@ -172,12 +172,13 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
 
 static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
 {
-    bool sees = h->controller.alive && !h->controller.record_removed;
-    bool nothing = !sees && !(h->promote.alive && h->promote.admitted);
-    enum lease_hook_result truth = nothing ? LEASE_HOOK_STOPPED : LEASE_HOOK_DONE;
+    bool sees_controller = h->controller.alive && !h->controller.record_removed;
+    bool finds_nothing_running = !sees_controller && !(h->promote.alive && h->promote.admitted);
+    enum lease_hook_result truth = finds_nothing_running ? LEASE_HOOK_STOPPED : LEASE_HOOK_DONE;
 
     /* starting or stopping: neither running nor stopped */
-    if (!nothing && (h->promote.alive || h->controller.stopping || w->now < h->controller.healthy_at))
+    if (!finds_nothing_running &&
+        (h->promote.alive || h->controller.stopping || w->now < h->controller.healthy_at))
         truth = LEASE_HOOK_FAILED;
     if (m == HOOKS_HANG && slot == SLOT_SIDECAR)
         return;

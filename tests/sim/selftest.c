@@ -30,7 +30,7 @@ static void start_controller(struct world *w, unsigned host, uint64_t epoch)
     check_start(w, &w->hosts[host]);
 }
 
-static void s1(struct world *w, bool broken)
+static void exercise_s1(struct world *w, bool broken)
 {
     start_controller(w, 0, 1);
     if (!broken)
@@ -38,14 +38,14 @@ static void s1(struct world *w, bool broken)
     start_controller(w, 1, 2);
 }
 
-static void s2(struct world *w, bool broken)
+static void exercise_s2(struct world *w, bool broken)
 {
     start_controller(w, 0, 5);
     w->hosts[0].controller.alive = false;
     start_controller(w, 1, broken ? 5 : 6);
 }
 
-static void s3(struct world *w, bool broken)
+static void exercise_s3(struct world *w, bool broken)
 {
     struct lease_row row = {.version = {.epoch = 4, .counter = 1}};
     struct statement work = {.guarded = true, .epoch = broken ? 3 : 4};
@@ -54,7 +54,7 @@ static void s3(struct world *w, bool broken)
     check_guarded_commit(w, &work);
 }
 
-static void s4(struct world *w, bool broken)
+static void exercise_s4(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_WRITE, .write = {.kind = LEASE_WRITE_RELEASE}};
 
@@ -63,7 +63,7 @@ static void s4(struct world *w, bool broken)
     check_write(w, &w->hosts[0], &c);
 }
 
-static void s5(struct world *w, bool broken)
+static void exercise_s5(struct world *w, bool broken)
 {
     struct lease_command c = {.type = LEASE_COMMAND_HOOK, .hook = {.hook = LEASE_HOOK_PROMOTE, .epoch = 1}};
 
@@ -72,7 +72,7 @@ static void s5(struct world *w, bool broken)
     check_hook(w, &w->hosts[0], &c);
 }
 
-static void l1(struct world *w, bool broken)
+static void exercise_l1(struct world *w, bool broken)
 {
     if (!broken) {
         w->hosts[0].sidecar.alive = true;
@@ -82,13 +82,13 @@ static void l1(struct world *w, bool broken)
     check_liveness(w);
 }
 
-static void l2(struct world *w, bool broken)
+static void exercise_l2(struct world *w, bool broken)
 {
     check_role(w, &w->hosts[0], LEASE_LEADER, LEASE_DEMOTING,
                broken ? LEASE_REASON_DEADLINE : LEASE_REASON_SWITCHOVER);
 }
 
-static void l3(struct world *w, bool broken)
+static void exercise_l3(struct world *w, bool broken)
 {
     struct lease_event confirmed = {.type = LEASE_EVENT_WRITE, .write = {.result = LEASE_RESULT_OK}};
 
@@ -98,14 +98,14 @@ static void l3(struct world *w, bool broken)
     check_stall_timeout(w, &w->hosts[0]);
 }
 
-static void l4(struct world *w, bool broken)
+static void exercise_l4(struct world *w, bool broken)
 {
     w->check->leader_lost_at = w->now;
     w->now += w->options.timing.ttl_ns / 2 * (broken ? 3 : 2);
     check_failover(w);
 }
 
-static void l5(struct world *w, bool broken)
+static void exercise_l5(struct world *w, bool broken)
 {
     struct lease_row row = {.version = {.epoch = 4, .counter = 1}};
 
@@ -116,7 +116,7 @@ static void l5(struct world *w, bool broken)
 }
 
 /* Corrupts the role in the real core. The core's own invariant must end the step and the run. */
-static void core(struct world *w, bool broken)
+static void exercise_core_assertion(struct world *w, bool broken)
 {
     struct host *h = &w->hosts[0];
     struct lease_event e = {.type = LEASE_EVENT_TICK};
@@ -133,8 +133,17 @@ static void core(struct world *w, bool broken)
 unsigned selftest_run(void)
 {
     static void (*const tests[RULES])(struct world *, bool) = {
-        [RULE_S1] = s1, [RULE_S2] = s2, [RULE_S3] = s3, [RULE_S4] = s4, [RULE_S5] = s5,     [RULE_L1] = l1,
-        [RULE_L2] = l2, [RULE_L3] = l3, [RULE_L4] = l4, [RULE_L5] = l5, [RULE_CORE] = core,
+        [RULE_S1] = exercise_s1,
+        [RULE_S2] = exercise_s2,
+        [RULE_S3] = exercise_s3,
+        [RULE_S4] = exercise_s4,
+        [RULE_S5] = exercise_s5,
+        [RULE_L1] = exercise_l1,
+        [RULE_L2] = exercise_l2,
+        [RULE_L3] = exercise_l3,
+        [RULE_L4] = exercise_l4,
+        [RULE_L5] = exercise_l5,
+        [RULE_CORE] = exercise_core_assertion,
     };
     unsigned failures = 0;
 

@@ -62,9 +62,9 @@ static struct lease_event *push(struct queue *q, enum lease_event_type type)
     return e;
 }
 
-static void queue_guardian_event(struct queue *q, enum lease_guardian_event news)
+static void queue_guardian_event(struct queue *q, enum lease_guardian_event kind)
 {
-    push(q, LEASE_EVENT_GUARDIAN)->guardian.kind = news;
+    push(q, LEASE_EVENT_GUARDIAN)->guardian.kind = kind;
 }
 
 static void arm(struct world *w, struct host *h, struct queue *q, const struct lease_command *c)

@@ -267,11 +267,11 @@ void statement_on_order(struct world *w, unsigned id)
         return;
     }
     if (!n->member || n->joins_at != 0) {
-        unsigned lot = (unsigned)random_below(w, 100);
+        unsigned percentile = (unsigned)random_below(w, 100);
 
-        if (lot < 20 && certified(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
+        if (percentile < 20 && certified(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
             commit(w, id); /* its write set had left before the cut; the client gets error 1180 */
-        } else if (lot < 60) {
+        } else if (percentile < 60) {
             answer(w, id, LEASE_RESULT_UNKNOWN);
         } else {
             retry_later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);

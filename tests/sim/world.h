@@ -344,7 +344,7 @@ void probe_on_answer(struct world *w, const struct event *e);
 /* fault_stall.c */
 bool fault_stall_inject(struct world *w, struct host *h, enum fault fault);
 bool fault_active(const struct world *w, const struct host *h, enum fault fault);
-bool fault_stall_blocks_controller(const struct world *w, uint64_t patience_ns);
+bool fault_stall_blocks_controller(const struct world *w, uint64_t tolerance_ns);
 
 /* heartbeat.c */
 void heartbeat_send(struct world *w, struct host *h);

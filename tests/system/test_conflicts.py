@@ -224,10 +224,10 @@ def test_allow_writer_locks_no_other_lease(held_lease, lab):
         node.query("SET STATEMENT innodb_lock_wait_timeout = 0 FOR " + RENEW.format(other))
 
 
-def add_requests(node, lease_name, count, asked_days, finished_days="NULL"):
+def add_requests(node, lease_name, count, requested_days, finished_days="NULL"):
     node.query(
         "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at, finished_at) "
-        f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {asked_days} DAY, UTC_TIMESTAMP() "
+        f"SELECT %s, 'ack', 0, 'x', UTC_TIMESTAMP() - INTERVAL {requested_days} DAY, UTC_TIMESTAMP() "
         f"- INTERVAL {finished_days} DAY FROM galera_lease.seq_1_to_{count}",
         (lease_name,),
     )

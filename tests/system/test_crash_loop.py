@@ -46,7 +46,7 @@ def wait_controller(group, epoch):
 
 
 @pytest.mark.deep
-def test_loop_across_hosts_is_reported_and_clears(group):
+def test_crash_loop_across_hosts_is_reported_and_clears(group):
     members = [
         add_http_member(group, 1, restarts=1),
         add_http_member(group, 2, restarts=1),
@@ -79,7 +79,7 @@ def test_loop_across_hosts_is_reported_and_clears(group):
 
 
 @pytest.mark.deep
-def test_failed_starts_count_as_loop(group):
+def test_failed_starts_count_as_crash_loop(group):
     for index in (1, 2, 3):
         member = add_http_member(group, index)
         # Only the start with epoch 2 finds its own status in this file.
@@ -127,7 +127,7 @@ def test_step_down_and_follower_stop_are_not_crashes(group):
     assert crashes(group) == []
 
 
-def test_loop_is_detected_from_history(group):
+def test_crash_loop_is_detected_from_history(group):
     member = group.add(1, restart_window="100s", ttl="20s")
     group.init()
     for reason, ages_s, count in [

@@ -33,9 +33,9 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     wait_for(
         "the notice", lambda: any(h[0] == leader.name and h[3] == "leader" for h in read_notices(log)), 5
     )
-    mine = [h for h in read_notices(log) if h[0] == leader.name and h[1] == "role"]
-    assert [h[2] for h in mine] == ["boot"] + [h[3] for h in mine[:-1]]
-    assert mine[-1][2:] == ["promoting", "leader", "free", "1", "0"]
+    role_notices = [h for h in read_notices(log) if h[0] == leader.name and h[1] == "role"]
+    assert [h[2] for h in role_notices] == ["boot"] + [h[3] for h in role_notices[:-1]]
+    assert role_notices[-1][2:] == ["promoting", "leader", "free", "1", "0"]
     # A rogue controller on a follower raises an alarm. A booting member would stop it silently.
     wait_for("a follower", lambda: other.role() == "follower", 10)
     rogue = subprocess.Popen(

@@ -166,7 +166,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote):
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
-def test_switchover_back_waits_for_no_heartbeat(group):
+def test_switchover_back_does_not_wait_for_heartbeat(group):
     first, second = (group.add(index, ttl="8s", renew="2s") for index in (1, 2))
     # its heartbeats are 20 s apart
     first.options |= {"ttl": "60s", "renew": "20s", "poll": "200ms", "demote_budget": "2s"}

@@ -203,7 +203,7 @@ def test_writable_node_is_found(group, lab):
     try:
         for node in lab.nodes[:2]:
             node.query("SET GLOBAL wsrep_desync = ON")
-        with write_stall.Apart(lab, 18, working) as stall:
+        with write_stall.DdlFinishedApart(lab, 18, working) as stall:
             time.sleep(6)
             member.kill()  # the next sidecar meets refusals, not timeouts
             member.start()

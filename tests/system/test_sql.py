@@ -312,11 +312,11 @@ DRIFT = [
 
 
 def test_file_drift_describes_differences(held_lease):
-    for mine, leaders, expected in DRIFT:
+    for own_digest, leaders, expected in DRIFT:
         with held_lease.root.cursor() as cursor:
-            cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (mine, leaders))
+            cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (own_digest, leaders))
             found = cursor.fetchone()[0]
-        assert len(found) == expected if isinstance(expected, int) else found == expected, (mine, leaders)
+        assert len(found) == expected if isinstance(expected, int) else found == expected, (own_digest, leaders)
 
 
 FORGED = 'new" level=error event=lost kernel="'
@@ -349,8 +349,8 @@ def test_history_records_events_and_caller(group):
     wait_for("the answer", lambda: "answered: step_down" in [r[1] for r in rows()], 5)
     found = [r[1] for r in rows()]
     assert found.index("leading") < found.index("asked: step_down") < found.index("answered: step_down")
-    asked = next(r for r in rows() if r[1] == "asked: step_down")
-    assert asked[2] == FORGED and asked[3].startswith("sidecar@") and asked[4] == 1
+    request_event = next(r for r in rows() if r[1] == "asked: step_down")
+    assert request_event[2] == FORGED and request_event[3].startswith("sidecar@") and request_event[4] == 1
     answered = next(r for r in rows() if r[1] == "answered: step_down")
     assert (
         answered[0] == leader.name

@@ -96,7 +96,7 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
     assert bodies(sink, "/ok/alarms") == []
 
 
-def test_alarms_arrive(group, sinks):
+def test_alarms_reach_the_webhook(group, sinks):
     m, other = group.add(1), group.add(2)
     sink = WebhookSink(group.dir, other.node)
     sinks.append(sink)

@@ -109,7 +109,7 @@ static void test_lost_connection_allows_one_try(void **state)
     assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
 }
 
-static void test_interrupted_try_costs_no_whole_pause(void **state)
+static void test_interrupted_try_does_not_cause_full_pause(void **state)
 {
     struct worker_result result = {0};
     struct backoff_attempt attempt;
@@ -199,7 +199,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_failed_handshakes_stay_below_the_server_limit, setup, teardown),
         cmocka_unit_test_setup_teardown(test_refused_login_pauses_only_the_sidecar, setup, teardown),
         cmocka_unit_test_setup_teardown(test_lost_connection_allows_one_try, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_interrupted_try_costs_no_whole_pause, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_interrupted_try_does_not_cause_full_pause, setup, teardown),
         cmocka_unit_test_setup_teardown(test_reload_or_new_file_allows_one_try, setup, teardown),
         cmocka_unit_test_setup_teardown(test_concurrent_failures_count_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stopped_server_causes_no_pause, setup, teardown),

@@ -28,7 +28,7 @@ static void test_salt_depends_on_time(void **state)
     assert_memory_not_equal(one, other, sizeof one);
 }
 
-static void test_fast_adds_larger_and_slow_smaller_step(void **state)
+static void test_fast_clock_adds_larger_step_and_slow_clock_smaller(void **state)
 {
     struct clocks c = {.boot_ns = 10 * S, .raw_ns = 5 * S, .fast_ns = S, .slow_ns = S};
 
@@ -128,7 +128,7 @@ static void test_boot_id_is_stable(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fast_adds_larger_and_slow_smaller_step),
+        cmocka_unit_test(test_fast_clock_adds_larger_step_and_slow_clock_smaller),
         cmocka_unit_test(test_salt_depends_on_time),
         cmocka_unit_test(test_backward_reading_is_ignored),
         cmocka_unit_test(test_sample_advances_both_clocks),

@@ -297,7 +297,7 @@ static void test_stall_needs_pulses_for_a_leader(void **state)
     assert_string_equal(text_of(entry("members", 0), "state"), "?");
 }
 
-static void test_old_member_table_makes_no_member_silent(void **state)
+static void test_stale_member_table_marks_no_member_as_silent(void **state)
 {
     (void)state;
     dashboard.members.table.rows = 0;
@@ -311,7 +311,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_old_member_table_makes_no_member_silent, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_stale_member_table_marks_no_member_as_silent, setup, teardown),
         cmocka_unit_test_setup_teardown(test_state_follows_the_holder, setup, teardown),
         cmocka_unit_test_setup_teardown(test_own_row_shows_the_current_state, setup, teardown),
         cmocka_unit_test_setup_teardown(test_events_are_merged_newest_first, setup, teardown),

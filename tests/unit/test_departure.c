@@ -33,7 +33,7 @@ static struct departure_facts last_member(void)
 #define NO_ANSWER (f.answered = false, f.lease = (struct membership){0})
 #define LEFT      (f.enabled = f.gated = f.leads = f.lease.held = false)
 
-static void test_last_only_without_a_successor(void **state)
+static void test_member_is_last_only_without_a_successor(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_LAST, f.leads = true);
@@ -44,7 +44,7 @@ static void test_last_only_without_a_successor(void **state)
     ASSERT_DEPARTURE(DEPARTURE_UNKNOWN, NO_ANSWER);
 }
 
-static void test_last_only_with_a_lease_that_is_free_or_ours(void **state)
+static void test_member_is_last_only_if_lease_is_free_or_its_own(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, strcpy(f.lease.holder, "other"));
@@ -56,8 +56,8 @@ static void test_last_only_with_a_lease_that_is_free_or_ours(void **state)
 static void test_host_that_cannot_lead_starts_nothing(void **state)
 {
     (void)state;
-    ASSERT_DEPARTURE(DEPARTURE_UNABLE, f.leads = f.lease.held = f.may_lead = false);
-    ASSERT_DEPARTURE(DEPARTURE_UNABLE, f.leads = f.lease.held = false, f.lease.unelectable = true);
+    ASSERT_DEPARTURE(DEPARTURE_CANNOT_LEAD, f.leads = f.lease.held = f.may_lead = false);
+    ASSERT_DEPARTURE(DEPARTURE_CANNOT_LEAD, f.leads = f.lease.held = false, f.lease.unelectable = true);
     ASSERT_DEPARTURE(DEPARTURE_LAST, f.lease.unelectable = true); /* its controller runs already */
 }
 
@@ -69,7 +69,7 @@ static void test_nothing_starts_during_a_stop(void **state)
                      strcpy(f.lease.retired_by, "me"));
 }
 
-static void test_host_that_has_left_is_never_last(void **state)
+static void test_disabled_host_is_never_last_member(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_BLOCKED, LEFT, f.blocked = true);
@@ -78,7 +78,7 @@ static void test_host_that_has_left_is_never_last(void **state)
     ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, LEFT, f.lease.held = true, strcpy(f.lease.holder, "other"));
 }
 
-static void test_interrupted_run_of_the_last_member(void **state)
+static void test_last_member_stays_last_after_interrupted_disable(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_LAST, LEFT, NO_ANSWER, f.detached = true);
@@ -91,12 +91,12 @@ static void test_interrupted_run_of_the_last_member(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_last_only_without_a_successor),
-        cmocka_unit_test(test_last_only_with_a_lease_that_is_free_or_ours),
+        cmocka_unit_test(test_member_is_last_only_without_a_successor),
+        cmocka_unit_test(test_member_is_last_only_if_lease_is_free_or_its_own),
         cmocka_unit_test(test_host_that_cannot_lead_starts_nothing),
         cmocka_unit_test(test_nothing_starts_during_a_stop),
-        cmocka_unit_test(test_host_that_has_left_is_never_last),
-        cmocka_unit_test(test_interrupted_run_of_the_last_member),
+        cmocka_unit_test(test_disabled_host_is_never_last_member),
+        cmocka_unit_test(test_last_member_stays_last_after_interrupted_disable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,7 +63,7 @@ static void test_busy_node_is_not_blocked(void **state)
     assert_true(freshness_backlog_persists((struct backlog){7, 9000}, (struct backlog){90, 8917}));
 }
 
-static void test_silence_counts_until_the_stall(void **state)
+static void test_stall_does_not_count_as_member_silence(void **state)
 {
     static const struct {
         const char *name, *role;
@@ -89,7 +89,7 @@ static void test_silence_counts_until_the_stall(void **state)
 
         strcpy(m.member.name, cases[i].name);
         strcpy(m.role, cases[i].role);
-        assert_int_equal(member_status_sign(&member_context, &m), cases[i].sign);
+        assert_int_equal(member_status_state_char(&member_context, &m), cases[i].sign);
     }
 }
 
@@ -99,7 +99,7 @@ int main(void)
         cmocka_unit_test(test_only_a_recent_pulse_is_evidence),
         cmocka_unit_test(test_handover_is_not_leading),
         cmocka_unit_test(test_busy_node_is_not_blocked),
-        cmocka_unit_test(test_silence_counts_until_the_stall),
+        cmocka_unit_test(test_stall_does_not_count_as_member_silence),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

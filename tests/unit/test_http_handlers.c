@@ -99,7 +99,7 @@ static void test_leader_answers_as_leader(void **state)
 }
 
 /* D+K+M before the deadline, to the nanosecond; whether the loop lives or not. */
-static void test_leader_until_the_demote_point(void **state)
+static void test_leader_answers_as_leader_until_demote_point(void **state)
 {
     uint64_t left = view.lead_until_fast_ns - now.clocks.fast_ns;
 
@@ -260,7 +260,7 @@ static void test_redirect_templates_are_checked_and_filled(void **state)
 
 /* ---------------------------------------------------------------- status, metrics */
 
-static void test_status_has_the_times_of_the_request(void **state)
+static void test_status_times_are_computed_at_request(void **state)
 {
     (void)state;
     assert_int_equal(get("/status"), 503);
@@ -469,7 +469,7 @@ static void test_double_buffer_gives_whole_copies(void **state)
 }
 
 /* The lease may have been started since, and an old value would silence the alert for no leader. */
-static void test_stopped_only_while_the_database_answers(void **state)
+static void test_stopped_metric_is_zero_while_database_is_silent(void **state)
 {
     (void)state;
     view.row.stopped = true;
@@ -484,7 +484,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_leader_answers_as_leader, make_leader),
-        cmocka_unit_test_setup(test_leader_until_the_demote_point, make_leader),
+        cmocka_unit_test_setup(test_leader_answers_as_leader_until_demote_point, make_leader),
         cmocka_unit_test_setup(test_fenced_or_leaving_leader_answers_503, make_leader),
         cmocka_unit_test_setup(test_follower_answers_as_follower, make_follower),
         cmocka_unit_test_setup(test_health_fails_on_a_hung_loop_or_silent_database, make_leader),
@@ -493,10 +493,10 @@ int main(void)
         cmocka_unit_test_setup(test_follower_redirects_to_a_live_leader, make_follower),
         cmocka_unit_test_setup(test_redirect_rejects_an_invalid_address, make_follower),
         cmocka_unit_test(test_redirect_templates_are_checked_and_filled),
-        cmocka_unit_test_setup(test_status_has_the_times_of_the_request, make_leader),
+        cmocka_unit_test_setup(test_status_times_are_computed_at_request, make_leader),
         cmocka_unit_test_setup(test_status_file_has_all_released_fields, make_leader),
         cmocka_unit_test_setup(test_metrics_show_the_counters, make_leader),
-        cmocka_unit_test_setup(test_stopped_only_while_the_database_answers, make_follower),
+        cmocka_unit_test_setup(test_stopped_metric_is_zero_while_database_is_silent, make_follower),
         cmocka_unit_test(test_histogram_bounds_are_inclusive),
         cmocka_unit_test(test_double_buffer_gives_the_newest_copy_once),
         cmocka_unit_test(test_double_buffer_gives_whole_copies),

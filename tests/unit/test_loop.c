@@ -125,13 +125,13 @@ static void drain(void *userdata)
 
 static void test_unwatched_descriptor_is_not_reported(void **state)
 {
-    struct context b = {.fd = eventfd(1, EFD_CLOEXEC)}, ender = {0};
+    struct context b = {.fd = eventfd(1, EFD_CLOEXEC)}, exit_timer = {0};
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
-    ender.loop = b.loop;
+    exit_timer.loop = b.loop;
     assert_int_equal(loop_watch(b.loop, b.fd, drain, &b), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 20000000, end, &ender), 0);
+    assert_int_equal(loop_timer(b.loop, 0, 20000000, end, &exit_timer), 0);
     assert_int_equal(loop_run(b.loop), 42);
     assert_int_equal(b.count, 1);
     b.loop = loop_free(b.loop);
@@ -179,7 +179,7 @@ static void test_after_function_follows_timers_and_signals(void **state)
     b.loop = loop_free(b.loop);
 }
 
-static void busy(void *userdata)
+static void spin_in_callback(void *userdata)
 {
     uint64_t start = now_ns();
 
@@ -188,14 +188,14 @@ static void busy(void *userdata)
     end(userdata);
 }
 
-static void sleepy(void *userdata)
+static void sleep_in_callback(void *userdata)
 {
     poll(NULL, 0, 20);
     end(userdata);
 }
 
 /* Seven others want the CPU that we want. */
-static void crowded(void *userdata)
+static void compete_for_cpu(void *userdata)
 {
     pid_t others[7];
     cpu_set_t all, one;
@@ -240,13 +240,13 @@ static void test_own_stall_excludes_cpu_wait(void **state)
     uint64_t whole, own;
 
     (void)state;
-    stall_of(busy, &whole, &own);
+    stall_of(spin_in_callback, &whole, &own);
     assert_true(whole >= 5000000);
     /* Sleeping counts as the loop's own stall ... */
-    stall_of(sleepy, &whole, &own);
+    stall_of(sleep_in_callback, &whole, &own);
     assert_true(whole >= 20000000 && own >= 15000000);
     /* ... waiting for a CPU is not. */
-    stall_of(crowded, &whole, &own);
+    stall_of(compete_for_cpu, &whole, &own);
     assert_true(whole >= 200000000 && own < whole / 2);
 }
 

@@ -257,7 +257,7 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * S + (uint64_t)t.tv_nsec;
 }
 
-static atomic_bool ending, begun;
+static atomic_bool ending, started;
 static atomic_ulong fences;
 
 static void *guardian_obeys(void *userdata)
@@ -314,8 +314,8 @@ static void *guardian_begins(void *userdata)
         struct page_view view = page_read(page, &clock);
 
         if (view.state == PAGE_STATE_ARMED && page_begin_fence(page, &view)) {
-            atomic_store(&begun, true);
-            while (atomic_load(&begun) && !atomic_load(&ending))
+            atomic_store(&started, true);
+            while (atomic_load(&started) && !atomic_load(&ending))
                 sched_yield();
             page_set_stopped(page, &view);
         }
@@ -332,21 +332,21 @@ static void test_extension_fails_once_fence_has_begun(void **state)
 
     (void)state;
     atomic_store(&ending, false);
-    atomic_store(&begun, false);
+    atomic_store(&started, false);
     assert_int_equal(pthread_create(&thread, NULL, guardian_begins, NULL), 0);
     do {
         bool fencing = false;
 
         page_arm(page, rounds, in(20 * S), &sidecar_clock);
         while (!fencing) {
-            bool known = atomic_load(&begun);
+            bool known = atomic_load(&started);
 
             fencing = page_extend(page, sidecar_clock.fast_ns + 20 * S, &sidecar_clock) == PAGE_FENCING;
             assert_true(fencing || !known);
         }
-        while (!atomic_load(&begun))
+        while (!atomic_load(&started))
             sched_yield();
-        atomic_store(&begun, false);
+        atomic_store(&started, false);
         while (!page_stopped(page, &epoch))
             sched_yield();
         assert_true(epoch == rounds);

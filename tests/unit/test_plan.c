@@ -51,7 +51,7 @@ static int run(bool dry_run)
     return r;
 }
 
-static void test_files_converge(void **state)
+static void test_file_steps_are_idempotent(void **state)
 {
     (void)state;
     assert_true(plan_write(&plan, "d/file", OURS "a\n"));
@@ -68,7 +68,7 @@ static void test_files_converge(void **state)
     assert_false(plan_remove(&plan, "d/file"));
 }
 
-static void test_foreign_files_stay(void **state)
+static void test_foreign_files_are_left_unchanged(void **state)
 {
     static const char *const paths[] = {"./text", "./empty", "./masked", "./dangling"};
 
@@ -138,10 +138,8 @@ static void test_second_lease_keeps_the_first_ca(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_files_converge),
-        TEST(test_foreign_files_stay),
-        TEST(test_failed_step_ends_the_plan),
-        TEST(test_only_certificates_are_copied),
+        TEST(test_file_steps_are_idempotent),       TEST(test_foreign_files_are_left_unchanged),
+        TEST(test_failed_step_ends_the_plan),       TEST(test_only_certificates_are_copied),
         TEST(test_second_lease_keeps_the_first_ca),
     };
 

@@ -39,7 +39,7 @@ static void test_units_get_a_sandbox(void **state)
     assert_true(sandbox_text(&config, text, sizeof text));
     assert_memory_equal(text, first, strlen(first));
     assert_non_null(strstr(text, "\nProtectSystem=full\n"));
-    assert_true(confinement_fits(&config));
+    assert_true(confinement_allows_config(&config));
     assert_false(sandbox_text(&config, text, 100));
 }
 
@@ -60,9 +60,9 @@ static void test_custom_programs_get_no_sandbox(void **state)
         make_unit(state);
         strcpy(programs[i].field, "/usr/local/bin/custom");
         assert_false(sandbox_text(&config, text, sizeof text));
-        assert_int_equal(confinement_fits(&config), programs[i].starts);
+        assert_int_equal(confinement_allows_config(&config), programs[i].starts);
         unsetenv(SANDBOX_VARIABLE);
-        assert_true(confinement_fits(&config));
+        assert_true(confinement_allows_config(&config));
     }
 }
 

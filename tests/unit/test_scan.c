@@ -43,9 +43,9 @@ static bool has_environment(pid_t pid)
 static pid_t start(const char *const environment[])
 {
     char *argv[] = {(char *)"sleep", (char *)"600", NULL}, none;
-    int begun[2];
+    int started[2];
 
-    assert_int_equal(pipe2(begun, O_CLOEXEC), 0);
+    assert_int_equal(pipe2(started, O_CLOEXEC), 0);
     pid_t pid = fork();
 
     if (pid == 0) {
@@ -53,9 +53,9 @@ static pid_t start(const char *const environment[])
         execve("/bin/sleep", argv, (char *const *)environment);
         _exit(127);
     }
-    close(begun[1]);
-    assert_int_equal(read(begun[0], &none, 1), 0); /* until it has left our environment */
-    close(begun[0]);
+    close(started[1]);
+    assert_int_equal(read(started[0], &none, 1), 0); /* until it has left our environment */
+    close(started[0]);
     for (int i = 0; i < 5000 && !has_environment(pid); i++)
         poll(NULL, 0, 1);
     return pid;

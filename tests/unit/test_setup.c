@@ -70,7 +70,7 @@ static void test_own_node_comes_first(void **state)
 }
 
 /* Hosts without a server do not all use the same one. */
-static void test_members_without_a_server_spread(void **state)
+static void test_members_without_a_server_use_different_nodes(void **state)
 {
     char text[512];
     bool begins_with[2] = {false};
@@ -89,7 +89,7 @@ static void test_members_without_a_server_spread(void **state)
     assert_true(begins_with[0] && begins_with[1]);
 }
 
-static void test_address_in_a_network(void **state)
+static void test_network_resolves_to_local_address(void **state)
 {
     static const struct {
         const char *given, *found;
@@ -190,8 +190,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_own_node_comes_first),
-        cmocka_unit_test(test_members_without_a_server_spread),
-        cmocka_unit_test(test_address_in_a_network),
+        cmocka_unit_test(test_members_without_a_server_use_different_nodes),
+        cmocka_unit_test(test_network_resolves_to_local_address),
         cmocka_unit_test(test_only_a_plain_address_goes_into_a_command),
         cmocka_unit_test(test_socket_of_another_user_is_not_trusted),
         cmocka_unit_test(test_lease_name_derives_from_controller),

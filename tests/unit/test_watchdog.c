@@ -206,7 +206,7 @@ static void left_by_a_killed_guardian(void)
 
 /* ---------------------------------------------------------------- the rules */
 
-static void test_fed_only_within_the_deadline(void **state)
+static void test_device_is_fed_only_within_the_deadline(void **state)
 {
     (void)state;
     lead();
@@ -224,7 +224,7 @@ static void test_fed_only_within_the_deadline(void **state)
     SOON(driver.timeout_s > 10);
 }
 
-static void test_disarmed_only_after_the_stop(void **state)
+static void test_device_is_disarmed_only_after_the_stop(void **state)
 {
     struct page_clock clock = {0};
 
@@ -255,7 +255,7 @@ static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
     SOON(disarmed());
 }
 
-static void test_taken_over_at_the_second_try(void **state)
+static void test_orphaned_device_is_taken_over_after_failed_open(void **state)
 {
     (void)state;
     left_by_a_killed_guardian();
@@ -397,7 +397,7 @@ static void test_each_driver_needs_its_margin(void **state)
     }
 }
 
-static void test_second_expiry_is_in_time(void **state)
+static void test_timeout_allows_for_two_expiries(void **state)
 {
     (void)state;
     driver.identity = "iTCO_wdt";
@@ -448,10 +448,10 @@ static void test_pretimeout_is_restored(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_fed_only_within_the_deadline),
-        TEST(test_disarmed_only_after_the_stop),
+        TEST(test_device_is_fed_only_within_the_deadline),
+        TEST(test_device_is_disarmed_only_after_the_stop),
         TEST(test_orphaned_device_runs_until_stop_is_confirmed),
-        TEST(test_taken_over_at_the_second_try),
+        TEST(test_orphaned_device_is_taken_over_after_failed_open),
         TEST(test_nowayout_is_refused),
         TEST(test_device_without_magic_close_is_refused),
         TEST(test_other_kind_of_device_is_refused),
@@ -461,7 +461,7 @@ int main(void)
         TEST(test_broken_device_is_stopped_on_healthy_host),
         TEST(test_broken_device_keeps_running_during_fence),
         TEST(test_each_driver_needs_its_margin),
-        TEST(test_second_expiry_is_in_time),
+        TEST(test_timeout_allows_for_two_expiries),
         TEST(test_driver_without_sysfs_is_refused),
         TEST(test_pretimeout_is_restored),
     };

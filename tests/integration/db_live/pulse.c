@@ -88,10 +88,10 @@ static void test_survey_does_not_wait_for_a_lock(void **state)
     assert_true(pulse_statement(sql, sizeof sql, "pulsing", NULL) > 0);
     exec_expect(*state, "SET lock_wait_timeout = 5", 0);
     exec_expect(donor, "FLUSH TABLES WITH READ LOCK", 0);
-    uint64_t begun_ns = clocks_boot_ns();
+    uint64_t started_ns = clocks_boot_ns();
 
     blocking_query(*state, false, sql, &table, &error);
-    uint64_t waited_ns = clocks_boot_ns() - begun_ns;
+    uint64_t waited_ns = clocks_boot_ns() - started_ns;
     unsigned refusal = error.error;
 
     exec_expect(donor, "UNLOCK TABLES", 0);

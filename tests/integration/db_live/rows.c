@@ -177,7 +177,7 @@ static void test_guard_refuses_an_old_epoch(void **state)
 }
 
 /* An event that every node would refuse is dropped at once. History never blocks a heartbeat. */
-static void test_refused_history_blocks_no_heartbeat(void **state)
+static void test_refused_history_does_not_block_heartbeats(void **state)
 {
     struct answers answers = {};
     struct blocking_error error;
@@ -244,7 +244,7 @@ int db_live_rows(void)
         cmocka_unit_test(test_write_applies_only_to_the_expected_version),
         cmocka_unit_test(test_heartbeat_keeps_the_row_of_a_twin),
         cmocka_unit_test(test_guard_refuses_an_old_epoch),
-        cmocka_unit_test(test_refused_history_blocks_no_heartbeat),
+        cmocka_unit_test(test_refused_history_does_not_block_heartbeats),
     };
 
     return cmocka_run_group_tests_name("rows", tests, NULL, NULL);

@@ -190,7 +190,7 @@ static void test_hook_fences_by_the_old_record(void **state)
     assert_true(hook_exits_with("check", 1));
 }
 
-static void test_record_of_another_unit_proves_nothing(void **state)
+static void test_check_fails_with_record_of_another_unit(void **state)
 {
     (void)state;
     assert_true(hook_exits_with("check", 1));
@@ -212,7 +212,7 @@ int driver_tests(void)
         TEST(test_detached_units_are_left_alone),
         TEST(test_damaged_record_is_unknown),
         TEST(test_hook_fences_by_the_old_record),
-        TEST(test_record_of_another_unit_proves_nothing),
+        TEST(test_check_fails_with_record_of_another_unit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -88,7 +88,7 @@ static void test_timer_runs_while_it_waits(void **state)
     assert_int_equal(assess(), HEALTH_DEAD);
 }
 
-static void test_failed_stop_command_proves_nothing(void **state)
+static void test_failed_stop_command_does_not_confirm_stop(void **state)
 {
     (void)state;
     struct unit_info *u = add_unit("stack.service");
@@ -173,7 +173,7 @@ int health_tests(void)
         TEST(test_sysv_daemon_is_found_by_its_pid_file),
         TEST(test_worker_may_exit_but_not_fail),
         TEST(test_timer_runs_while_it_waits),
-        TEST(test_failed_stop_command_proves_nothing),
+        TEST(test_failed_stop_command_does_not_confirm_stop),
         TEST(test_daemon_that_dies_at_its_start_frees_the_lease),
         TEST(test_daemon_may_replace_itself),
         TEST(test_set_of_skipped_workers_is_dead),

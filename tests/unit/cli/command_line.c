@@ -158,7 +158,7 @@ static void test_missing_schema_suggests_init(void **state)
     }
 }
 
-static void test_unreachable_and_refusing_servers_differ(void **state)
+static void test_unreachable_and_refusing_servers_get_different_messages(void **state)
 {
     static const struct {
         unsigned error;
@@ -212,7 +212,7 @@ int cli_command_line(void)
         cmocka_unit_test(test_unwritable_output_fails),
         cmocka_unit_test(test_database_errors_map_to_exit_codes),
         cmocka_unit_test(test_missing_schema_suggests_init),
-        cmocka_unit_test(test_unreachable_and_refusing_servers_differ),
+        cmocka_unit_test(test_unreachable_and_refusing_servers_get_different_messages),
         cmocka_unit_test(test_every_endpoint_is_named),
     };
 

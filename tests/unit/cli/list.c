@@ -150,7 +150,7 @@ static void test_free_row_has_no_leader(void **state)
     (void)state;
     row.state = LEASE_ROW_FREE;
     assert_false(listing_has_leader(&l));
-    assert_int_equal(listing_sign(&l, &three[0]), '?');
+    assert_int_equal(listing_state_char(&l, &three[0]), '?');
     assert_int_equal(listing_epoch(&l, &three[0]), 41);
 }
 

@@ -146,10 +146,10 @@ void start(struct world *w, const struct lease_saved_state *saved_state)
 
 void follow(struct world *w, const struct lease_row *row)
 {
-    struct lease_row mine = *row;
+    struct lease_row own_row = *row;
 
     start(w, NULL);
-    w->row = mine;
+    w->row = own_row;
     guardian(w, LEASE_GUARDIAN_UP);
     answer_read(w, LEASE_RESULT_OK);
     hook_ends(w, LEASE_HOOK_DONE);

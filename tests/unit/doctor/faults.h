@@ -278,10 +278,10 @@ FAULT(unit_begins_on_follower, runs_as("follower", "activating"))
 FAULT(unit_runs_without_sidecar, runs_as("leader", "active"); facts.host.sidecar_running = false)
 FAULT(unit_runs_on_leader, runs_as("leader", "active"))
 FAULT(unit_stopped_on_follower, runs_as("follower", "inactive"))
-static void hook(const char *role, enum doctor_hook_result said)
+static void hook(const char *role, enum doctor_hook_result result)
 {
     strcpy(facts.host.role, role);
-    facts.host.check = said;
+    facts.host.check = result;
 }
 FAULT(runs_on_leader, hook("leader", DOCTOR_HOOK_RUNNING))
 FAULT(stopped_on_follower, hook("follower", DOCTOR_HOOK_STOPPED))

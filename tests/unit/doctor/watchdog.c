@@ -64,7 +64,7 @@ static void test_advised_times_fit(void **state)
 }
 
 /* The changelog and the manual name these. */
-static void test_advice_for_the_default_times(void **state)
+static void test_advice_names_margin_and_ttl_that_fit(void **state)
 {
     char advice[CONFIG_ADVICE_MAX];
 
@@ -81,7 +81,7 @@ static void test_advice_for_the_default_times(void **state)
     assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
-static void test_advice_when_no_times_fit(void **state)
+static void test_softdog_is_advised_when_no_times_fit(void **state)
 {
     char advice[CONFIG_ADVICE_MAX];
 
@@ -146,8 +146,8 @@ int doctor_watchdog_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_advised_times_fit),
         cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
-        cmocka_unit_test(test_advice_for_the_default_times),
-        cmocka_unit_test(test_advice_when_no_times_fit),
+        cmocka_unit_test(test_advice_names_margin_and_ttl_that_fit),
+        cmocka_unit_test(test_softdog_is_advised_when_no_times_fit),
         cmocka_unit_test(test_check_warns_before_the_restart),
         cmocka_unit_test(test_check_reports_the_sidecars_fault),
     };

@@ -13,17 +13,17 @@
 
 static void test_fence_begins_at_deadline(void **state)
 {
-    uint64_t begun, epoch;
+    uint64_t started, epoch;
 
     (void)state;
     prepare_guardian();
     start_guardian();
-    begun = clocks_boot_ns();
+    started = clocks_boot_ns();
     arm(7, 400 * MS);
     wait_until("a fence", is_fencing);
-    assert_true(clocks_boot_ns() - begun >= 395 * MS); /* not before it is due */
+    assert_true(clocks_boot_ns() - started >= 395 * MS); /* not before it is due */
     wait_until("stopped", is_stopped);
-    assert_true(clocks_boot_ns() - begun < 400 * MS + config.kill_budget_ns + config.margin_ns);
+    assert_true(clocks_boot_ns() - started < 400 * MS + config.kill_budget_ns + config.margin_ns);
     page_stopped(page, &epoch);
     assert_int_equal(epoch, 7);
     assert_false(exists("runs"));
@@ -94,7 +94,7 @@ static bool two_fences(void)
 }
 
 /* Both hang. Fence and check together must be over within K: the deadline comes only M later. */
-static void test_budgets_fit_in_k(void **state)
+static void test_fence_and_check_fit_in_kill_budget(void **state)
 {
     double first, second;
     long fence_ms, check_ms;
@@ -151,7 +151,7 @@ int deadline_tests(void)
         FIXTURE_TEST(test_extended_deadline_delays_fence),
         FIXTURE_TEST(test_ordered_fence_runs_while_disarmed),
         FIXTURE_TEST(test_stop_is_reported_for_newest_epoch),
-        FIXTURE_TEST(test_budgets_fit_in_k),
+        FIXTURE_TEST(test_fence_and_check_fit_in_kill_budget),
         FIXTURE_TEST(test_new_guardian_continues_fence),
     };
 

@@ -69,18 +69,18 @@ static void assert_ends(pid_t pid)
 static void test_reused_pid_is_not_killed(void **state)
 {
     static const char *const argv[] = {"/bin/sleep", "600", NULL};
-    pid_t innocent = start_session(argv), promote = start_session(argv);
+    pid_t unrelated = start_session(argv), promote = start_session(argv);
 
     (void)state;
     prepare_guardian();
     start_guardian();
-    fence_now(pidref_from_pid(innocent) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
-    assert_true(is_alive(innocent));
+    fence_now(pidref_from_pid(unrelated) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
+    assert_true(is_alive(unrelated));
     fence_now(pidref_from_pid(promote));
     assert_ends(promote);
-    assert_true(is_alive(innocent));
-    kill(innocent, SIGKILL);
-    waitpid(innocent, NULL, 0);
+    assert_true(is_alive(unrelated));
+    kill(unrelated, SIGKILL);
+    waitpid(unrelated, NULL, 0);
 }
 
 /* Starts an orphan that only its marks identify. Returns its pid once it runs. */

@@ -151,10 +151,10 @@ static void test_start_does_not_wait_for_exec(void **state)
     (void)state;
     script("slow", "echo here");
     exec_takes_ms = 1500;
-    uint64_t begun = clocks_boot_ns();
+    uint64_t start_ns = clocks_boot_ns();
 
     assert_int_equal(start_or_run(HOOK_CHECK, "slow", 5 * S, &started, append_output), HOOK_RUNNING);
-    assert_true(clocks_boot_ns() - begun < S);
+    assert_true(clocks_boot_ns() - start_ns < S);
     while (hook_dispatch(&started) == HOOK_RUNNING)
         poll(&(struct pollfd){.fd = started.child.pidfd, .events = POLLIN}, 1, 1000);
     hook_deinit(&started);

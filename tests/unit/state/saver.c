@@ -71,7 +71,7 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
 }
 
 /* A save that is not awaited is also synced in order: it may be the last before a power cut. */
-static void test_saver_always_syncs(void **state)
+static void test_saver_syncs_save_that_is_not_awaited(void **state)
 {
     struct saver *saver;
 
@@ -84,7 +84,7 @@ static void test_saver_always_syncs(void **state)
 }
 
 /* The remaining lease time changes constantly and is useless after a power cut, so it is not synced. */
-static void test_saver_does_not_sync_time(void **state)
+static void test_saver_does_not_sync_if_only_time_left_changes(void **state)
 {
     struct state_record r = now_record(10 * S);
     struct lease_saved_state memory;
@@ -175,8 +175,8 @@ int saver_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_saver_keeps_order_on_slow_disk),
-        cmocka_unit_test(test_saver_always_syncs),
-        cmocka_unit_test(test_saver_does_not_sync_time),
+        cmocka_unit_test(test_saver_syncs_save_that_is_not_awaited),
+        cmocka_unit_test(test_saver_does_not_sync_if_only_time_left_changes),
         cmocka_unit_test(test_saver_syncs_epochs_and_nonces),
         cmocka_unit_test(test_full_saver_refuses_save),
         cmocka_unit_test(test_saver_reports_failures),

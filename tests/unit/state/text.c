@@ -202,7 +202,7 @@ static void test_other_boot_keeps_only_epoch_seen(void **state)
         assert_int_equal(memory.nonce.bytes[i], 0);
 }
 
-static void test_result_texts_differ(void **state)
+static void test_each_result_has_its_own_text(void **state)
 {
     (void)state;
     for (int r = STATE_OK; r <= STATE_LOCKED; r++)
@@ -220,7 +220,7 @@ int text_tests(void)
         cmocka_unit_test(test_noncanonical_text_is_damaged),
         cmocka_unit_test(test_foreign_contents_are_ignored),
         cmocka_unit_test(test_other_boot_keeps_only_epoch_seen),
-        cmocka_unit_test(test_result_texts_differ),
+        cmocka_unit_test(test_each_result_has_its_own_text),
     };
 
     return cmocka_run_group_tests_name("text", tests, NULL, NULL);
