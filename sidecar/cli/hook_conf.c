@@ -52,24 +52,14 @@ static void add_problem(struct config_errors *e, const char *text)
 
 static void run_hook(struct hook_check *a, const char *path)
 {
-    static const uint8_t zero_nonce[LEASE_NONCE_SIZE];
     const struct config *c = a->config;
     char launcher[CONFIG_PATH_MAX + 32];
-    struct hook_facts facts = {.lease = c->name,
-                               .member = c->member,
-                               .role = "",
-                               .reason = "check-config",
-                               .previous = "",
-                               .run_dir = c->run_dir,
-                               .state_dir = c->state_dir,
-                               .libexec_dir = config_libexec_dir(c),
-                               .promote_cgroup = "",
-                               .unit = c->controller_unit,
-                               .command = c->controller_command,
-                               .nonce = zero_nonce};
+    struct hook_facts facts = config_hook_facts(c);
     struct hook_spec spec = {
         .kind = HOOK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
 
+    facts.reason = "check-config";
+    facts.command = c->controller_command;
     snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
     a->last[0] = '\0';
     if (access(launcher, X_OK) == 0 && hook_run_blocking(&spec, &facts, keep_line, a) == HOOK_FAILED &&

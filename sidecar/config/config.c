@@ -147,3 +147,20 @@ void config_tls(const struct config *config, struct access_tls *ret_tls)
     strcpy(ret_tls->cert, config->tls_cert);
     strcpy(ret_tls->key, config->tls_key);
 }
+
+struct hook_facts config_hook_facts(const struct config *c)
+{
+    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
+
+    return (struct hook_facts){.lease = c->name,
+                               .member = c->member,
+                               .role = "",
+                               .reason = "",
+                               .previous = "",
+                               .run_dir = c->run_dir,
+                               .state_dir = c->state_dir,
+                               .libexec_dir = config_libexec_dir(c),
+                               .promote_cgroup = "",
+                               .unit = c->controller_unit,
+                               .nonce = no_nonce};
+}

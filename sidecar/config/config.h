@@ -13,6 +13,7 @@
 
 #include "core/lease.h"
 #include "db/access.h"
+#include "hook/hook.h"
 #include "monitor/drift.h"
 
 #define CONFIG_TEXT_MAX      256
@@ -130,6 +131,9 @@ const char *config_controller_endpoint(const struct config *config);
 
 /* libexec_dir, or else the installed directory. */
 const char *config_libexec_dir(const struct config *config);
+
+/* The facts for a hook that do not depend on the state of the lease. The other fields are empty. */
+struct hook_facts config_hook_facts(const struct config *config);
 
 /* Is the promote hook the shipped hook @name, such as "systemd"? */
 bool config_promotes_with(const struct config *config, const char *name);

@@ -173,20 +173,10 @@ static const char *start_error_text(const struct hook_run *run, int r, char buf[
 
 struct hook_facts hooks_facts(const struct node *n)
 {
-    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
-    const struct config *c = n->config;
+    struct hook_facts facts = config_hook_facts(n->config);
 
-    return (struct hook_facts){.lease = c->name,
-                               .member = c->member,
-                               .role = "",
-                               .reason = "",
-                               .previous = "",
-                               .run_dir = c->run_dir,
-                               .state_dir = c->state_dir,
-                               .libexec_dir = config_libexec_dir(c),
-                               .promote_cgroup = n->cgroups.controller,
-                               .unit = c->controller_unit,
-                               .nonce = no_nonce};
+    facts.promote_cgroup = n->cgroups.controller;
+    return facts;
 }
 
 struct hook_spec hooks_spec(const struct node *n, enum hook_kind kind, const char *path, const char *cgroup,

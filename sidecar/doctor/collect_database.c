@@ -5,7 +5,6 @@
 
 #include "db/cluster.h"
 #include "db/pulse.h"
-#include "db/statement.h"
 #include "db/blocking.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
@@ -26,19 +25,17 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 }
 
 /* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
-#define OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%'"
+#define OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
 
 static void query_tables(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t =
+        blocking_select(db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
+                            "information_schema.statistics " OUR_TABLES
+                            " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
+                            " AND table_type = 'BASE TABLE'");
 
-    if (blocking_query(db, false,
-                       "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
-                       "information_schema.statistics " OUR_TABLES
-                       " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
-                       " AND table_type = 'BASE TABLE'",
-                       &t, &error) != BLOCKING_OK)
+    if (!t)
         return;
     d->tables_read = true;
     for (size_t i = 0; i < t->rows && d->table_count < DOCTOR_TABLES_MAX; i++) {
@@ -50,36 +47,29 @@ static void query_tables(struct blocking *db, struct doctor_database *d)
 
 static void query_grants(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *role = NULL, *grants = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *role = blocking_select(db, "SELECT CURRENT_ROLE()");
+    _cleanup_(table_freep) struct table *grants = blocking_select(db, "SHOW GRANTS");
 
-    if (blocking_query(db, false, "SELECT CURRENT_ROLE()", &role, &error) == BLOCKING_OK)
+    if (role)
         utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
-    if (blocking_query(db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK)
-        return;
-    for (size_t i = 0; i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
+    for (size_t i = 0; grants && i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
             utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
 }
 
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
-    struct strbuf s;
-    char sql[512];
-    uint64_t held = 0;
-
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(
-        &s,
+    _cleanup_(table_freep) struct table *t = blocking_select(
+        db,
         "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "
         "NULL), (SELECT COUNT(*) FROM "
         "galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL), (SELECT TIMESTAMPDIFF(SECOND, "
         "COALESCE(renewed_at, created_at), UTC_TIMESTAMP()) FROM galera_lease.lease_and_epoch WHERE name = "
         "'%s')",
         lease, lease, lease);
-    if (statement_end(&s) < 0 || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
+    uint64_t held = 0;
+
+    if (!t)
         return;
     table_u64(t, 0, 0, &d->open_alarms);
     table_u64(t, 0, 2, &d->unrenewed_s);
@@ -88,12 +78,9 @@ static void query_lease_summary(struct blocking *db, const char *lease, struct d
 
 static bool pulse_readable(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
-    char sql[512];
+    _cleanup_(table_freep) struct table *t = blocking_select(db, "SELECT " PULSE_READ, lease);
 
-    snprintf(sql, sizeof sql, "SELECT " PULSE_READ, lease);
-    return blocking_query(db, false, sql, &t, &error) == BLOCKING_OK && table_cell(t, 0, 0);
+    return t && table_cell(t, 0, 0);
 }
 
 static void query_lease(struct blocking *db, const struct config *c, struct doctor_database *d)

@@ -130,21 +130,10 @@ static void keep_first_line(void *userdata, const char *line)
 
 void doctor_collect_check_hook(struct doctor_facts *facts)
 {
-    static const uint8_t no_nonce[LEASE_NONCE_SIZE];
     const struct config *c = facts->config;
     struct doctor_host *h = &facts->host;
     char launcher[CONFIG_PATH_MAX + 32], line[DOCTOR_TEXT_MAX] = "";
-    struct hook_facts hook_facts = {.lease = c->name,
-                                    .member = c->member,
-                                    .role = h->role,
-                                    .reason = "doctor",
-                                    .previous = "",
-                                    .run_dir = c->run_dir,
-                                    .state_dir = c->state_dir,
-                                    .libexec_dir = config_libexec_dir(c),
-                                    .promote_cgroup = "",
-                                    .unit = c->controller_unit,
-                                    .nonce = no_nonce};
+    struct hook_facts hook_facts = config_hook_facts(c);
     struct hook_spec spec = {.kind = HOOK_CHECK,
                              .path = c->check,
                              .launcher = launcher,
@@ -152,6 +141,8 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
                              .budget_ns = c->timing.check_budget_ns};
     uint64_t start_ns = clocks_boot_ns();
 
+    hook_facts.role = h->role;
+    hook_facts.reason = "doctor";
     executable_path(facts, "galera-lease-launch", launcher, sizeof launcher);
     enum hook_outcome outcome = hook_run_blocking(&spec, &hook_facts, keep_first_line, line);
 

@@ -51,10 +51,9 @@ static int64_t wall_us(void)
 
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t = blocking_select(db, "%s", sql);
 
-    if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK || t->columns != 2)
+    if (!t || t->columns != 2)
         return;
     for (size_t i = 0; i < t->rows && n->value_count < DOCTOR_VALUES_MAX; i++) {
         utf8_copy(n->values[n->value_count].name, sizeof n->values[0].name, table_text(t, i, 0));
@@ -66,14 +65,11 @@ static void query_values(struct blocking *db, struct doctor_node *n, const char 
 /* Reads the options in pieces, because they may exceed the size limit of a cell. */
 static void query_provider_options(struct blocking *db, struct doctor_node *n)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t =
+        blocking_select(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
+                            "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)");
 
-    if (blocking_query(db, false,
-                       "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
-                       "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)",
-                       &t, &error) != BLOCKING_OK ||
-        t->rows != 1 || t->columns != 2)
+    if (!t || t->rows != 1 || t->columns != 2)
         return;
     utf8_copy(n->provider, sizeof n->provider, table_text(t, 0, 0));
     utf8_copy(n->provider + strlen(n->provider), sizeof n->provider - strlen(n->provider),
@@ -83,16 +79,13 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
 static struct doctor_view query_view(struct blocking *db)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_view v = {.from_ns = monotonic_ns()};
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t = blocking_select(
+        db, "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
+            "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')");
     bool primary = false, synced = false, empty = false;
 
-    if (blocking_query(
-            db, false,
-            "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
-            "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')",
-            &t, &error) != BLOCKING_OK)
+    if (!t)
         return v;
     for (size_t i = 0; i < t->rows; i++) {
         const char *name = table_text(t, i, 0), *text = table_text(t, i, 1);
@@ -123,15 +116,13 @@ static struct doctor_view merge_views(const struct doctor_view *first, const str
 
 static void query_clock(struct blocking *db, struct doctor_node *n)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
     struct doctor_sample s = {.before_ns = monotonic_ns(), .wall_us = wall_us()};
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t =
+        blocking_select(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
     uint64_t us;
-    int r =
-        blocking_query(db, false, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)", &t, &error);
 
     s.after_ns = monotonic_ns();
-    if (r != BLOCKING_OK || !table_u64(t, 0, 0, &us))
+    if (!t || !table_u64(t, 0, 0, &us))
         return;
     s.wall_us += (int64_t)(s.after_ns - s.before_ns) / 2000;
     s.server_us = (int64_t)us;
