@@ -16,7 +16,7 @@ int membership_read(struct blocking *db, const struct config *config, struct mem
 
 enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE, LIVENESS_UNKNOWN };
 
-/* The members that an earlier watch has found silent. Begins as zero. */
+/* The members that an earlier watch has found silent. Initialise it with zeros. */
 struct membership_silent_list {
     struct rows_member *list;
     size_t count;

@@ -193,7 +193,7 @@ static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const s
     return reload;
 }
 
-/* The first unit comes first: its block is the key of all. */
+/* The first unit's drop-in is written first: it blocks all units (units_block_path()). */
 bool units_plan_block(struct plan *plan, const struct config *c, const struct units *units)
 {
     char path[PATH_MAX], text[DROP_IN_SIZE];

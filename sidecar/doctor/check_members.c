@@ -1,4 +1,4 @@
-/* The members, as the database knows them: who lives, who leads, and who could. */
+/* The members, as the database knows them: which are alive, which one leads, and which could lead. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

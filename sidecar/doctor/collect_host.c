@@ -98,7 +98,8 @@ static void probe_executables(struct doctor_facts *facts)
     h->launcher_executable = access(path, X_OK) == 0;
 }
 
-/* The sidecar writes to state_dir before each start of the controller. It creates a missing folder itself. */
+/* The sidecar writes to state_dir before each start of the controller. It creates a missing directory itself.
+ */
 static void probe_state_dir(struct doctor_facts *facts)
 {
     struct statvfs v;

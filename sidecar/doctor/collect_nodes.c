@@ -130,7 +130,7 @@ static void query_clock(struct blocking *db, struct doctor_node *n)
 }
 
 /*
- * Accepts any node that allows a login, even without a quorum. Rights, schema and rules are judged elsewhere.
+ * Accepts any node that allows a login, even without a quorum. Rights, schema and rules are checked later.
  */
 static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)

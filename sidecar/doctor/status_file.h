@@ -14,5 +14,5 @@ json_t *status_file_read(const struct config *config, long long *ret_age_s, bool
 /* A string of the status; "" if it is missing. Not sanitised. */
 const char *status_file_text(const json_t *status, const char *key);
 
-/* Is @folder full? Then even a healthy sidecar cannot write there. */
+/* Is @directory full? Then even a healthy sidecar cannot write there. */
 bool status_file_disk_full(const char *directory);

@@ -1,4 +1,4 @@
-"""The shapes of controllers that galera-lease supports: the rows of the table in test_table.py."""
+"""The shapes of controllers that galera-lease supports: the rows of the table in test_table_of_faults.py."""
 
 import dataclasses
 import pathlib

@@ -198,7 +198,7 @@ def site(installed):
 
 
 @contextlib.contextmanager
-def no_copies(*machines):
+def file_copying_stopped(*machines):
     for machine in machines:
         machine.run("systemctl stop cmon-files")
     try:
@@ -249,7 +249,7 @@ def held_copy(site, follower, waits_in, prefix):
     """Blocks the fleet's only copy in the process WAITS_IN until the block ends. The follower stays
     electable."""
     result, edit = types.SimpleNamespace(), follower.root / "etc/cmon.d/edit"
-    with no_copies(*site.machines), concurrent.futures.ThreadPoolExecutor() as pool:
+    with file_copying_stopped(*site.machines), concurrent.futures.ThreadPoolExecutor() as pool:
         edit.touch()
         wait_drift(follower)
         follower.run("touch /run/held")
@@ -312,7 +312,7 @@ def test_documented_setup_fails_over(site):
 def test_old_files_do_not_spread(site):
     """A follower with old files is not elected, until the operator accepts them. The newer file is kept."""
     leader, accepted, other = site.wait_same()
-    with no_copies(accepted, other):
+    with file_copying_stopped(accepted, other):
         added = add_cluster(leader)
         wait_drift(accepted)
         wait_drift(other)
@@ -392,7 +392,7 @@ def test_failed_copy_changes_nothing(site):
     edit, config = follower.root / "etc/cmon.d/edit", follower.root / "etc/galera-lease/cmon.conf"
     text = config.read_text()
     write(follower, "root/broken/ssh", "#!/bin/sh\nexit 255\n", 0o755)
-    with no_copies(follower):
+    with file_copying_stopped(follower):
         try:
             edit.touch()
             wait_drift(follower)

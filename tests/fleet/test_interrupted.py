@@ -16,7 +16,7 @@ def interrupted():
     time."""
     machines = []
 
-    def each(machine, command):
+    def interrupt_at_each_step(machine, command):
         shutil.copy(HERE / "killer.sh", machine.root / "usr/local/sbin/systemctl")
         machines.append(machine)
         for step in itertools.count():
@@ -30,7 +30,7 @@ def interrupted():
                 return
             yield f"{command}: killed {when} call {call} of systemctl"
 
-    yield each
+    yield interrupt_at_each_step
     for machine in machines:
         (machine.root / "usr/local/sbin/systemctl").unlink(missing_ok=True)
 

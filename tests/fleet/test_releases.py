@@ -67,7 +67,7 @@ def released_hosts(fleet):
 
 
 @pytest.fixture
-def old(released_hosts):
+def old_hosts(released_hosts):
     """Runs the released version. The second time, it runs after the package, on the package's schema."""
     for machine in released_hosts.machines:
         machine.run("systemctl disable --now galera-lease@cmon", check=False)
@@ -88,19 +88,19 @@ def migrate(machine):
     )
 
 
-def test_rolling_upgrade_causes_one_handover(old):
-    leader = old.leader()
-    before = activity.spans(old.machines)
-    for machine in old.machines:
+def test_rolling_upgrade_causes_one_handover(old_hosts):
+    leader = old_hosts.leader()
+    before = activity.spans(old_hosts.machines)
+    for machine in old_hosts.machines:
         assert "type /usr/bin/galera-lease enable" in apt(machine, "install ./build-deb/galera-lease_*.deb")
         refused = machine.run("/usr/bin/galera-lease enable", check=False)
         assert refused.returncode == 1 and "Stop and disable what runs it" in refused.stderr
-    for machine in [*old.followers(), leader]:
-        assert [s.run for s in activity.spans(old.machines)] == [s.run for s in before]
+    for machine in [*old_hosts.followers(), leader]:
+        assert [s.run for s in activity.spans(old_hosts.machines)] == [s.run for s in before]
         migrate(machine)
-        old.wait_complete()
-    wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
-    [gap] = activity.gaps(old.machines)
+        old_hosts.wait_complete()
+    wait_for("the next controller", lambda: len(activity.spans(old_hosts.machines)) == 2, 10)
+    [gap] = activity.gaps(old_hosts.machines)
     print(f"nobody acted for {gap:.1f} s")
     assert gap < 5
     leader.run("galera-lease init")
@@ -108,11 +108,11 @@ def test_rolling_upgrade_causes_one_handover(old):
 
 
 @pytest.mark.full
-def test_simultaneous_upgrade_causes_one_handover(old):
-    old.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
-    old.on_all(migrate)
-    old.wait_complete()
-    wait_for("the next controller", lambda: len(activity.spans(old.machines)) == 2, 10)
-    [gap] = activity.gaps(old.machines)
+def test_simultaneous_upgrade_causes_one_handover(old_hosts):
+    old_hosts.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
+    old_hosts.on_all(migrate)
+    old_hosts.wait_complete()
+    wait_for("the next controller", lambda: len(activity.spans(old_hosts.machines)) == 2, 10)
+    [gap] = activity.gaps(old_hosts.machines)
     print(f"nobody acted for {gap:.1f} s")
     assert gap < 10

@@ -22,7 +22,7 @@ class Model:
             self.installed.add(machine)
         return machine
 
-    def twice(self, machine, verb):
+    def run_twice(self, machine, verb):
         self.program(machine).run(f"galera-lease {verb}")
         with changes_of(machine) as changed:
             assert "Nothing to change" in machine.run(f"galera-lease {verb}").stdout
@@ -37,12 +37,12 @@ class Model:
         if self.last not in (None, machine):
             assert "is retired" in self.program(machine).run("! galera-lease enable").stderr
             return
-        self.twice(machine, "enable")
+        self.run_twice(machine, "enable")
         self.members.add(machine)
         self.last = None
 
     def disable(self, machine):
-        self.twice(machine, "disable")
+        self.run_twice(machine, "disable")
         self.mark_left(machine)
 
     def remove(self, machine, how="remove"):

@@ -1,4 +1,4 @@
-"""Sets of units, beyond test_table.py: jobs, timers, sockets, crashes, the database and disable."""
+"""Sets of units, beyond test_table_of_faults.py: jobs, timers, sockets, crashes, the database and disable."""
 
 import re
 import time

@@ -5,7 +5,7 @@
  *     vendor --gentle                 its child ends on SIGTERM, too
  *
  * An act is a line "MICROSECONDS RUN EPOCH" in $ACTS, or in /var/log/acts. RUN is the main process, also
- * where the child acts; EPOCH is "-" where the lease has told none.
+ * where the child acts; EPOCH is "-" if the environment has no epoch.
  */
 #include <fcntl.h>
 #include <signal.h>

@@ -38,16 +38,16 @@ slowest = ['command_line', 'config_files', 'hook_conf', 'start']
 
 foreach name : need_new_tools + slowest + [
   'boot',
+  'certificate_expiry',
   'completion',
   'config_text',
   'embed',
-  'expiry',
   'fake_server',
+  'file_formats',
   'http_process',
   'print_config',
   'reload',
   'replay',
-  'saved_files',
   'version',
 ]
   test(name, find_program('/usr/bin/python3'),

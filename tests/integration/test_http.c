@@ -95,7 +95,7 @@ static int close_server(void **state)
     return 0;
 }
 
-static int dial(void)
+static int connect_to_server(void)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -137,7 +137,7 @@ static const char *read_all(int fd, int timeout_ms)
 /* The reply to one request on a connection of its own. */
 static const char *send_request(const char *request)
 {
-    int fd = dial();
+    int fd = connect_to_server();
 
     send_text(fd, request);
     const char *reply = read_all(fd, 2000);
@@ -186,7 +186,7 @@ static void test_only_get_head_and_options_are_allowed(void **state)
 /* One connection serves many requests, even with unwanted bodies. */
 static void test_connection_serves_many_requests(void **state)
 {
-    int fd = dial();
+    int fd = connect_to_server();
 
     (void)state;
     for (unsigned i = 0; i < 100; i++) {
@@ -226,7 +226,7 @@ static void test_stalled_clients_do_not_block_a_new_one(void **state)
 
     (void)state;
     for (unsigned i = 0; i < MANY; i++) {
-        stalled[i] = dial();
+        stalled[i] = connect_to_server();
         send(stalled[i], "GET /leader HT", 14, MSG_NOSIGNAL);
         if (i % 100 == 99)
             poll(NULL, 0, 50); /* the backlog holds 128: a connect beyond it waits for a second */
@@ -252,7 +252,7 @@ static void test_stalled_clients_do_not_block_a_new_one(void **state)
 /* A client that sends a byte now and then is no better than a silent one. */
 static void test_slow_client_is_disconnected(void **state)
 {
-    int fd = dial();
+    int fd = connect_to_server();
     time_t begin = time(NULL);
 
     (void)state;
@@ -275,7 +275,7 @@ static void test_listen_fails_on_a_used_or_invalid_address(void **state)
 
 static int request_late(void)
 {
-    int fd = dial();
+    int fd = connect_to_server();
 
     send_text(fd, "GET /late HTTP/1.1\r\nHost: h\r\n\r\n");
     return fd;

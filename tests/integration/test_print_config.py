@@ -94,7 +94,7 @@ def test_included_files_are_named(config, tmp_path):
     )
 
 
-def exact(text):
+def evaluate_formula(text):
     """A formula with its values, as exact fractions of a nanosecond."""
     text = re.sub(
         r"(\d+)(?:\.(\d{6}))?(ms|h|m|s)\b", lambda m: f"F({int(m[1]) * UNITS[m[3]] + int(m[2] or 0)})", text
@@ -124,11 +124,13 @@ def test_printed_formulas_give_printed_values(config):
         code, found, err = printed(path)
         where = f"seed {seed} iteration {iteration}: {times}"
         for row in found["times"]:
-            assert max(0, exact(row["with_values"])) == row["ns"] == exact(row["value"]), (where, row)
+            assert (
+                max(0, evaluate_formula(row["with_values"])) == row["ns"] == evaluate_formula(row["value"])
+            ), (where, row)
         rules = [r for r in found["rules"] if "every" not in r["formula"]]
         assert len(rules) == len(found["rules"]) - 1
         for row in rules:
-            assert bool(exact(row["with_values"])) == row["holds"], (where, row)
+            assert bool(evaluate_formula(row["with_values"])) == row["holds"], (where, row)
         broken = [r for r in found["rules"] if not r["holds"]]
         assert code == (2 if broken else 0) and bool(err) == bool(broken), (where, err)
         refused, allowed = refused + bool(broken), allowed + (not broken)

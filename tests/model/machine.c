@@ -156,7 +156,7 @@ static bool guardian_kill(struct world *w, unsigned i)
     load_page(h);
     struct page_view view = {.word = g->view_word};
 
-    /* "Stopped" is valid only for the fence's own turn. For a later turn the guardian checks again. */
+    /* "Stopped" is valid only for the fence's own generation. The guardian checks a later one again. */
     if (page_set_stopped(&page, &view))
         g->event_pending = !g->parent_dead;
     store_page(h);

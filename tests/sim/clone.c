@@ -7,7 +7,7 @@
 #include "scenario_export.h"
 #include "world.h"
 
-static bool busy(const struct host *h)
+static bool runs_a_hook(const struct host *h)
 {
     return h->hooks[SLOT_SIDECAR].active || h->hooks[SLOT_GUARDIAN].active || h->promote.alive;
 }
@@ -17,9 +17,9 @@ static bool can_be_cloned(const struct world *w, const struct host *h)
 {
     const struct sim_sidecar *s = &h->sidecar;
 
-    return h->up && s->alive && h->guardian.alive && h->controller.alive && h->controller.ours && !busy(h) &&
-           s->lease.role == LEASE_LEADER && s->lease.save.id == 0 && !w->drop_answers[h->index] &&
-           w->now >= w->check->twins_until;
+    return h->up && s->alive && h->guardian.alive && h->controller.alive && h->controller.ours &&
+           !runs_a_hook(h) && s->lease.role == LEASE_LEADER && s->lease.save.id == 0 &&
+           !w->drop_answers[h->index] && w->now >= w->check->twins_until;
 }
 
 static void copy_processes(struct world *w, const struct host *from, struct host *to)

@@ -1,11 +1,11 @@
 /*
  * sim: the core, its guardian's page and a Galera cluster in simulated time.
  *
- *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges]
+ *     sim [--seeds N] [--first S] [--profile P] [--ttl S] [--rule RULE] [--verbose] [--edges]
  *         [--coverage OUTPUT]
  *     sim --controls | --self-test | --profiles
  *
- * --judge: only RULE and the core's own assertions can fail the run.
+ * --rule: only RULE and the core's own assertions can fail the run.
  * Exit codes: 0 nothing found, 1 a rule was broken, 2 usage.
  */
 #include <stdio.h>
@@ -194,7 +194,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
 static int usage(void)
 {
     fprintf(stderr,
-            "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--judge RULE] [--verbose] [--edges] "
+            "usage: sim [--seeds N] [--first S] [--profile P] [--ttl S] [--rule RULE] [--verbose] [--edges] "
             "[--coverage OUTPUT]\n"
             "       sim --controls | --self-test | --profiles\n");
     return 2;
@@ -256,7 +256,7 @@ int main(int argc, char *argv[])
             i++;
         } else if (strcmp(argv[i], "--first") == 0 && parse_number(value, &first)) {
             i++;
-        } else if (strcmp(argv[i], "--judge") == 0 && value && enable_only_rule(value)) {
+        } else if (strcmp(argv[i], "--rule") == 0 && value && enable_only_rule(value)) {
             i++;
         } else if (strcmp(argv[i], "--profile") == 0 && value && (only = profile_find(value))) {
             i++;

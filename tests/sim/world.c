@@ -7,7 +7,7 @@
 
 /* ------------------------------------------------------------------ the queue */
 
-static inline bool sooner(const struct event *a, const struct event *b)
+static inline bool is_earlier(const struct event *a, const struct event *b)
 {
     return a->at != b->at ? a->at < b->at : a->order < b->order;
 }
@@ -32,7 +32,7 @@ void world_schedule(struct world *w, uint64_t delay, enum event_kind kind, unsig
     }
     size_t i = w->heap_count++;
 
-    while (i > 0 && sooner(&e, &w->heap[(i - 1) / 2])) {
+    while (i > 0 && is_earlier(&e, &w->heap[(i - 1) / 2])) {
         w->heap[i] = w->heap[(i - 1) / 2];
         i = (i - 1) / 2;
     }
@@ -49,9 +49,9 @@ static struct event next_event(struct world *w)
 
         if (child >= w->heap_count)
             break;
-        if (child + 1 < w->heap_count && sooner(&w->heap[child + 1], &w->heap[child]))
+        if (child + 1 < w->heap_count && is_earlier(&w->heap[child + 1], &w->heap[child]))
             child++;
-        if (!sooner(&w->heap[child], &last))
+        if (!is_earlier(&w->heap[child], &last))
             break;
         w->heap[i] = w->heap[child];
         i = child;

@@ -79,7 +79,7 @@ def is_true(node, proof, lease_name):
     return node.query_retry(f"SELECT {proof} = %s", (lease_name,), database="galera_lease") == ((1,),)
 
 
-def collide(lab, call, write, lock=None):
+def run_with_conflict(lab, call, write, lock=None):
     """Runs call() on the first node, where it waits for the row that `lock` holds. Then a write from the
     second node aborts it. By default that write is to the same row, and aborts its holder, too."""
     local, remote = lab.nodes[:2]
@@ -97,11 +97,11 @@ def collide(lab, call, write, lock=None):
         return called.result()
 
 
-def survives(lab, sql, write):
+def call_survives_abort(lab, sql, write):
     """False if the server ended the whole call. That happens if the lock's holder is aborted first, so that
     the call gets the row, and its own abort hits it inside a trigger."""
     try:
-        collide(lab, lambda: run(lab.nodes[0], sql), write)
+        run_with_conflict(lab, lambda: run(lab.nodes[0], sql), write)
     except pymysql.OperationalError as error:
         if error.args != SERVERS_DEADLOCK:
             raise
@@ -129,7 +129,7 @@ def test_procedures_retry_after_conflict(lease_name, lab):
         sql = "CALL galera_lease." + call.format(lease_name)
         # The server ends about 4 in 100 calls that run triggers. Without a handler it would end all.
         for _ in range(10 if write == RENEW else 1):
-            survived = survives(lab, sql, write.format(lease_name, alarm))
+            survived = call_survives_abort(lab, sql, write.format(lease_name, alarm))
             assert is_true(node, proof, lease_name) == survived, call
             if survived:
                 break
@@ -188,7 +188,9 @@ def test_replayed_procedures_record_their_change(lease_name, lab):
 def test_allow_writer_survives_a_renewal(lease_name, lab):
     """It holds a lock on the lease row while it writes."""
     call = f"CALL galera_lease.allow_writer('app', '{lease_name}', 'm2')"
-    collide(lab, lambda: run(lab.nodes[0], call), RENEW.format(lease_name), lock=WRITER.format(lease_name))
+    run_with_conflict(
+        lab, lambda: run(lab.nodes[0], call), RENEW.format(lease_name), lock=WRITER.format(lease_name)
+    )
     members = lab.nodes[0].query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,))
     assert members == (("m2",),)
 
@@ -198,7 +200,7 @@ def test_callers_transaction_is_not_retried(lease_name, lab):
     node = lab.nodes[0]
     call = f"CALL galera_lease.exempt_writer('app', '{lease_name}')"
     with pytest.raises(pymysql.MySQLError) as caught:
-        collide(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease_name))
+        run_with_conflict(lab, lambda: run(node, "BEGIN", call, "COMMIT"), WRITER.format(lease_name))
     assert caught.value.args[0] == 1213
     assert node.query("SELECT member FROM galera_lease.writer WHERE lease = %s", (lease_name,)) == (("m1",),)
 
@@ -210,7 +212,9 @@ def test_verb_retries_procedure_after_conflict(lease_name, lab, group):
         "CREATE OR REPLACE DEFINER = galera_lease_owner@localhost PROCEDURE "
         "galera_lease.after_conflict(INOUT tries INT) SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
     )
-    done = collide(lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease_name))
+    done = run_with_conflict(
+        lab, lambda: group.members[0].cli("forget", "--member", "m3"), RENEW.format(lease_name)
+    )
     group.init()
     assert done.returncode == 0, done.stderr
 

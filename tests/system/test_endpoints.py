@@ -157,7 +157,7 @@ def test_verbs_write_through_writable_endpoint(group):
     group.wait_leader(10)
     args = ("hold", "--for", "20s", "--reason", "test")
 
-    def newest_is_from(node):
+    def newest_request_is_from(node):
         """Each node uses its own auto-increment offset."""
         newest = max(
             n.query("SELECT MAX(id) FROM galera_lease.request")[0][0] for n in (leader.node, client.node)
@@ -180,10 +180,10 @@ def test_verbs_write_through_writable_endpoint(group):
     with global_variable(client.node, "wsrep_desync", 1):
         done = client.cli("step-down")
         assert done.returncode == 0 and "done" in done.stdout, done.stdout + done.stderr
-    assert newest_is_from(leader.node)
+    assert newest_request_is_from(leader.node)
     group.wait_leader(10)
     # the first endpoint is used again after it recovers
-    assert client.cli(*args, "--no-wait").returncode == 0 and newest_is_from(client.node)
+    assert client.cli(*args, "--no-wait").returncode == 0 and newest_request_is_from(client.node)
 
 
 @expect_events(UNDISTURBED)

@@ -19,7 +19,7 @@ def create_event(node, name="ev.tick", body="INSERT INTO ev.t (node, at) VALUES 
     node.query(f"CREATE EVENT {name} ON SCHEDULE EVERY 1 SECOND DO {body}")
 
 
-def ran_on(node, last="1500000 MICROSECOND"):
+def nodes_that_ran_events(node, last="1500000 MICROSECOND"):
     return {
         row[0] for row in node.query(f"SELECT DISTINCT node FROM ev.t WHERE at > NOW(3) - INTERVAL {last}")
     }
@@ -72,8 +72,8 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
             "ev.off": "SLAVESIDE_DISABLED",
         }
         assert statuses(third)["ev.tick"] == statuses(first)["ev.tick"] == "SLAVESIDE_DISABLED"
-        wait_for("an event", lambda: ran_on(second), 5)
-        assert ran_on(second, "1 HOUR") == {"n2"}
+        wait_for("an event", lambda: nodes_that_ran_events(second), 5)
+        assert nodes_that_ran_events(second, "1 HOUR") == {"n2"}
         done = run_scheduler_hook(second, "fence", tmp_path, DEFAULTS_FILE=cnf)
         assert done.returncode == 0, done.stdout
         assert run_scheduler_hook(second, "check", tmp_path, DEFAULTS_FILE=cnf).returncode == STOPPED
@@ -188,13 +188,19 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     first = three.wait_leader(20)
     create_event(lab.nodes[0])  # the node that creates it does not matter
     create_event(first.node, "ev.tock")
-    wait_for("events of the leader's node", lambda: ran_on(lab.nodes[0]) == {first.node.name}, 10)
+    wait_for(
+        "events of the leader's node", lambda: nodes_that_ran_events(lab.nodes[0]) == {first.node.name}, 10
+    )
 
     # The leader's host is cut off: its node is non-Primary, and its scheduler is off before another's is on.
     first.node.cut()
     second = three.wait_leader(25, other_than=first)
     assert first.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),)
-    wait_for("events of the next leader's node", lambda: ran_on(second.node) == {second.node.name}, 10)
+    wait_for(
+        "events of the next leader's node",
+        lambda: nodes_that_ran_events(second.node) == {second.node.name},
+        10,
+    )
     first.node.heal()
     first.node.wait_synced()
 
@@ -211,4 +217,4 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     three.end()
     assert {n.query("SELECT @@GLOBAL.event_scheduler") for n in lab.nodes} == {(("OFF",),)}
     time.sleep(2)
-    assert ran_on(lab.nodes[0]) == set()
+    assert nodes_that_ran_events(lab.nodes[0]) == set()

@@ -231,7 +231,7 @@ def test_address_moves_with_leader(three, tmp_path):
         (m.state / "floating-ip.conf").write_text(f'ADDRESS="{address}/24"\nINTERFACE="eth0"\n')
         m.start()
 
-    def carriers():
+    def members_with_address():
         return [
             m
             for m in three.members
@@ -239,10 +239,14 @@ def test_address_moves_with_leader(three, tmp_path):
         ]
 
     first = three.wait_leader(20)
-    assert carriers() == [first]
+    assert members_with_address() == [first]
     first.kill()  # its guardian fences
-    wait_for("the address gone", lambda: carriers() == [], 10)
+    wait_for("the address gone", lambda: members_with_address() == [], 10)
     second = three.wait_leader(20, other_than=first)
-    assert carriers() == [second]
+    assert members_with_address() == [second]
     second.terminate()
-    wait_for("the third", lambda: len(carriers()) == 1 and carriers()[0] not in (first, second), 20)
+    wait_for(
+        "the third",
+        lambda: len(members_with_address()) == 1 and members_with_address()[0] not in (first, second),
+        20,
+    )

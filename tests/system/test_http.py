@@ -59,7 +59,7 @@ def test_leader_path_fails_before_demote_hook(group):
     m = add_http_member(group, 1, http_listen=f"127.0.0.1:{HTTP_PORT}", restarts=1)
     # the sidecar may skip the shipped hook, but not a wrapper
     m.hook["check"] = hook_script(m, "check", f"exec {m.hook['check']}\n")
-    log = m.dir / "asked"
+    log = m.dir / "leader-probe.log"
     m.environment = {
         "LD_PRELOAD": str(BUILD / "tests/lib/libleader_probe.so"),
         "LEADER_PROBE_PORT": str(HTTP_PORT),

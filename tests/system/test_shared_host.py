@@ -54,7 +54,7 @@ def test_run_dir_of_another_lease_is_refused(group, neighbour):
     """The records in run_dir name the controller that a starting sidecar must stop."""
     m = group.add(1)
     good = m.hook["check"]
-    m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/spoilt ] && exit 1\n{good}\n")
+    m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/broken ] && exit 1\n{good}\n")
     group.init().start()
     group.wait_leader()
     wait_for("its controller", lambda: controllers(m), 5)
@@ -65,11 +65,11 @@ def test_run_dir_of_another_lease_is_refused(group, neighbour):
     assert m.role() == "leader" and len(m.starts()) == 1 and controllers(m)
     # Also while only its guardian is left.
     guardian = m.guardian()
-    (m.dir / "spoilt").touch()
+    (m.dir / "broken").touch()
     m.kill()
     neighbour.start()
     assert neighbour.process.wait(20) == 2
-    (m.dir / "spoilt").unlink()
+    (m.dir / "broken").unlink()
     wait_for("the guardian's end", lambda: not os.path.exists(f"/proc/{guardian}"), 20)
     neighbour.start()
     wait_for("the neighbour's start in the free run_dir", lambda: neighbour.role() == "leader", 20)

@@ -344,11 +344,11 @@ def test_guardian_exits_on_sigterm_if_check_fails(group):
     working hook."""
     m = group.add(1)
     good = m.hook["check"]
-    m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/spoilt ] && exit 1\n{good}\n")
+    m.hook["check"] = hook_script(m, "check", f"[ -e {m.dir}/broken ] && exit 1\n{good}\n")
     group.init().start()
     group.wait_leader()
     guardian = m.guardian()
-    (m.dir / "spoilt").touch()
+    (m.dir / "broken").touch()
     m.kill()
     wait_for("a fence that is not confirmed", lambda: "event=fence-unconfirmed" in m.log_text(), 10)
     m.hook["check"] = good

@@ -316,7 +316,10 @@ def test_file_drift_describes_differences(held_lease):
         with held_lease.root.cursor() as cursor:
             cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (own_digest, leaders))
             found = cursor.fetchone()[0]
-        assert len(found) == expected if isinstance(expected, int) else found == expected, (own_digest, leaders)
+        assert len(found) == expected if isinstance(expected, int) else found == expected, (
+            own_digest,
+            leaders,
+        )
 
 
 FORGED = 'new" level=error event=lost kernel="'

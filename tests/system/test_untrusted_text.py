@@ -65,7 +65,7 @@ def insert_hostile_rows(group, node):
 
 def test_every_output_escapes_database_text(group):
     m = add_http_member(group, 1)
-    m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/told\n')
+    m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/notified\n')
     group.init().start()
     wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
     m.node.query(
@@ -91,7 +91,7 @@ def test_every_output_escapes_database_text(group):
         subprocess.run(
             ["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True, check=True
         )
-        notified = (m.dir / "told").read_bytes().decode()
+        notified = (m.dir / "notified").read_bytes().decode()
         assert_text("the notify hook", notified)
         assert "$(id)" in notified
         assert_text("the log", m.log.read_bytes().decode())

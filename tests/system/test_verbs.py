@@ -234,18 +234,18 @@ def test_request_survives_death_of_its_node(group, endpoints):
 def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
     limit."""
-    leader, asked = group.add(1), group.add(2)
+    leader, requester = group.add(1), group.add(2)
     leader.endpoints = [f"unix:{leader.node.socket}", f"{lab.nodes[2].address}:3306"]
     leader.hook["demote"] = hook_script(
         leader, "demote", f"[ $GALERA_LEASE_REASON = start ] || sleep 1\nexec {leader.hook['demote']}\n"
     )
-    asked.endpoints = [f"unix:{n.socket}" for n in (asked.node, leader.node)]
+    requester.endpoints = [f"unix:{n.socket}" for n in (requester.node, leader.node)]
     group.init()
-    asked.write_config()
+    requester.write_config()
     leader.start()
     group.wait_leader(15)
     client = subprocess.Popen(
-        [BINARY, "step-down", "--config", asked.config, "--timeout", "20s"],
+        [BINARY, "step-down", "--config", requester.config, "--timeout", "20s"],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
@@ -257,11 +257,11 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
         ),
         5,
     )
-    asked.node.signal(signal.SIGSTOP)
+    requester.node.signal(signal.SIGSTOP)
     try:
         out, stderr = client.communicate(timeout=30)
     finally:
-        asked.node.signal(signal.SIGCONT)
+        requester.node.signal(signal.SIGCONT)
     assert client.returncode == OK and f"{leader.name}: done" in out, (out, stderr)
 
 
@@ -345,32 +345,34 @@ def test_status_gives_reason_for_not_leading(group):
     group.init()
     slow.touch()
 
-    def asked(member, role):
+    def status_in_role(member, role):
         code, answer, stderr, _ = call(member, "status")
         # Until the sidecar has written its status file, status asks the database, which may already know the
         # member.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
 
     one.start()
-    booting = wait_for("its boot", lambda: asked(one, "boot"), 5)
+    booting = wait_for("its boot", lambda: status_in_role(one, "boot"), 5)
     assert booting["why_not_leader"] == "It is making sure that its controller is stopped."
     slow.unlink()
     wait_for(
         "the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10
     )
     group.wait_leader(15)
-    assert asked(one, "leader")["why_not_leader"] == ""
+    assert status_in_role(one, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     wait_for(
-        "its reason", lambda: asked(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"], 5
+        "its reason",
+        lambda: status_in_role(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"],
+        5,
     )
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
     assert line and line[1] == NOT_LEADER_REASONS["follower"]
     slow.touch()
     one.cli("step-down", "--no-wait")
     assert (
-        wait_for("demoting", lambda: asked(one, "demoting"), 5)["why_not_leader"]
+        wait_for("demoting", lambda: status_in_role(one, "demoting"), 5)["why_not_leader"]
         == NOT_LEADER_REASONS["demoting"]
     )
     slow.unlink()
@@ -379,8 +381,8 @@ def test_status_gives_reason_for_not_leading(group):
     wait_for(
         "its back-off",
         lambda: (
-            "backs off" in (asked(one, "follower") or {}).get("why_not_leader", "")
-            or (asked(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"]
+            "backs off" in (status_in_role(one, "follower") or {}).get("why_not_leader", "")
+            or (status_in_role(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"]
         ),
         10,
     )

@@ -50,7 +50,7 @@ unit_tests = {
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
   'setup': {'deps': [cli_dep]},
-  'shipped': {'deps': [hook_dep],
+  'quick_check': {'deps': [hook_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},
     'depends': [exe_launch, exe_process]},
   'state': {'deps': [state_dep],

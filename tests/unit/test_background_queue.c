@@ -14,7 +14,7 @@ static void count_answer(const struct client_answer *answer, void *userdata)
     ++*(unsigned *)userdata;
 }
 
-static bool survives_an_hour_of(unsigned error)
+static bool entry_survives_hour_of_errors(unsigned error)
 {
     static const struct client_config config = {.endpoint_count = 1};
     static struct route route = {.config = &config};
@@ -39,9 +39,9 @@ static bool survives_an_hour_of(unsigned error)
 static void test_a_stall_drops_no_entry(void **state)
 {
     (void)state;
-    assert_true(survives_an_hour_of(WORKER_ERROR_STALLED));
-    assert_true(survives_an_hour_of(ER_LOCK_WAIT_TIMEOUT));
-    assert_false(survives_an_hour_of(ER_LOCK_DEADLOCK));
+    assert_true(entry_survives_hour_of_errors(WORKER_ERROR_STALLED));
+    assert_true(entry_survives_hour_of_errors(ER_LOCK_WAIT_TIMEOUT));
+    assert_false(entry_survives_hour_of_errors(ER_LOCK_DEADLOCK));
 }
 
 int main(void)

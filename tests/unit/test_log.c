@@ -27,7 +27,7 @@
 static int saved_stderr = -1, fds[2] = {-1, -1};
 
 /* A log that blocks would end the test here, not let it hang. */
-static void limit(unsigned seconds)
+static void set_time_limit(unsigned seconds)
 {
     alarm(seconds);
 }
@@ -35,7 +35,7 @@ static void limit(unsigned seconds)
 static int set_up(void **state)
 {
     (void)state;
-    limit(20);
+    set_time_limit(20);
     saved_stderr = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 10);
     return saved_stderr < 0 ? -1 : 0;
 }
@@ -51,7 +51,7 @@ static int tear_down(void **state)
     fds[0] = fds[1] = -1;
     log_set_backend(NULL);
     log_set_nonblocking();
-    limit(0);
+    set_time_limit(0);
     return 0;
 }
 

@@ -48,7 +48,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static uint64_t in(uint64_t ns)
+static uint64_t deadline_in(uint64_t ns)
 {
     clocks_sample(&sidecar_clock);
     return sidecar_clock.fast_ns + ns;
@@ -69,14 +69,15 @@ static void test_states_follow_arm_fence_and_stop(void **state)
     (void)state;
     assert_int_equal(view.state, PAGE_STATE_DISARMED);
     assert_true(view.remaining_ns == UINT64_MAX);
-    assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_DISARMED);
-    assert_int_equal(page_arm(page, 7, in(20 * S), &sidecar_clock), PAGE_OK);
+    assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_DISARMED);
+    assert_int_equal(page_arm(page, 7, deadline_in(20 * S), &sidecar_clock), PAGE_OK);
     view = read_page();
     assert_int_equal(view.state, PAGE_STATE_ARMED);
     assert_true(view.remaining_ns <= 20 * S - K - M && view.remaining_ns > 16 * S);
-    assert_int_equal(page_extend(page, in(30 * S), &sidecar_clock), PAGE_OK);
+    assert_int_equal(page_extend(page, deadline_in(30 * S), &sidecar_clock), PAGE_OK);
     assert_true(read_page().remaining_ns > 26 * S);
-    assert_int_equal(page_extend(page, in(10 * S), &sidecar_clock), PAGE_OK); /* a deadline can come nearer */
+    assert_int_equal(page_extend(page, deadline_in(10 * S), &sidecar_clock),
+                     PAGE_OK); /* a deadline can come nearer */
     assert_true(read_page().remaining_ns <= 10 * S - K - M);
     assert_false(page_fencing(page));
 
@@ -84,14 +85,14 @@ static void test_states_follow_arm_fence_and_stop(void **state)
     assert_true(page_begin_fence(page, &view));
     assert_int_equal(view.state, PAGE_STATE_FENCING);
     assert_true(page_fencing(page));
-    assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_FENCING);
+    assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(page_disarm(page), PAGE_FENCING);
     assert_false(page_stopped(page, &epoch));
     assert_true(page_set_stopped(page, &view));
     assert_int_equal(read_page().state, PAGE_STATE_STOPPED);
     assert_true(page_stopped(page, &epoch));
     assert_int_equal(epoch, 7);
-    assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_FENCING);
+    assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(page_disarm(page), PAGE_OK);
     assert_int_equal(read_page().state, PAGE_STATE_DISARMED);
     assert_false(page_stopped(page, &epoch));
@@ -102,7 +103,7 @@ static void test_deadline_is_rounded_down(void **state)
 {
     (void)state;
     for (uint64_t odd = 0; odd < 2000; odd += 333) {
-        uint64_t deadline = in(20 * S) + odd;
+        uint64_t deadline = deadline_in(20 * S) + odd;
 
         assert_int_equal(page_arm(page, 1, deadline, &sidecar_clock), PAGE_OK);
         assert_true(read_page().remaining_ns <= deadline - sidecar_clock.fast_ns - K - M);
@@ -115,7 +116,7 @@ static void test_deadline_is_rounded_down(void **state)
 static void test_fence_is_due_without_anchor(void **state)
 {
     (void)state;
-    page_arm(page, 1, in(20 * S), &sidecar_clock);
+    page_arm(page, 1, deadline_in(20 * S), &sidecar_clock);
     atomic_store(&page->anchor_seq, 0);
     assert_int_equal(read_page().remaining_ns, 0);
     assert_false(page_may_start(page, getpid(), 1));
@@ -128,7 +129,7 @@ static void test_stopped_applies_to_one_generation(void **state)
     uint64_t epoch = 0;
 
     (void)state;
-    page_arm(page, 7, in(20 * S), &sidecar_clock);
+    page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
     view = read_page();
     assert_true(page_begin_fence(page, &view));
     page_order_fence(page, 8); /* the sidecar awaits 8 from now on */
@@ -136,7 +137,7 @@ static void test_stopped_applies_to_one_generation(void **state)
     assert_false(page_stopped(page, &epoch));
     view = read_page();
     assert_int_equal(view.state, PAGE_STATE_FENCING);
-    assert_int_equal(page_arm(page, 9, in(20 * S), &sidecar_clock), PAGE_FENCING);
+    assert_int_equal(page_arm(page, 9, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_false(page_set_stopped(page, &view));
     view = read_page();
     assert_true(page_set_stopped(page, &view));
@@ -147,7 +148,7 @@ static void test_stopped_applies_to_one_generation(void **state)
     assert_false(page_stopped(page, &epoch));
     view = read_page();
     assert_true(page_set_stopped(page, &view));
-    assert_int_equal(page_arm(page, 10, in(20 * S), &sidecar_clock), PAGE_FENCING);
+    assert_int_equal(page_arm(page, 10, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(read_page().state, PAGE_STATE_FENCING);
 }
 
@@ -156,10 +157,10 @@ static void test_extended_page_is_not_fenced(void **state)
     struct page_view view;
 
     (void)state;
-    page_arm(page, 7, in(K + M), &sidecar_clock);
+    page_arm(page, 7, deadline_in(K + M), &sidecar_clock);
     view = read_page();
     assert_int_equal(view.remaining_ns, 0);
-    page_extend(page, in(20 * S), &sidecar_clock); /* just in time */
+    page_extend(page, deadline_in(20 * S), &sidecar_clock); /* just in time */
     assert_false(page_begin_fence(page, &view));
     assert_false(page_fencing(page));
 }
@@ -178,12 +179,12 @@ static void test_only_armed_epoch_may_start(void **state)
     assert_true(atomic_load(&page->promotes[2]) == 0);
     page_clear_promotes(page);
     assert_true(atomic_load(&page->promotes[0]) == 0 && atomic_load(&page->promotes[1]) == 0);
-    page_arm(page, 7, in(20 * S), &sidecar_clock);
+    page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
     assert_true(page_may_start(page, getpid(), 7));
     assert_false(page_may_start(page, getpid(), 6));
-    page_extend(page, in(K + M), &sidecar_clock);
+    page_extend(page, deadline_in(K + M), &sidecar_clock);
     assert_false(page_may_start(page, getpid(), 7));
-    page_extend(page, in(20 * S), &sidecar_clock);
+    page_extend(page, deadline_in(20 * S), &sidecar_clock);
     view = read_page();
     page_begin_fence(page, &view);
     assert_false(page_may_start(page, getpid(), 7));
@@ -260,7 +261,7 @@ static uint64_t now_ns(void)
 static atomic_bool ending, started;
 static atomic_ulong fences;
 
-static void *guardian_obeys(void *userdata)
+static void *fence_on_order_thread(void *userdata)
 {
     struct page_clock clock = {0};
 
@@ -287,7 +288,7 @@ static void test_each_order_causes_one_fence(void **state)
     (void)state;
     atomic_store(&ending, false);
     atomic_store(&fences, 0);
-    assert_int_equal(pthread_create(&thread, NULL, guardian_obeys, NULL), 0);
+    assert_int_equal(pthread_create(&thread, NULL, fence_on_order_thread, NULL), 0);
     do { /* once at least, also on a machine that is busy with other things */
         uint64_t epoch = 0;
 
@@ -296,8 +297,8 @@ static void test_each_order_causes_one_fence(void **state)
             sched_yield();
         assert_true(epoch == orders);
         assert_int_equal(page_disarm(page), PAGE_OK);
-        assert_int_equal(page_arm(page, orders, in(20 * S), &sidecar_clock), PAGE_OK);
-        assert_int_equal(page_extend(page, in(20 * S), &sidecar_clock), PAGE_OK);
+        assert_int_equal(page_arm(page, orders, deadline_in(20 * S), &sidecar_clock), PAGE_OK);
+        assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_OK);
         assert_int_equal(page_disarm(page), PAGE_OK);
     } while (now_ns() < end);
     atomic_store(&ending, true);
@@ -305,7 +306,7 @@ static void test_each_order_causes_one_fence(void **state)
     assert_true(atomic_load(&fences) == orders);
 }
 
-static void *guardian_begins(void *userdata)
+static void *begin_fence_thread(void *userdata)
 {
     struct page_clock clock = {0};
 
@@ -333,11 +334,11 @@ static void test_extension_fails_once_fence_has_begun(void **state)
     (void)state;
     atomic_store(&ending, false);
     atomic_store(&started, false);
-    assert_int_equal(pthread_create(&thread, NULL, guardian_begins, NULL), 0);
+    assert_int_equal(pthread_create(&thread, NULL, begin_fence_thread, NULL), 0);
     do {
         bool fencing = false;
 
-        page_arm(page, rounds, in(20 * S), &sidecar_clock);
+        page_arm(page, rounds, deadline_in(20 * S), &sidecar_clock);
         while (!fencing) {
             bool known = atomic_load(&started);
 
@@ -367,12 +368,12 @@ static void test_watchdog_state_applies_to_one_generation(void **state)
     page_set_watchdog(page, &view, 2);
     assert_int_equal(page_watchdog(page, &current), 2);
     assert_true(current);
-    page_arm(page, 7, in(20 * S), &sidecar_clock);
+    page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
     assert_int_equal(page_watchdog(page, &current), 2);
     assert_false(current);
     view = read_page();
     page_set_watchdog(page, &view, 3);
-    page_extend(page, in(30 * S), &sidecar_clock);
+    page_extend(page, deadline_in(30 * S), &sidecar_clock);
     assert_int_equal(page_watchdog(page, &current), 3);
     assert_true(current);
 }
@@ -382,11 +383,11 @@ static void test_fence_keeps_deadline(void **state)
 {
     (void)state;
     assert_true(read_page().left_ns == 0);
-    page_arm(page, 7, in(20 * S), &sidecar_clock);
+    page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
     assert_true(read_page().left_ns > 19 * S && read_page().left_ns <= 20 * S);
     page_order_fence(page, 7);
     assert_true(read_page().left_ns > 18 * S && read_page().left_ns <= 20 * S);
-    assert_int_equal(page_extend(page, in(40 * S), &sidecar_clock), PAGE_FENCING);
+    assert_int_equal(page_extend(page, deadline_in(40 * S), &sidecar_clock), PAGE_FENCING);
     assert_true(read_page().left_ns <= 20 * S);
 }
 

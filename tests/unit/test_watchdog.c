@@ -198,7 +198,7 @@ static bool disarmed(void)
     return fsio_read(config.watchdog_device, text, sizeof text, NULL) >= 0 && text[0] == 'V';
 }
 
-static void left_by_a_killed_guardian(void)
+static void make_orphaned_device(void)
 {
     driver.active = true;
     put(mark, config.watchdog_device);
@@ -245,7 +245,7 @@ static void test_device_is_disarmed_only_after_the_stop(void **state)
 static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
 {
     (void)state;
-    left_by_a_killed_guardian();
+    make_orphaned_device();
     wake();
     SOON(atomic_load(&page->watchdog) != 0);
     assert_false(disarmed());
@@ -258,7 +258,7 @@ static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
 static void test_orphaned_device_is_taken_over_after_failed_open(void **state)
 {
     (void)state;
-    left_by_a_killed_guardian();
+    make_orphaned_device();
     assert_int_equal(unlink(config.watchdog_device), 0);
     assert_int_equal(mkdir(config.watchdog_device, 0700), 0); /* open() fails */
     lease_left(30000);

@@ -35,7 +35,7 @@ static void provider(int i, const char *from, const char *to)
     }
 }
 
-static void given(const char *option, uint64_t ns)
+static void set_time_option(const char *option, uint64_t ns)
 {
     const struct option_row *o = option_find(option);
 
@@ -43,7 +43,7 @@ static void given(const char *option, uint64_t ns)
     config.origins[o - option_rows].line = 1;
 }
 
-static void unreached(size_t i, unsigned error, const char *text)
+static void make_node_unreachable(size_t i, unsigned error, const char *text)
 {
     const char *endpoint = facts.nodes[i].endpoint;
 
@@ -54,7 +54,7 @@ static void unreached(size_t i, unsigned error, const char *text)
 static void make_unreachable(unsigned error, const char *text)
 {
     for (size_t i = 0; i < facts.node_count; i++)
-        unreached(i, error, text);
+        make_node_unreachable(i, error, text);
     facts.database = (struct doctor_database){0};
 }
 
@@ -77,10 +77,10 @@ static void view(size_t i, uint64_t conf_id, uint64_t size)
         __VA_ARGS__;                                                                                         \
     }
 
-FAULT(one_unreachable, unreached(1, 2002, "refused"))
+FAULT(one_unreachable, make_node_unreachable(1, 2002, "refused"))
 FAULT(all_unreachable, make_unreachable(2002, "refused"))
 FAULT(all_silent, make_unreachable(2013, ""))
-FAULT(password, make_unreachable(1045, "Access denied"))
+FAULT(wrong_password, make_unreachable(1045, "Access denied"))
 FAULT(one_endpoint, facts.node_count = 1)
 FAULT(one_cut_off, cut_off(0))
 FAULT(no_quorum, cut_off(0); cut_off(1); cut_off(2))
@@ -102,7 +102,7 @@ static void in_another_cluster(size_t i)
 }
 
 FAULT(bootstrapped_alone, in_another_cluster(0))
-FAULT(restored, for (size_t i = 0; i < facts.node_count; i++) in_another_cluster(i))
+FAULT(restored_to_other_cluster, for (size_t i = 0; i < facts.node_count; i++) in_another_cluster(i))
 FAULT(one_filtered, make_unusable(1, WORKER_ERROR_NOT_REPLICATED))
 FAULT(all_filtered,
       for (size_t i = 0; i < facts.node_count; i++) make_unusable(i, WORKER_ERROR_NOT_REPLICATED))
@@ -111,7 +111,7 @@ FAULT(donor, facts.nodes[0].server.synced = false;
 FAULT(all_donors, for (size_t i = 0; i < 3; i++) facts.nodes[i].server.synced = false)
 FAULT(one_read_only, facts.nodes[0].server.writable = false)
 FAULT(all_read_only, for (size_t i = 0; i < 3; i++) facts.nodes[i].server.writable = false)
-FAULT(rejects, set_value(&facts.nodes[1], "wsrep_reject_queries", "ALL"))
+FAULT(rejects_queries, set_value(&facts.nodes[1], "wsrep_reject_queries", "ALL"))
 FAULT(old_server, strcpy(facts.nodes[1].server.version, "10.11.8-MariaDB"))
 FAULT(foreign_server, strcpy(facts.nodes[1].server.version, "8.0.36"))
 FAULT(other_galera, set_value(&facts.nodes[1], "wsrep_provider_version", "26.4.16"))
@@ -121,7 +121,7 @@ FAULT(two_nodes, set_value(&facts.nodes[0], "wsrep_cluster_size", "2"))
 FAULT(bootstrapped_twice, view(0, 6, 1))
 FAULT(bootstrapped_twice_alike, view(0, 5, 2); view(1, 5, 2); view(2, 5, 2))
 FAULT(bootstrapped_twice_and_a_donor, facts.nodes[0].view.steady = false; view(1, 6, 1))
-FAULT(half_is_behind, view(0, 6, 1); facts.nodes[0].view.steady = false)
+FAULT(view_is_changing, view(0, 6, 1); facts.nodes[0].view.steady = false)
 FAULT(views_read_at_different_times, view(0, 6, 1); facts.nodes[0].view.from_ns = 1800000000;
       facts.nodes[0].view.to_ns = 2800000000)
 FAULT(same_single_node_twice, set_value(&facts.nodes[0], "wsrep_cluster_size", "1"); view(0, 5, 1);
@@ -136,7 +136,7 @@ FAULT(commit_order, provider(1, "commit_order = 3", "commit_order = 2"))
 FAULT(flush_log, set_value(&facts.nodes[1], "innodb_flush_log_at_trx_commit", "2"))
 FAULT(applier_triggers, set_value(&facts.nodes[1], "slave_run_triggers_for_rbr", "YES"))
 FAULT(desync, set_value(&facts.nodes[1], "wsrep_desync", "ON"))
-FAULT(wait_short, set_value(&facts.nodes[1], "wait_timeout", "30"))
+FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "30"))
 FAULT(setting_unreadable, set_value(&facts.nodes[1], "binlog_format", ""))
 FAULT(short_ttl, set_ttl(6))
 FAULT(tuned_ttl, set_ttl(6); provider(-1, "suspect_timeout = PT5S", "suspect_timeout = PT1S");
@@ -145,16 +145,16 @@ FAULT(tuned_ttl, set_ttl(6); provider(-1, "suspect_timeout = PT5S", "suspect_tim
       provider(-1, "join_retrans_period = PT1S", "join_retrans_period = PT0.3S");
       provider(-1, "install_timeout = PT7.5S", "install_timeout = PT3S"))
 FAULT(tiny_ttl, set_ttl(2))
-FAULT(big_budget, given("demote_budget", 12 * LEASE_NS_PER_S))
+FAULT(big_demote_budget, set_time_option("demote_budget", 12 * LEASE_NS_PER_S))
 FAULT(slow_suspicion, provider(0, "suspect_timeout = PT5S", "suspect_timeout = PT14S"))
 FAULT(install_timeout_too_short, provider(-1, "install_timeout = PT7.5S", "install_timeout = PT2S"))
 FAULT(slow_retrans, provider(-1, "join_retrans_period = PT1S", "join_retrans_period = PT1.8S");
       provider(-1, "suspect_timeout = PT5S", "suspect_timeout = PT3.5S"))
 FAULT(rare_keepalive, provider(-1, "keepalive_period = PT1S; evs.s", "keepalive_period = PT2S; evs.s"))
-FAULT(inactive_first, provider(-1, "inactive_timeout = PT15S", "inactive_timeout = PT4S"))
+FAULT(short_inactive_timeout, provider(-1, "inactive_timeout = PT15S", "inactive_timeout = PT4S"))
 FAULT(times_differ, provider(2, "suspect_timeout = PT5S", "suspect_timeout = PT6S"))
-FAULT(peer, provider(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
-FAULT(causal, provider(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
+FAULT(long_peer_timeout, provider(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
+FAULT(short_causal_timeout, provider(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
 FAULT(no_provider, facts.nodes[1].provider[0] = '\0')
 FAULT(clock_off, facts.nodes[1].samples[0].server_us += 2000900;
       facts.nodes[1].samples[1].server_us += 2000900)
@@ -170,10 +170,9 @@ FAULT(no_key, facts.database.tables[1].primary_key = false)
 FAULT(no_lease, facts.database.lease_found = false)
 FAULT(no_owner, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
       strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
-FAULT(tables_silent, facts.database.tables_read = false; facts.database.table_count = 0)
-FAULT(nothing_accepted, facts.database.cluster_recorded = false)
-FAULT(table_gone, facts.database.schema.known = false;
-      strcpy(facts.database.tables[3].name, "of_somebody_else"))
+FAULT(table_query_timed_out, facts.database.tables_read = false; facts.database.table_count = 0)
+FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
+FAULT(table_gone, facts.database.schema.known = false; strcpy(facts.database.tables[3].name, "foreign_table"))
 FAULT(old_schema, facts.database.schema.known = false)
 FAULT(part_gone, facts.database.schema.missing_count = 1;
       strcpy(facts.database.schema.missing, "VIEW leader"))
@@ -185,18 +184,18 @@ FAULT(on_hold, facts.database.row.ttl_ms = 600000; facts.database.on_hold = true
 FAULT(alarms, facts.database.open_alarms = 2)
 FAULT(no_default_role, facts.database.role[0] = '\0')
 FAULT(no_role, facts.database.role[0] = '\0'; revoke("galera_lease"))
-FAULT(few_columns, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(grant_lacks_columns, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE (`epoch`, `state`), SELECT (`counter`) ON `galera_lease`.`lease` TO `x`"))
 FAULT(no_procedure, revoke("`hold` TO"))
 FAULT(no_function, revoke("`file_drift` TO"))
-FAULT(table_right, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(grant_on_whole_table, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE ON `galera_lease`.`lease` TO `x`"))
-FAULT(root, add_grant("GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost` WITH GRANT OPTION"))
-FAULT(whole_schema, add_grant("GRANT SELECT, UPDATE ON `galera\\_lease`.* TO `x`"))
-FAULT(on_epoch, add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`"))
-FAULT(on_guard, add_grant("GRANT INSERT ON `galera_lease`.`guard` TO `x`"))
-FAULT(guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_lease`.`guard` TO `x`"))
-FAULT(on_writer, add_grant("GRANT SELECT, UPDATE ON `galera_lease`.`writer` TO `x`"))
+FAULT(grant_on_all_databases, add_grant("GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost` WITH GRANT OPTION"))
+FAULT(grant_on_whole_schema, add_grant("GRANT SELECT, UPDATE ON `galera\\_lease`.* TO `x`"))
+FAULT(grant_on_epoch, add_grant("GRANT SELECT ON `galera_lease`.`epoch` TO `x`"))
+FAULT(grant_on_guard, add_grant("GRANT INSERT ON `galera_lease`.`guard` TO `x`"))
+FAULT(grant_on_guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_lease`.`guard` TO `x`"))
+FAULT(grant_on_writer, add_grant("GRANT SELECT, UPDATE ON `galera_lease`.`writer` TO `x`"))
 FAULT(no_grants, facts.database.grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
 FAULT(duplicate_gone, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");
@@ -222,29 +221,29 @@ FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon
       strcpy(facts.host.log, "/var/log/cmon.log"))
 FAULT(unhealthy, strcpy(facts.host.unhealthy, "it answered 404"))
 FAULT(not_healthy_yet, unhealthy(); facts.host.starting = true)
-FAULT(boots_elsewhere, no_leader(); strcpy(members[1].role, "boot");
+FAULT(other_member_in_boot, no_leader(); strcpy(members[1].role, "boot");
       strcpy(members[1].why_not, "exit code 9"))
-static void refuses(size_t i, unsigned error)
+static void make_node_refuse(size_t i, unsigned error)
 {
     facts.nodes[i].unusable_error = error;
     strcpy(facts.nodes[i].unusable_reason, "has exceeded the 'max_updates_per_hour' resource");
 }
-FAULT(limit_used_up, for (size_t i = 0; i < facts.node_count; i++) refuses(i, 1226))
-FAULT(limit_used_up_on_one, refuses(1, 1226))
-FAULT(writes_hang, for (size_t i = 0; i < facts.node_count; i++) refuses(i, 2013))
-FAULT(limited,
+FAULT(limit_used_up, for (size_t i = 0; i < facts.node_count; i++) make_node_refuse(i, 1226))
+FAULT(limit_used_up_on_one, make_node_refuse(1, 1226))
+FAULT(writes_hang, for (size_t i = 0; i < facts.node_count; i++) make_node_refuse(i, 2013))
+FAULT(account_limit,
       add_grant("GRANT USAGE ON *.* TO `x`@`%` IDENTIFIED BY PASSWORD '*1' WITH MAX_UPDATES_PER_HOUR 100 "
                 "MAX_USER_CONNECTIONS 50"))
 FAULT(no_eligible_member, no_leader(); members[1].member.priority = 0;
       strcpy(members[1].why_not, "The disk is full."))
-FAULT(own_node_unreachable, unreached(0, 2002, "refused"))
+FAULT(own_node_unreachable, make_node_unreachable(0, 2002, "refused"))
 FAULT(only_other_member_eligible, members[0].member.priority = 0; members[2].member.priority = 0)
-FAULT(alone, members[1].member.priority = 0; members[2].member.priority = 0)
+FAULT(no_standby, members[1].member.priority = 0; members[2].member.priority = 0)
 FAULT(no_sidecar, facts.host.sidecar_running = false)
 FAULT(frozen, facts.host.responsive = false; facts.host.age_s = 60)
 FAULT(state_full, facts.host.state_full = true)
 FAULT(state_read_only, facts.host.state_read_only = true)
-FAULT(full, facts.host.responsive = false; facts.host.run_dir_full = true; facts.host.age_s = 60;
+FAULT(run_dir_full, facts.host.responsive = false; facts.host.run_dir_full = true; facts.host.age_s = 60;
       strcpy(config.run_dir, "/run/x"))
 FAULT(old_build, facts.host.old_build = true)
 FAULT(no_guardian, facts.host.guardian_up = false)
@@ -290,8 +289,8 @@ FAULT(stopped_on_leader, hook("leader", DOCTOR_HOOK_STOPPED))
 FAULT(hook_unhealthy, hook("leader", DOCTOR_HOOK_UNHEALTHY);
       strcpy(facts.host.check_text, "no answer within check_budget"))
 FAULT(hook_while_promoting, hook("promoting", DOCTOR_HOOK_STOPPED))
-FAULT(runs_alone, hook("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
-FAULT(runs_unknown, hook("leader", DOCTOR_HOOK_RUNNING); facts.host.responsive = false)
+FAULT(runs_without_sidecar, hook("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
+FAULT(runs_with_unknown_role, hook("leader", DOCTOR_HOOK_RUNNING); facts.host.responsive = false)
 FAULT(hook_slow, hook("leader", DOCTOR_HOOK_RUNNING); facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
 
 #endif

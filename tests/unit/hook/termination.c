@@ -32,7 +32,7 @@ static pid_t read_pid(const char *name)
 }
 
 /* True if the process is gone, or is a zombie. */
-static int dead(pid_t pid)
+static int await_death(pid_t pid)
 {
     char path[64], text[1024];
 
@@ -56,7 +56,7 @@ static void test_timeout_kills_all_processes(void **state)
     uint64_t took = clocks_boot_ns() - start;
 
     assert_true(took >= 2 * S && took < 5 * S);
-    assert_true(dead(read_pid("pid")));
+    assert_true(await_death(read_pid("pid")));
 }
 
 /*
@@ -101,8 +101,8 @@ static void test_failed_promote_leaves_nothing(void **state)
                "(sleep 600; echo started) >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/more");
         script("start/30-last", ways[i].last);
         assert_int_equal(run(HOOK_PROMOTE, "start", ways[i].budget_ns), ways[i].outcome);
-        assert_true(dead(read_pid("pid")));
-        assert_true(dead(read_pid("more")));
+        assert_true(await_death(read_pid("pid")));
+        assert_true(await_death(read_pid("more")));
     }
 }
 
@@ -121,7 +121,7 @@ static void test_successful_promote_keeps_children(void **state)
     assert_int_equal(tree_probe_all(base_dir), TREE_STOPPED);
 }
 
-static bool gone(pid_t pid)
+static bool is_dead(pid_t pid)
 {
     char path[64], text[1024];
 
@@ -166,14 +166,14 @@ static void test_hook_dies_with_its_parent(void **state)
         }
         pid_t hook = await_pid("number"), started = await_pid("started");
 
-        assert_false(gone(hook));
+        assert_false(is_dead(hook));
         kill(sidecar, SIGKILL);
         assert_int_equal(waitpid(sidecar, NULL, 0), sidecar);
-        for (int n = 0; n < 500 && !gone(hook); n++)
+        for (int n = 0; n < 500 && !is_dead(hook); n++)
             poll(NULL, 0, 10);
-        for (int n = 0; n < 500 && kinds[i] == HOOK_PROMOTE && !gone(started); n++)
+        for (int n = 0; n < 500 && kinds[i] == HOOK_PROMOTE && !is_dead(started); n++)
             poll(NULL, 0, 10);
-        bool ended = gone(hook), alive = !gone(started);
+        bool ended = is_dead(hook), alive = !is_dead(started);
 
         kill(hook, SIGKILL);
         kill(started, SIGKILL);

@@ -45,7 +45,7 @@ static pid_t start(const char *body)
             assert_int_equal(parse_u64(number, &pid), 0);
             return (pid_t)pid;
         }
-    fail_msg("it never said who it is: %s", body);
+    fail_msg("the hook did not write its pid: %s", body);
     return 0;
 }
 

@@ -172,7 +172,9 @@ COLUMNS = (adoption, switchover, reload, main_killed, cut, follower_rebooted, si
 
 @pytest.fixture(scope="module")
 def table(fleet, request):
-    selected = [test.callspec.params for test in request.session.items if test.function is test_shape_survives_fault]
+    selected = [
+        test.callspec.params for test in request.session.items if test.function is test_shape_survives_fault
+    ]
     table = Table(fleet, [(params["column"], params["shape"]) for params in selected])
     yield table
     for lease in table.leases.values():

@@ -51,7 +51,7 @@ static int clean(void **state)
     return 0;
 }
 
-static struct hook_facts facts_as(const char *role)
+static struct hook_facts facts_for_role(const char *role)
 {
     static const uint8_t nonce[16];
 
@@ -71,7 +71,7 @@ static struct hook_facts facts_as(const char *role)
 static enum hook_outcome run(const char *hook, enum hook_kind kind, const char *role)
 {
     char path[256];
-    struct hook_facts facts = facts_as(role);
+    struct hook_facts facts = facts_for_role(role);
     struct hook_spec spec = {
         .kind = kind, .path = path, .launcher = getenv("LAUNCHER"), .page_fd = -1, .budget_ns = 10 * S};
 
