@@ -206,6 +206,6 @@ int membership_revive(const struct cli_options *o, const struct config *c, bool 
         snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', '%s')", c->name, c->member);
     do /* a renewal through another node may conflict */
         r = blocking_exec(db, sql, NULL, &error);
-    while (r == BLOCKING_FAILED && blocking_conflict(&error) && ++tries < CONFLICT_TRIES);
+    while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
     return r == BLOCKING_OK ? CLI_OK : session_failed("cannot revive the lease", r, &error);
 }

@@ -56,7 +56,7 @@ int repair_read_lease(struct blocking *db, bool causal, const char *lease, struc
 {
     struct blocking_error error = {0};
     bool found = false;
-    int r = blocking_lease(db, causal, lease, ret, &found, &error);
+    int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
     if (ret_malformed)
         *ret_malformed = r == BLOCKING_MALFORMED;

@@ -120,7 +120,7 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
     struct lease_row row;
     char text[FRESHNESS_TEXT_SIZE];
     bool found = false;
-    int r = blocking_lease(db, false, c->name, &row, &found, &error);
+    int r = blocking_read_lease(db, false, c->name, &row, &found, &error);
 
     if (!found)
         return CLI_OK;           /* the caller's next statement reports this */
@@ -138,7 +138,7 @@ int session_lease(struct blocking *db, bool causal, const char *lease, struct le
 {
     struct blocking_error error = {0};
     bool found = false;
-    int r = blocking_lease(db, causal, lease, ret, &found, &error);
+    int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
     if (r != 0)
         return session_failed("cannot read the lease", r, &error);
@@ -163,7 +163,7 @@ int session_members(struct blocking *db, bool causal, const char *lease, struct 
                     size_t *ret_count)
 {
     struct blocking_error error = {0};
-    int r = blocking_members(db, causal, lease, ret, ret_count, &error);
+    int r = blocking_read_members(db, causal, lease, ret, ret_count, &error);
 
     return r == BLOCKING_OK ? CLI_OK : session_failed("cannot read the members", r, &error);
 }

@@ -12,7 +12,7 @@
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
 {
     s->freshness = freshness_read(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
-    return blocking_members(s->db, false, c->name, &s->members, &s->count, ret_error);
+    return blocking_read_members(s->db, false, c->name, &s->members, &s->count, ret_error);
 }
 
 /* Replaces @best if that endpoint shows who leads. */
@@ -24,7 +24,7 @@ static void try_endpoint(const struct cli_options *o, const struct config *c, si
     bool found = false;
 
     if (session_open_endpoint(o, c, index, &s.db) != CLI_OK ||
-        blocking_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
+        blocking_read_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
         read_members(c, &s, &error) != BLOCKING_OK || freshness_leader_unknown(&s.freshness))
         return;
     const struct snapshot replaced = *best;

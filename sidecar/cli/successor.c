@@ -99,7 +99,7 @@ void successor_check(struct blocking *db, const struct config *c, const struct l
         _cleanup_(freep) struct rows_member *members = NULL;
         struct blocking_error error = {0};
 
-        if (blocking_members(db, false, c->name, &members, &listing.count, &error) != 0)
+        if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return;
         listing.members = members;
         enum availability availability = successor_availability(&listing, o->to);
@@ -123,7 +123,7 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     output_error(
         "the old controller is stopped, but nobody leads yet: galera-lease list will show the new leader");
     if (session_lease(db, false, c->name, &row) != CLI_OK ||
-        blocking_members(db, false, c->name, &members, &count, &error) != 0)
+        blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
         return;
     const struct listing listing = {.lease = c->name,
                                     .row = &row,

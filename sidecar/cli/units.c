@@ -148,7 +148,7 @@ const struct unit_info *units_find_config(const struct units *units, const char 
     return NULL;
 }
 
-bool units_active(const struct units *units)
+bool units_any_active(const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
         if (unit_info_active(u) && unit_set_role(&units->set, u) != UNIT_SLICE)
@@ -156,7 +156,7 @@ bool units_active(const struct units *units)
     return false;
 }
 
-bool units_running(const struct units *units)
+bool units_all_running(const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set) {
         enum unit_role role = unit_set_role(&units->set, u);
@@ -164,10 +164,10 @@ bool units_running(const struct units *units)
         if (role != UNIT_JOB && role != UNIT_WORKER && role != UNIT_SLICE && !unit_info_active(u))
             return false;
     }
-    return units_active(units);
+    return units_any_active(units);
 }
 
-bool units_loaded(const struct units *units)
+bool units_all_loaded(const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
         if (!unit_info_loaded(u))

@@ -33,11 +33,11 @@ const struct unit_info *units_find_config(const struct units *units, const char 
                                           char ret_path[CONFIG_PATH_MAX]);
 
 /* Does any member run? */
-bool units_active(const struct units *units);
+bool units_any_active(const struct units *units);
 
 /* Do all members run, but the jobs and the workers that may rest? */
-bool units_running(const struct units *units);
-bool units_loaded(const struct units *units);
+bool units_all_running(const struct units *units);
+bool units_all_loaded(const struct units *units);
 
 /* The drop-ins (units_drop_in.c). Each unit has one: the gate of enable, or the block of disable. */
 bool units_gated(const struct config *config, const struct units *units);

@@ -29,7 +29,7 @@ void units_plan_start(struct plan *plan, const struct units *units)
 {
     struct unit_set sorted = units->set; /* shares the texts */
 
-    if (units_running(units))
+    if (units_all_running(units))
         return;
     unit_set_sort(&sorted);
     UNIT_SET_FOREACH (u, &sorted) {

@@ -41,7 +41,7 @@ static const char *result_name(int code)
 /* Programs may compare the JSON's summary, so it keeps its first wording. */
 static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
 {
-    const struct finding *first = findings_first(f);
+    const struct finding *first = findings_first_worst(f);
 
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->counts[FINDING_FAIL],
              f->counts[FINDING_WARN] + f->counts[FINDING_NOTICE], f->counts[FINDING_OK],

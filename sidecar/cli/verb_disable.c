@@ -43,15 +43,15 @@ static int read_host(struct disable *d)
         return r;
     d->service = service_read(c);
     d->sidecar_detaches = !status || json_object_get(status, "units");
-    d->facts =
-        (struct departure_facts){.member = c->member,
-                                 .has_units = d->units.set.count > 0,
-                                 .enabled = d->service.enabled || d->service.running,
-                                 .gated = units_gated(c, &d->units),
-                                 .blocked = units_blocked(c, &d->units),
-                                 .detached = unit_is_detached(c->run_dir),
-                                 .leads = wordlist_has("promoting leader demoting", service_role(c, role)),
-                                 .may_lead = c->priority > 0 && !d->unelectable && units_loaded(&d->units)};
+    d->facts = (struct departure_facts){
+        .member = c->member,
+        .has_units = d->units.set.count > 0,
+        .enabled = d->service.enabled || d->service.running,
+        .gated = units_gated(c, &d->units),
+        .blocked = units_blocked(c, &d->units),
+        .detached = unit_is_detached(c->run_dir),
+        .leads = wordlist_has("promoting leader demoting", service_role(c, role)),
+        .may_lead = c->priority > 0 && !d->unelectable && units_all_loaded(&d->units)};
     return service_refuse_other_sidecar(c, &d->service);
 }
 
@@ -143,7 +143,7 @@ static int require_running(void *context)
     _cleanup_(units_free) struct units now = {0};
     int r = units_read(d->options, d->config.controller_unit, &now);
 
-    return r == CLI_OK && units_running(&d->units) && !units_running(&now) ? PLAN_AGAIN : r;
+    return r == CLI_OK && units_all_running(&d->units) && !units_all_running(&now) ? PLAN_AGAIN : r;
 }
 
 static void plan_sidecar_off(struct plan *plan, const struct disable *d)

@@ -216,7 +216,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     }
     plan_call_with_path(plan, unit_attach, c->run_dir);
     plan_files(plan, e);
-    bool adopts = !e->service.running && !e->lease.stopped && units_active(&e->units);
+    bool adopts = !e->service.running && !e->lease.stopped && units_any_active(&e->units);
 
     if (retired_here(e) && adopts)
         plan_call_quietly(plan, revive_for_this_member, e);
@@ -241,8 +241,8 @@ static void warn_about_side_effects(const struct enable *e)
         return;
     if (e->lease.stopped)
         output_error("warning: the lease %s is stopped, so %s %s until galera-lease start", c->name,
-                     controller, units_active(&e->units) ? "is stopped here, too," : "does not run");
-    else if (!e->lease.held && !e->lease.has_other_members && !units_active(&e->units) && c->priority > 0)
+                     controller, units_any_active(&e->units) ? "is stopped here, too," : "does not run");
+    else if (!e->lease.held && !e->lease.has_other_members && !units_any_active(&e->units) && c->priority > 0)
         output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
                      "If it runs on another host, two run until you enable that host, too",
                      controller);
@@ -254,8 +254,9 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
     _cleanup_(units_free) struct units now = {0};
     char role[ROWS_WORD_MAX + 1];
 
-    if (!units_active(units) || retired_here(e) || (e->config.name[0] && service_role(&e->config, role)[0]) ||
-        units_read(&e->options, units->names, &now) != CLI_OK || !units_active(&now))
+    if (!units_any_active(units) || retired_here(e) ||
+        (e->config.name[0] && service_role(&e->config, role)[0]) ||
+        units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
     output_error(
         "WARNING: %s runs on this host, and the lease does not control it. If another host is enabled, TWO "

@@ -129,7 +129,7 @@ static int open_current(const struct cli_options *o, const struct config *c, str
         return r;
     rest.timeout_ns = (end_ns - now_ns) / 2;
     blocking_set_timeout(s->db, rest.timeout_ns);
-    if (blocking_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
+    if (blocking_read_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
         blocking_set_timeout(s->db, rest.timeout_ns);
         return CLI_OK;
     }

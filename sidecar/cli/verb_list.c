@@ -70,8 +70,9 @@ static int print_list(const struct cli_options *o, const struct config *config)
     listing.hold = hold;
     listing.bar = bar;
     listing.alarms = alarms;
-    r = blocking_crash_loop(db, config->name, crash_loop_window(&config->timing, config->restart_window_ns),
-                            &listing.crash_loop, &error);
+    r = blocking_read_crash_loop(db, config->name,
+                                 crash_loop_window(&config->timing, config->restart_window_ns),
+                                 &listing.crash_loop, &error);
     if (r != 0)
         return session_failed("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */

@@ -64,7 +64,7 @@ static int call_procedure(struct job *job, const char *reason)
     strbuf_add(&s, ")");
     do /* renewals write the same row */
         r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->seen.db, sql, &changed, &error);
-    while (r == BLOCKING_FAILED && blocking_conflict(&error));
+    while (r == BLOCKING_FAILED && blocking_is_conflict(&error));
     job->changed = changed != 0;
     return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
 }
@@ -86,9 +86,9 @@ static void read_state(struct job *job)
     s->count = 0;
     if (s->db)
         blocking_set_timeout(s->db, share.timeout_ns);
-    job->known = s->db && blocking_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
+    job->known = s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
                  found &&
-                 blocking_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
+                 blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
     if (!job->known) {
         s->db = blocking_close(s->db);
         job->failures++;

@@ -87,7 +87,7 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
 
     l->op.id = 0;
     if (e->write.denied)
-        roster_denied(l);
+        roster_on_write_denied(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
         l->writes.unsettled = true; /* R16: only a read shows a bar */
     settle_result(l, out, &op, e->write.result, NULL);

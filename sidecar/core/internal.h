@@ -191,9 +191,9 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 
 /* roster.c */
 bool roster_marks(const struct lease *l);
-void roster_confirmed(struct lease *l, const struct lease_op *op);
+void roster_on_write_confirmed(struct lease *l, const struct lease_op *op);
 void roster_drop(struct lease *l);
-void roster_denied(struct lease *l);
+void roster_on_write_denied(struct lease *l);
 void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
 void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
@@ -205,7 +205,7 @@ bool roster_delays_start(struct lease *l, struct lease_commands *out);
 /* stall.c */
 uint64_t stall_round_fast_ns(const struct lease *l);
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out);
-void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
+void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
 void stall_drive_probes(struct lease *l, struct lease_commands *out);
 bool stall_in_grace(const struct lease *l);
 bool stall_suspected(const struct lease *l);

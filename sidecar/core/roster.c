@@ -36,7 +36,7 @@ static void use_roster(struct lease *l, const struct lease_roster *roster)
  * A node that has left may still show the row, and gets no pulse. A write that was sent after the survey
  * outdates that row, so its challenger's claim fails.
  */
-void roster_confirmed(struct lease *l, const struct lease_op *op)
+void roster_on_write_confirmed(struct lease *l, const struct lease_op *op)
 {
     if (!op->wanted.marked)
         roster_drop(l);
@@ -50,7 +50,7 @@ void roster_drop(struct lease *l)
 }
 
 /* A leader that may not write must not keep the lease. Or the mark was refused: the next write has none. */
-void roster_denied(struct lease *l)
+void roster_on_write_denied(struct lease *l)
 {
     roster_drop(l);
     set_result(l, &(struct lease_roster){0});

@@ -104,7 +104,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
         lease_emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
     }
     deadline_publish(l, out, op->kind != LEASE_WRITE_RENEW);
-    stall_confirmed(l, out, op);
+    stall_on_write_confirmed(l, out, op);
     if (claim)
         lease_emit_note(l, out, LEASE_NOTE_ACQUIRED, l->reason);
 }

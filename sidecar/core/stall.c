@@ -72,9 +72,9 @@ void stall_apply_round_result(struct lease *l, const struct lease_event *e, stru
     l->probe = (struct lease_probe){0};
 }
 
-void stall_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
+void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
-    roster_confirmed(l, op);
+    roster_on_write_confirmed(l, op);
     l->stall.confirmed_fast_ns = op->sent_fast_ns;
     l->stall.timeout_noted = false;
     if (l->stall.since_fast_ns != 0 && l->now.fast_ns < overdue_fast_ns(l)) {

@@ -95,14 +95,14 @@ static bool handle_report(struct node *n, const struct http_report *r)
 {
     struct http_child *h = &n->http_child;
 
-    if (++h->reports > REPORTS_MAX)
+    if (++h->report_count > REPORTS_MAX)
         return false;
     if (r->kind == HTTP_REPORT_VIEWER)
         on_viewer(n);
     else if (r->kind == HTTP_REPORT_GAPS)
         on_gaps(n, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
-             ++h->outcomes <= OUTCOMES_MAX)
+             ++h->outcome_count <= OUTCOMES_MAX)
         on_outcome(n, r->value);
     else
         return false;
@@ -289,7 +289,7 @@ void http_child_init(struct node *n)
 
 void http_child_tick(struct node *n)
 {
-    n->http_child.reports = n->http_child.outcomes = 0;
+    n->http_child.report_count = n->http_child.outcome_count = 0;
     if (n->http_child.double_buffer)
         start_if_due(n);
 }

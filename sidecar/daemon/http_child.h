@@ -22,9 +22,9 @@ struct http_child {
     int pidfd, report_fd;
     bool serves;
     uint64_t started_ns, due_ns;
-    unsigned pause_s;           /* before the next start */
-    unsigned reports, outcomes; /* since the last tick */
-    int outcome;                /* the last that was reported */
+    unsigned pause_s;                     /* before the next start */
+    unsigned report_count, outcome_count; /* since the last tick */
+    int outcome;                          /* the last that was reported */
     bool gaps_logged;
     uint64_t history_ns; /* the last read for a viewer */
 };

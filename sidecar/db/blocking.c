@@ -28,7 +28,7 @@ static void error_fill(struct blocking_error *error, const struct worker *worker
     memcpy(error->text, result->text, sizeof(error->text));
 }
 
-bool blocking_conflict(const struct blocking_error *error)
+bool blocking_is_conflict(const struct blocking_error *error)
 {
     return error->error == ER_LOCK_DEADLOCK || error->error == ER_LOCK_WAIT_TIMEOUT ||
            error->error == ER_CHECKREAD;
@@ -248,8 +248,8 @@ int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct bl
     return perform(db, deadline(db, limit_ns), WORKER_LEASE, false, "DO 0", &result, ret_error);
 }
 
-int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
-                   bool *ret_found, struct blocking_error *ret_error)
+int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                        bool *ret_found, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[2048];
@@ -268,8 +268,8 @@ int blocking_lease(struct blocking *db, bool causal, const char *lease, struct l
     return BLOCKING_MALFORMED;
 }
 
-int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
-                        struct crash_loop *ret, struct blocking_error *ret_error)
+int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                             struct crash_loop *ret, struct blocking_error *ret_error)
 {
     struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
@@ -284,8 +284,9 @@ int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loo
     return r;
 }
 
-int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
-                     size_t *ret_count, struct blocking_error *ret_error)
+int blocking_read_members(struct blocking *db, bool causal, const char *lease,
+                          struct rows_member **ret_members, size_t *ret_count,
+                          struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     struct rows_member *members;

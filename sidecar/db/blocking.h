@@ -39,7 +39,7 @@ struct blocking_config {
 };
 
 /* The statement lost a conflict with another one, and changed nothing: it may be sent again. */
-bool blocking_conflict(const struct blocking_error *error);
+bool blocking_is_conflict(const struct blocking_error *error);
 
 enum blocking_result {
     BLOCKING_OK = 0,
@@ -94,12 +94,13 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
 int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
 
 /* What `list`, `status` and `step-down` need, decoded; @causal as above. Lists are malloc'ed: free(). */
-int blocking_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
-                   bool *ret_found, struct blocking_error *ret_error);
-int blocking_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret_members,
-                     size_t *ret_count, struct blocking_error *ret_error);
-int blocking_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
-                        struct crash_loop *ret, struct blocking_error *ret_error);
+int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
+                        bool *ret_found, struct blocking_error *ret_error);
+int blocking_read_members(struct blocking *db, bool causal, const char *lease,
+                          struct rows_member **ret_members, size_t *ret_count,
+                          struct blocking_error *ret_error);
+int blocking_read_crash_loop(struct blocking *db, const char *lease, struct crash_loop_window window,
+                             struct crash_loop *ret, struct blocking_error *ret_error);
 /* Writes a request (CALL step_down, switchover, hold…). The leader or the database acts on it. */
 struct blocking_request_args {
     enum action action;

@@ -87,12 +87,12 @@ static void query_lease(struct blocking *db, const struct config *c, struct doct
 {
     const char *lease = c->name;
     struct blocking_error error = {0};
-    int r = blocking_lease(db, false, lease, &d->row, &d->lease_found, &error);
+    int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
     if (r == BLOCKING_OK && d->lease_found) {
         d->pulse_readable = pulse_readable(db, lease);
         d->freshness = freshness_read(db, lease, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
-        blocking_members(db, false, lease, &d->members, &d->member_count, &error);
+        blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
         d->lease_error = error.error ? error.error : CR_SERVER_LOST;
         snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
@@ -130,9 +130,9 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';
     query_lease(db, l->config, d);
-    blocking_crash_loop(db, l->config->name,
-                        crash_loop_window(&l->config->timing, l->config->restart_window_ns), &d->crash_loop,
-                        &error);
+    blocking_read_crash_loop(db, l->config->name,
+                             crash_loop_window(&l->config->timing, l->config->restart_window_ns),
+                             &d->crash_loop, &error);
 }
 
 void doctor_facts_deinit(struct doctor_facts *facts)

@@ -206,7 +206,7 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     struct lease_row row;
     bool found = false;
 
-    if (blocking_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
+    if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
     if (c->stall_timeout_ns != 0)

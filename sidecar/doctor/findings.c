@@ -40,7 +40,7 @@ enum finding_level findings_worst(const struct findings *f)
     return f->counts[FINDING_NOTICE] > 0 ? FINDING_NOTICE : FINDING_OK;
 }
 
-const struct finding *findings_first(const struct findings *f)
+const struct finding *findings_first_worst(const struct findings *f)
 {
     enum finding_level worst = findings_worst(f);
 

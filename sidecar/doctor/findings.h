@@ -41,6 +41,6 @@ __attribute__((format(printf, 6, 7))) void findings_add(struct findings *f, enum
 enum finding_level findings_worst(const struct findings *f);
 
 /* The first finding of the worst level; NULL when all is well. */
-const struct finding *findings_first(const struct findings *f);
+const struct finding *findings_first_worst(const struct findings *f);
 
 const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "WARN" (LATER, too), "FAIL" */

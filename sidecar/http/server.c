@@ -64,7 +64,8 @@ static enum MHD_Result send_reply(struct MHD_Connection *connection, const struc
 }
 
 /* Sends a response that does not depend on the path. It has an Allow header and no content type. */
-static enum MHD_Result send_allowed(struct http_server *s, struct MHD_Connection *connection, unsigned status)
+static enum MHD_Result send_allow_header(struct http_server *s, struct MHD_Connection *connection,
+                                         unsigned status)
 {
     struct handler_reply r = {.status = status};
 
@@ -109,7 +110,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     (void)version;
     (void)upload;
     if (!reads && strcmp(method, "OPTIONS") != 0)
-        return send_allowed(s, connection, 405); /* do not wait for the body */
+        return send_allow_header(s, connection, 405); /* do not wait for the body */
     if (!*seen || *upload_size > 0) {
         *seen = s;
         *upload_size = 0; /* discard the body */
@@ -117,7 +118,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
     }
     s->counts.requests++;
     if (!reads)
-        return send_allowed(s, connection, 204);
+        return send_allow_header(s, connection, 204);
     strbuf_init(&r.body, s->body, sizeof s->body);
     if (!s->config.handler(s->config.userdata, url, &s->counts, &r))
         return postpone(s, connection);
@@ -161,7 +162,7 @@ static void close_slot(struct http_server *s, struct slot *slot)
 }
 
 /* NULL: all slots are taken, some by closing connections. */
-static struct slot *free_slot(struct http_server *s)
+static struct slot *find_or_evict_slot(struct http_server *s)
 {
     struct slot *oldest = NULL, *unused = NULL;
     unsigned taken = 0;
@@ -187,7 +188,7 @@ static void accept_connections(struct http_server *s)
     for (unsigned i = 0; i < ACCEPT_BATCH; i++) {
         struct sockaddr_storage address;
         socklen_t size = sizeof address;
-        struct slot *slot = free_slot(s);
+        struct slot *slot = find_or_evict_slot(s);
 
         if (!slot)
             return;
@@ -279,7 +280,7 @@ int http_server_open(struct http_server *s, const char *cert, const char *key)
 /* ---------------------------------------------------------------- iterations */
 
 /* How long to wait for something to happen. */
-static int due_ms(struct http_server *s, int timeout_ms)
+static int poll_timeout_ms(struct http_server *s, int timeout_ms)
 {
     MHD_UNSIGNED_LONG_LONG library_ms;
 
@@ -299,7 +300,7 @@ bool http_server_iterate(struct http_server *s, int timeout_ms)
                            {.fd = info ? s->config.listen_fd : -1, .events = POLLIN},
                            {.fd = info ? info->epoll_fd : -1, .events = POLLIN}};
 
-    poll(fds, 3, due_ms(s, timeout_ms));
+    poll(fds, 3, poll_timeout_ms(s, timeout_ms));
     if (fds[0].revents || !s->daemon)
         return !fds[0].revents;
     if (fds[1].revents)

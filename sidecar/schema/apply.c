@@ -97,7 +97,8 @@ static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
     bool found = !plan->lease;
 
     return found ||
-           (blocking_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED && found);
+           (blocking_read_lease(sink->db, false, plan->lease, &row, &found, &error) != BLOCKING_FAILED &&
+            found);
 }
 
 /* It comes before the lease row, so that the first leader has it. */

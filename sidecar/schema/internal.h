@@ -36,7 +36,7 @@ static inline bool sink_denied(const struct sink *sink)
 /* The last statement lost a conflict, or another init has just inserted the same row. It may be repeated. */
 static inline bool sink_lost_race(const struct sink *sink)
 {
-    return blocking_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
+    return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
 }
 
 int sink_statement(struct sink *sink, const char *step, const char *sql);

@@ -42,7 +42,7 @@ static int compare_and_set(struct schema_lock *lock, const char *nonce, bool *re
         return r;
     do /* a lost conflict changed nothing; the next attempt sees the winning write */
         r = blocking_exec(lock->db, sql, &changed, ret_error);
-    while (r == BLOCKING_FAILED && blocking_conflict(ret_error));
+    while (r == BLOCKING_FAILED && blocking_is_conflict(ret_error));
     *ret_changed = r == BLOCKING_OK && changed > 0;
     if (*ret_changed) {
         lock->counter++;

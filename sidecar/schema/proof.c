@@ -98,7 +98,7 @@ int schema_proof_guard(struct sink *sink)
     int r;
 
     while ((r = blocking_query(sink->db, false, GUARD_PROOF, &t, sink->error)) == BLOCKING_FAILED &&
-           blocking_conflict(sink->error))
+           blocking_is_conflict(sink->error))
         sink_pause();
     if (r == BLOCKING_FAILED && sink->error->error == ER_PROCACCESS_DENIED_ERROR) {
         sink_warn(sink, "guard() was not tested: this account may not call it");

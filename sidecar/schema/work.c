@@ -55,7 +55,7 @@ int schema_work_survey(struct schema_work *w)
             sink_pause();
         schema_survey_deinit(&w->survey);
         r = schema_survey(w->sink->db, &w->survey, w->sink->error);
-    } while (r == BLOCKING_FAILED && blocking_conflict(w->sink->error));
+    } while (r == BLOCKING_FAILED && blocking_is_conflict(w->sink->error));
     if (r != BLOCKING_OK)
         return sink_result(r);
     w->missing = w->differing = w->needs_log_file = false;

@@ -143,7 +143,7 @@ static void test_set_of_skipped_workers_is_dead(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
-static void test_old_timer_is_stopped_only_by_systemd(void **state)
+static void test_timer_with_old_drop_in_is_stopped_only_by_systemd(void **state)
 {
     (void)state;
     add_unit("a.timer")->conditions = "ConditionPathExists /run/a/" UNIT_GATE;
@@ -151,7 +151,7 @@ static void test_old_timer_is_stopped_only_by_systemd(void **state)
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
 }
 
-static void test_old_oneshot_outlives_its_helper(void **state)
+static void test_oneshot_with_old_drop_in_outlives_its_helper(void **state)
 {
     (void)state;
     struct unit_info *u = add_unit("address.service");
@@ -177,8 +177,8 @@ int health_tests(void)
         TEST(test_daemon_that_dies_at_its_start_frees_the_lease),
         TEST(test_daemon_may_replace_itself),
         TEST(test_set_of_skipped_workers_is_dead),
-        TEST(test_old_timer_is_stopped_only_by_systemd),
-        TEST(test_old_oneshot_outlives_its_helper),
+        TEST(test_timer_with_old_drop_in_is_stopped_only_by_systemd),
+        TEST(test_oneshot_with_old_drop_in_outlives_its_helper),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

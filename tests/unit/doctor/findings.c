@@ -252,7 +252,7 @@ static void test_healthy_lease_has_no_warning(void **state)
     if (findings_worst(&findings) != FINDING_OK)
         print_findings();
     assert_int_equal(findings_worst(&findings), FINDING_OK);
-    assert_null(findings_first(&findings));
+    assert_null(findings_first_worst(&findings));
     assert_int_equal(findings.counts[FINDING_SKIP], 1); /* no controller_unit */
     for (size_t i = 0; i < sizeof harmless_changes / sizeof harmless_changes[0]; i++) {
         fixture_reset();
@@ -294,7 +294,7 @@ static void test_older_schema_is_only_a_notice(void **state)
     old_schema();
     doctor_check_all(&facts, &findings);
     assert_int_equal(findings_worst(&findings), FINDING_NOTICE);
-    assert_string_equal(findings_first(&findings)->topic, "schema");
+    assert_string_equal(findings_first_worst(&findings)->topic, "schema");
     assert_string_equal(finding_level_name(FINDING_NOTICE), "WARN");
 }
 

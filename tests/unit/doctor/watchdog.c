@@ -49,7 +49,7 @@ static void follow_advice(const char *ttl_text, const char *others, enum device_
     assert_true(silent_ns >= lease_timing_silent_ns(&before) || silent_ns >= 10 * LEASE_NS_PER_S);
 }
 
-static void test_advised_times_fit(void **state)
+static void test_advised_times_fit_the_watchdog(void **state)
 {
     static const char *const ttls[] = {"6s", "10s", "10500ms", "20s", "1m", "10m"};
     static const char *const others[] = {"", "renew = \"1s\"; kill_budget = \"1500ms\";"};
@@ -144,7 +144,7 @@ static void test_advised_ttl_counts_the_watchdogs_margin(void **state)
 int doctor_watchdog_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_advised_times_fit),
+        cmocka_unit_test(test_advised_times_fit_the_watchdog),
         cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
         cmocka_unit_test(test_advice_names_margin_and_ttl_that_fit),
         cmocka_unit_test(test_softdog_is_advised_when_no_times_fit),
