@@ -37,10 +37,10 @@ __attribute__((format(printf, 6, 7))) void findings_add(struct findings *f, enum
                                                         const char *topic, const char *where, const char *fix,
                                                         const char *format, ...);
 
-/* The worst of all verdicts: OK, LATER, WARN or FAIL. */
+/* The worst of all verdicts: OK, NOTICE, WARN or FAIL. */
 enum finding_level findings_worst(const struct findings *f);
 
 /* The first finding of the worst level; NULL when all is well. */
 const struct finding *findings_first_worst(const struct findings *f);
 
-const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "WARN" (LATER, too), "FAIL" */
+const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "WARN" (NOTICE, too), "FAIL" */
