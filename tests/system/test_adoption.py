@@ -6,6 +6,7 @@ from adoption import BOOT_ID
 from sidecars import wait_for
 
 
+@pytest.mark.deep
 def test_adopted_controller_runs_until_its_sidecar_dies(group, adoptable_controller):
     member = group.add(1)
     controller = adoptable_controller(member)

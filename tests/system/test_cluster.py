@@ -66,6 +66,7 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
     )
 
 
+@pytest.mark.deep
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")
 def test_lease_recovers_after_cluster_restart(three, lab):
     wait_for("the watch on its controller", lambda: three.observer.watched, 5)

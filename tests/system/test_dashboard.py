@@ -42,6 +42,7 @@ def test_page_allows_only_its_own_script(group):
     assert fetch(m, "/", headers={"Cookie": "a" * 5000}).status == 200
 
 
+@pytest.mark.deep
 def test_all_members_show_the_same_state(group):
     """Covers a switchover, a hold and an alarm. An operator's text arrives unchanged."""
     start_three_with_http(group)
@@ -119,6 +120,7 @@ def test_first_view_has_open_alarms(group):
         assert first["history_read_s"] is not None and len(first["alarms"]) == count
 
 
+@pytest.mark.deep
 def test_last_known_state_is_shown_without_database(group):
     """The dashboard shows since when the state is unknown, the last known state, and this member's own later
     events."""
@@ -156,6 +158,7 @@ def test_last_known_state_is_shown_without_database(group):
     )
 
 
+@pytest.mark.deep
 def test_history_is_read_only_while_viewed(group):
     m = start_three_with_http(group).members[0]
     node = m.node

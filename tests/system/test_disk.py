@@ -45,7 +45,8 @@ def repair_disk(directory):
     (directory / "fill").unlink(missing_ok=True)
 
 
-@pytest.mark.parametrize("damage", [fill_disk, pytest.param(make_read_only, marks=pytest.mark.deep)])
+@pytest.mark.deep
+@pytest.mark.parametrize("damage", [fill_disk, make_read_only])
 @expect_events(*stops("step-down"))
 def test_release_waits_for_writable_state_dir(group, small_disk, damage):
     """Renewals continue. The lease is not released until the stored deadline can be erased."""
@@ -93,6 +94,7 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
 
 
 # Two sequences, because sidecar and guardian wait for the same disk.
+@pytest.mark.deep
 @expect_events(
     LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; * promoting expired 2",
     "L lost twin 1; L fence ordered 1; L stopped twin *",
@@ -169,6 +171,7 @@ def truncate(file):
     file.write_bytes(file.read_bytes()[:-3])
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize(
     "damage, message",
     [(truncate, "damaged"), (change_boot_id, "found=other-boot")],

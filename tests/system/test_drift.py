@@ -40,6 +40,7 @@ def start_follower(m):
     wait_for("a follower", lambda: m.role() == "follower", 10)
 
 
+@pytest.mark.deep
 def test_drifted_member_is_reported_and_ranked_last(group):
     first, second, third = (add_member(group, i) for i in (1, 2, 3))
     second.options["priority"] = 900

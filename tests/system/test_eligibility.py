@@ -4,6 +4,7 @@ others."""
 import shutil
 import time
 
+import pytest
 from db_faults import applier_held, create_brake, global_variable
 from expected_events import LEADS, UNDISTURBED, expect_events, stops
 from member_steps import hook_script
@@ -35,6 +36,7 @@ def heartbeat(node, member):
     return rows[0] if rows else (None, 0)
 
 
+@pytest.mark.deep
 @expect_events(UNDISTURBED)
 def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     """The member's row changes while the node catches up. These are its own old heartbeats, not another
@@ -123,6 +125,7 @@ def test_election_waits_for_controller_endpoint(group):
     group.wait_leader(5)
 
 
+@pytest.mark.deep
 @expect_events(UNDISTURBED)
 def test_switchover_to_dead_member_is_refused(three):
     """Otherwise the leader would stop its controller for a target that cannot start one."""
@@ -153,6 +156,7 @@ def start_both(group):
     return first, second
 
 
+@pytest.mark.deep
 @expect_events(
     LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
     "O acquired free 4; L acquired free 5"
@@ -168,6 +172,7 @@ def test_two_members_hand_over_without_delay(two_long_ttl):
     assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s on an idle machine
 
 
+@pytest.mark.deep
 @expect_events(
     LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; L acquired free 3"
 )

@@ -58,6 +58,7 @@ def logged_error(member, endpoint):
     return f"endpoint={endpoint} error=" in member.log_text()
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(UNDISTURBED)
 def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
@@ -73,6 +74,7 @@ def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
     assert_exits_within(proxied, 4)
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
@@ -246,6 +248,7 @@ def passwords(lab):
     set_password(lab, "secret")
 
 
+@pytest.mark.deep
 @expect_events(UNDISTURBED)
 def test_leader_stays_through_password_rotation(three, lab, passwords):
     leader = three.leader()

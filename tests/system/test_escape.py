@@ -124,6 +124,7 @@ def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, t
     run_failover(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
 
 
+@pytest.mark.deep
 def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker):
     """Killing the supervisor or the standby ends the controller, and nothing else."""
     m = group.add(1, restarts=2)

@@ -34,6 +34,7 @@ def test_controller_stops_without_quorum(three, lab):
     wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
 
 
+@pytest.mark.deep
 @expect_events(UNDISTURBED)
 def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The

@@ -96,6 +96,7 @@ def test_single_failure_is_tolerated(pair):
     )
 
 
+@pytest.mark.deep
 def test_slow_start_gets_grace_period(group):
     """The controller runs, but its port is not open yet. It gets time, and list, status and history report
     that."""

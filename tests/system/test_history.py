@@ -128,6 +128,7 @@ def test_history_records_step_down(three):
     assert leader.cli("history", "--since", "soon").returncode == 2
 
 
+@pytest.mark.deep
 @expect_events(
     *stops(
         "step-down",
@@ -165,6 +166,7 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     assert again.returncode == 1 and "there is no open alarm" in again.stdout
 
 
+@pytest.mark.deep
 @expect_events(
     LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
     "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2"
@@ -199,6 +201,7 @@ def test_edited_ttl_is_overwritten(three):
     assert three.leader() is leader and len(three.observer.spans()) == 1
 
 
+@pytest.mark.deep
 @expect_events(FINDS_TWIN + "; * acquired expired 2; * promoting expired 2")
 def test_edited_counter_counts_as_twin(three):
     wait_watched(three)
@@ -208,6 +211,7 @@ def test_edited_counter_counts_as_twin(three):
     wait_for("the alarm", lambda: "lost" in alarms(three), 5)
 
 
+@pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1" + THEN_HANDS_OVER)
 def test_release_frees_lease_of_dead_host(three):
     """The leader's host dies during a long hold. Only an operator can confirm the stop."""
@@ -232,6 +236,7 @@ def test_release_frees_lease_of_dead_host(three):
     assert_in_order(history(other), ("", "asked: release", "switched off"), ("", "answered: release", "done"))
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("last_role", ["leader", "follower", "demoting"])
 @expect_events(UNDISTURBED)
 def test_release_refuses_leader_without_heartbeat(group, last_role):

@@ -111,6 +111,7 @@ def reset_host(member):
     change_boot_id(member.state / "state")
 
 
+@pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1; * released start *; * acquired free 2; * promoting free 2")
 def test_lease_is_released_after_host_reset_in_hold(pair):
     """Other hosts cannot know that the controller is dead, and would wait ten minutes. The reset host knows,
@@ -124,6 +125,7 @@ def test_lease_is_released_after_host_reset_in_hold(pair):
     assert row(pair)[2:4] == (TTL * 1000, 0)
 
 
+@pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1")
 def test_cloned_disk_does_not_release_held_lease(pair):
     """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state

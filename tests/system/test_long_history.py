@@ -2,6 +2,7 @@
 
 import time
 
+import pytest
 from extra_servers import run_ok
 from member_http import HTTP_PORT, wait_dashboard
 from sidecars import wait_for
@@ -36,6 +37,7 @@ def reads(server):
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
 
+@pytest.mark.deep
 def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     server, member = initialized_cluster
     fill_history(server, group.lease)
@@ -83,6 +85,7 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     assert run_ok(member, "list").count("gone-") == 300
 
 
+@pytest.mark.deep
 def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster

@@ -6,6 +6,7 @@ import pty
 import re
 import subprocess
 
+import pytest
 from observer import spans, wait_watched
 from sidecars import BINARY, boottime_ns, wait_for
 
@@ -36,6 +37,7 @@ def last_log_time(text, event):
     return datetime.datetime.fromisoformat(re.findall(rf"ts=(\S+)Z .*event={event} ", text)[-1]).timestamp()
 
 
+@pytest.mark.deep
 def test_planned_stop_waits_for_slow_controller(group):
     """The stop is not cut short, no other controller starts meanwhile, and the operator sees the reason for
     the wait."""

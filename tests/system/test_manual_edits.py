@@ -22,6 +22,7 @@ from sidecars import boottime_ns, wait_for
 TTL = 6.0
 
 
+@pytest.mark.deep
 @expect_events(MISSES_DEADLINE + "; * acquired free 2; * promoting free 2")
 def test_controller_stops_when_schema_is_dropped(three, lab):
     leader = three.leader()

@@ -69,9 +69,8 @@ def members_match(lab):
     )
 
 
-@pytest.mark.parametrize(
-    "engine", ["MyISAM", *(pytest.param(e, marks=pytest.mark.deep) for e in ("Aria", "MEMORY"))]
-)
+@pytest.mark.deep
+@pytest.mark.parametrize("engine", ["MyISAM", "Aria", "MEMORY"])
 def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
     starts = start_count(three)

@@ -108,6 +108,7 @@ def test_outcome_is_unknown_after_failed_write(slow_demote):
     assert wait_outcome(slow_demote, request) == UNKNOWN
 
 
+@pytest.mark.deep
 def test_outcome_write_is_retried(slow_demote):
     """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
     is stored, exactly once."""
@@ -241,6 +242,7 @@ def test_hold_waits_until_promotion_ends(slow_promote):
     assert slow_promote.leader() is leader
 
 
+@pytest.mark.deep
 def test_switchover_reports_hung_successor(slow_demote):
     """The successor's promote hook hangs. The old leader has released, and the verb reports what blocks the
     start."""

@@ -88,6 +88,7 @@ def enter_role(group, role, slow_claims):
 ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fenced")
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("role", ROLES)
 @expect_events_by_case(
     {
@@ -113,6 +114,7 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
     wait_for("the other to lead", lambda: group.leader() is group.members[1], 15)
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize(
     "later",
     (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
@@ -154,6 +156,7 @@ def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims)
     assert len(group.observer.watched) == 1, "\n".join(m.log_text() for m in group.members)
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
 def test_first_thawed_process_stops_controller(group, first):
     """No process can fence in time, which is outside the promise. But the first process that thaws stops the
@@ -194,6 +197,7 @@ def test_first_thawed_process_stops_controller(group, first):
     assert epochs == sorted(set(epochs))
 
 
+@pytest.mark.deep
 @expect_events(UNDISTURBED)
 def test_leader_survives_short_freeze(three):
     """The freeze is shorter than the silence that a lease survives, so nothing happens."""

@@ -277,6 +277,7 @@ def test_init_reaches_all_nodes_under_rsu(group, lab):
 # ---- forget
 
 
+@pytest.mark.deep
 def test_forget_removes_only_dead_member(three, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
     leader = three.leader()
@@ -320,6 +321,7 @@ def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
     execute(root, "DROP USER alice@localhost")
 
 
+@pytest.mark.deep
 def test_forget_refuses_member_after_write_stall(initialized, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()

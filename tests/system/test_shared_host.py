@@ -30,6 +30,7 @@ def controllers(member):
     return {pid for pid, *_ in member.starts() if os.path.exists(f"/proc/{pid}")}
 
 
+@pytest.mark.deep
 def test_same_names_in_two_databases_do_not_interfere(group, neighbour):
     m = group.add(1)
     group.init().start()

@@ -129,7 +129,8 @@ def start_protected(group):
     return members
 
 
-@pytest.mark.parametrize("kind", ["ddl", pytest.param("flow-control", marks=pytest.mark.deep)])
+@pytest.mark.deep
+@pytest.mark.parametrize("kind", ["ddl", "flow-control"])
 def test_every_report_names_leader_in_stall(group, kind):
     m1, m2, _ = start_protected(group)
     sentence = "writes are stalled; m1 keeps leading"

@@ -71,6 +71,7 @@ def disable_tls(group, node):
     node.wait_synced()
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize(
     "damage, expected",
     [
@@ -117,6 +118,7 @@ def test_plain_text_fallback_is_refused(tls_lab, group):
     assert errors and all("does not use TLS" in text for _, text in errors), errors
 
 
+@pytest.mark.deep
 def test_client_certificate_is_sent_when_required(tls_lab, group):
     node = tls_lab.nodes[1]
     cert, key = group.dir / "own.pem", group.dir / "own.key"

@@ -168,6 +168,7 @@ def test_every_verb_times_out_on_silent_database(group):
         member.node.signal(signal.SIGCONT)
 
 
+@pytest.mark.deep
 def test_timeout_leaves_request_write_uncertain(three):
     """The server freezes while it waits for a lock. The request may still be written, so it is not
     "refused"."""
@@ -231,6 +232,7 @@ def test_request_survives_death_of_its_node(group, endpoints):
         assert client.returncode == TIMEOUT and "the request is written and stays" in stderr, (out, stderr)
 
 
+@pytest.mark.deep
 def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
     limit."""
@@ -268,6 +270,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
 # ---- release on a lagging node
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("catches_up", [True, False])
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
     """On the lagging node, the lease row and the member table show the leader as gone. But it renews through
