@@ -41,7 +41,7 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
 /* The row of a silent member may date from before that member led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_holds(CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
+    return member_status_is_holder(CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
 }
 
 bool listing_is_stopping(const struct listing *l, const struct rows_member *m)
@@ -114,7 +114,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     listing_format_age(m->seen_ms, cell[SEEN], CELL_MAX);
     listing_comment(l, m, cell[COMMENT], CELL_MAX);
     if (member_status_starting(CONTEXT(l), m))
-        strcat(cell[COMMENT], " " ROWS_LEADER_STARTS);
+        strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);
     for (size_t i = 0; i < COLUMNS; i++)
         if ((long_list || i != SEEN) && scols_line_set_data(line, at++, cell[i]) < 0)
             return -ENOMEM;

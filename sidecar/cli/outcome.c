@@ -173,7 +173,7 @@ int outcome_await(const struct outcome_wait *w)
     struct progress progress = {0};
 
     for (;;) {
-        int r = blocking_request_outcome(*w->db, w->request, query_limit_ns(w), claimed_by, outcome, &error);
+        int r = blocking_read_outcome(*w->db, w->request, query_limit_ns(w), claimed_by, outcome, &error);
 
         if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
             progress_show(&progress, w, claimed_by);

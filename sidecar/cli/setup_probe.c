@@ -191,7 +191,7 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
         return r;
     if (!ca[0] && !o->no_tls)
         return CLI_OK;
-    if (o->no_tls && !blocking_facts(db)->plain_tcp)
+    if (o->no_tls && !blocking_facts(db)->auth_restricted)
         return output_fail(CLI_FAILED,
                            "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
                            "a fake server. Nothing was changed\n"

@@ -62,7 +62,7 @@ static int print_result(const struct cli_options *o, const struct schema_plan *p
 static int check_server(const struct config *c, struct blocking *db)
 {
     const struct worker_facts *facts = blocking_facts(db);
-    const char *wanted = VERSION_OLDEST;
+    const char *wanted = VERSION_MINIMUM;
 
     if (!facts->galera && !c->standalone)
         return output_fail(CLI_FAILED,
@@ -79,7 +79,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                           const struct blocking_error *error)
 {
     switch (r) {
-    case SCHEMA_UNKNOWN:
+    case SCHEMA_TOO_NEW:
         return output_fail(CLI_FAILED, "the database has a schema of a newer version: nothing was changed");
     case SCHEMA_FOREIGN:
         return output_fail(CLI_FAILED,
@@ -87,7 +87,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                            "change its password to the one in password_file. Nothing was changed; give the "
                            "sidecar an account of its own (user in the configuration)",
                            step);
-    case SCHEMA_LOGIN:
+    case SCHEMA_OTHER_LOGIN:
         if (o->units[0] || o->command) /* enable prints the advice */
             return output_fail(CLI_FAILED, "account %s has a password that differs from this host's", step);
         return output_fail(
@@ -96,7 +96,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
             "sidecar that uses the account, including those of other leases. Nothing was changed. Configure "
             "this lease like the others; or configure them all like this one and give --change-password",
             step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
-    case SCHEMA_PRIVILEGES:
+    case SCHEMA_NO_PRIVILEGE:
         return output_fail(CLI_FAILED,
                            "parts of the schema are missing, and account %s may not create them: it lacks "
                            "%s. Nothing was changed; run init as an administrator (--user)%s",
@@ -104,7 +104,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
                            strstr(step, "SUPER") ? ". SUPER is not needed while the server has "
                                                    "log_bin_trust_function_creators = 1"
                                                  : "");
-    case SCHEMA_ROLES:
+    case SCHEMA_ROLE_DENIED:
         return output_fail(CLI_FAILED,
                            "nothing was changed: only the account that first ran init can grant its roles, "
                            "or allow you to. As that account, run\n"
@@ -149,9 +149,9 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
     /* A connection that was given up on has no endpoint any more. */
     bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
 
-    if (r == SCHEMA_CLUSTER)
+    if (r == SCHEMA_WRONG_CLUSTER)
         return admin_refuse_cluster(db, step);
-    if (r == SCHEMA_GUARD)
+    if (r == SCHEMA_GUARD_BROKEN)
         return report_guard_failure(&error);
     if (r != SCHEMA_OK)
         return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);

@@ -118,7 +118,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
                            request->lease, action_specs[request->action].verb);
     if (action_specs[request->action].hands_over)
         successor_check(db, config, &row, o);
-    r = blocking_request(db, request, ret_request, &error);
+    r = blocking_submit(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
     if (error.answer == LEASE_RESULT_UNKNOWN)

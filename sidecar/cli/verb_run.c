@@ -106,7 +106,7 @@ static int print_config(const struct cli_options *o)
  */
 static _Noreturn void exit_now(int code)
 {
-    worker_all_ended(CLI_CLOSING_NS);
+    worker_wait_abandoned(CLI_CLOSING_NS);
     fflush(NULL);
     _exit(code);
 }

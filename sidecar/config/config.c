@@ -107,7 +107,7 @@ const char *config_first_remote(const struct config *c)
 
     for (size_t i = 0; i < c->endpoint_count; i++)
         if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
-            access_endpoint_remote(&endpoint))
+            access_endpoint_is_remote(&endpoint))
             return c->endpoints[i];
     return NULL;
 }

@@ -77,7 +77,7 @@ void crashes_tick(struct node *n)
         return;
     if (c->loop.crashes == 0 && c->known_epoch == n->lease.epoch_seen)
         return;
-    if (client_crash_loop(n->client, window_of(n)) == 0)
+    if (client_read_crash_loop(n->client, window_of(n)) == 0)
         c->queried_epoch = n->lease.epoch_seen;
 }
 

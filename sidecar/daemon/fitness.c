@@ -20,7 +20,7 @@ static bool start_blocked(const struct node *n)
 static bool is_fit(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
-    bool prechecked = !n->config->precheck[0] || (f->has_precheck_result && f->prechecked.good);
+    bool prechecked = !n->config->precheck[0] || (f->has_precheck_result && f->prechecked.ok);
 
     return prechecked && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n);
 }
@@ -133,7 +133,7 @@ static void run_precheck(void *userdata, struct poller_result *ret)
         hooks_spec(n, HOOK_PRECHECK, c->precheck, n->cgroups.precheck, c->timing.check_budget_ns);
     enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
 
-    ret->good = outcome == HOOK_OK;
+    ret->ok = outcome == HOOK_OK;
     if (outcome == HOOK_TIMED_OUT)
         snprintf(ret->text, sizeof ret->text, "no answer within check_budget");
     else if (outcome == HOOK_NOT_RUN)
@@ -150,15 +150,15 @@ static void on_precheck(void *userdata)
 
     if (!poller_take(f->precheck, &result))
         return;
-    counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.good, result.took_ns);
-    bool changed = !f->has_precheck_result || result.good != f->prechecked.good ||
-                   (!result.good && strcmp(result.text, f->prechecked.text) != 0);
+    counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
+    bool changed = !f->has_precheck_result || result.ok != f->prechecked.ok ||
+                   (!result.ok && strcmp(result.text, f->prechecked.text) != 0);
 
     f->prechecked = result;
     f->has_precheck_result = true;
     if (!changed)
         return;
-    if (result.good)
+    if (result.ok)
         log_info("precheck", "The precheck hook passed", NULL, "lease=%s member=%s may_lead=yes",
                  n->config->name, n->config->member);
     else
@@ -176,8 +176,8 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     struct node *n = userdata;
     struct start_problem problem = {0};
 
-    ret->good = !start_check_run(&n->fitness.start_check, n->config, &problem);
-    if (!ret->good)
+    ret->ok = !start_check_run(&n->fitness.start_check, n->config, &problem);
+    if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
 }
 

@@ -30,7 +30,7 @@ void history_on_answer(struct node *n, const struct client_answer *a)
 void history_tick(struct node *n)
 {
     if (n->lease.role == LEASE_LEADER && n->history.prune_ticks++ % PRUNE_TICKS == 0)
-        client_prune(n->client, (uint32_t)n->config->history_days);
+        client_prune_events(n->client, (uint32_t)n->config->history_days);
 }
 
 void history_on_pruned(struct node *n, const struct client_answer *a)

@@ -87,7 +87,7 @@ static void on_viewer(struct node *n)
     if (n->exiting || now - n->http_child.history_ns < HISTORY_NS)
         return;
     n->http_child.history_ns = now;
-    client_history(n->client); /* a read that is already running is enough */
+    client_read_history(n->client); /* a read that is already running is enough */
 }
 
 /* False: our program does not send that. */
@@ -268,7 +268,7 @@ void http_child_init(struct node *n)
     struct http_child *h = &n->http_child;
     const struct config *c = n->config;
     struct keypair_config pair = {
-        .cert = c->http_tls_cert, .key = c->http_tls_key, .failed = log_failure, .userdata = n};
+        .cert = c->http_tls_cert, .key = c->http_tls_key, .on_error = log_failure, .userdata = n};
 
     h->pidfd = h->report_fd = -1;
     if (c->http_listen[0] == '\0')

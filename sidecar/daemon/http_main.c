@@ -65,7 +65,7 @@ static bool on_request(void *userdata, const char *path, const struct http_count
         handler_respond(&p->view, &now, path, reply);
         return true;
     }
-    if (dashboard_wants_history(&p->dashboard))
+    if (dashboard_claim_history_read(&p->dashboard))
         report(HTTP_REPORT_VIEWER, 0);
     return dashboard_reply(&p->dashboard, p->double_buffer, &p->view, &now, reply);
 }

@@ -21,7 +21,7 @@ void members_send_heartbeat(struct node *n)
         .ended = ended,
         .address = n->config->address,
         .role = ended ? "ended" : lease_role_name(n->lease.role),
-        .why_not = lease_starting(&n->lease) ? ROWS_LEADER_STARTS : why_not_reason(n, reason, sizeof reason),
+        .why_not = lease_starting(&n->lease) ? ROWS_STARTING_TEXT : why_not_reason(n, reason, sizeof reason),
         .version = n->config->controller_version,
         .digest = n->monitors.digest,
         .sidecar = build_version};
@@ -39,8 +39,8 @@ void members_send_heartbeat(struct node *n)
  */
 void members_read(struct node *n)
 {
-    client_members(n->client,
-                   n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
+    client_read_members(n->client,
+                        n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
 }
 
 bool members_on_answer(struct node *n, const struct client_answer *a)

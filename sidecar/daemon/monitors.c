@@ -54,7 +54,7 @@ static void run_health_probe(void *userdata, struct poller_result *ret)
         return;
     enum health_probe_result result = health_probe_run(&request, c->health_text, ret->text, sizeof ret->text);
 
-    ret->good = result == HEALTH_PROBE_PASSED;
+    ret->ok = result == HEALTH_PROBE_PASSED;
     ret->tag = result == HEALTH_PROBE_CANCELLED ? 0 : context.epoch;
 }
 
@@ -66,17 +66,17 @@ static void on_health(void *userdata)
 
     if (!poller_take(m->health, &result) || result.tag == 0)
         return;
-    bool changed = result.tag != m->healthy.tag || result.good != m->healthy.good ||
+    bool changed = result.tag != m->healthy.tag || result.ok != m->healthy.ok ||
                    strcmp(result.text, m->healthy.text) != 0;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,
-                            .health = {.epoch = result.tag, .healthy = result.good}};
+                            .health = {.epoch = result.tag, .healthy = result.ok}};
 
     m->healthy = result;
-    if (result.good)
+    if (result.ok)
         n->counters.healthy++;
     else
         n->counters.unhealthy++;
-    if (changed && result.good)
+    if (changed && result.ok)
         log_info("health", "health_url reports a healthy controller", NULL,
                  "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
                  result.tag);
@@ -100,7 +100,7 @@ enum view_health monitors_health(const struct node *n)
 
     if (!m->health || n->lease.role != LEASE_LEADER || m->healthy.tag != n->lease.own.epoch)
         return VIEW_HEALTH_UNKNOWN;
-    return m->healthy.good ? VIEW_HEALTHY : VIEW_UNHEALTHY;
+    return m->healthy.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 /* ---------------------------------------------------------------- files */
@@ -110,7 +110,7 @@ static void hash_files(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
 
-    ret->good = true;
+    ret->ok = true;
     drift_digest(n->monitors.drift, ret->text);
 }
 

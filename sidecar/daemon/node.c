@@ -41,7 +41,7 @@ static void step(struct node *n, struct lease_event *event)
         subtract_elapsed(n, &event->start); /* after the clock sample that the deadline counts from */
     n->tracing.current_event = event;
     lease_step(&n->lease, event, &commands);
-    counters_fencing(&n->counters, n->lease.guardian.fencing, clocks_boot_ns());
+    counters_set_fencing(&n->counters, n->lease.guardian.fencing, clocks_boot_ns());
     status_post(n); /* /leader must say no before a hook or the guardian acts */
     tracing_step(&n->tracing, &n->lease, event, &commands);
     execute_commands(n, &commands);

@@ -180,7 +180,7 @@ void report_note(struct node *n, const struct lease_command *c)
 
     crashes_on_note(n, c, event.at_ms);
     log_note(n, c);
-    counters_note(&n->counters, c->note.note, c->note.role, event.alarm);
+    counters_on_note(&n->counters, c->note.note, c->note.role, event.alarm);
     fill_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
     notifications_on_note(n, c, &event);

@@ -81,7 +81,7 @@ static void end_overdue(struct node *n)
 static void query_requests(struct node *n)
 {
     if (n->requests.id == 0 && accepts_requests(n))
-        client_requests(n->client);
+        client_read_requests(n->client);
 }
 
 void requests_on_renewal(struct node *n, const struct client_answer *a)
@@ -305,7 +305,7 @@ void requests_on_note(struct node *n, const struct lease_command *c)
 void requests_query_unfinished(struct node *n)
 {
     if (!n->requests.none_unfinished && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_IF_OURS)
-        client_unfinished(n->client);
+        client_read_unfinished(n->client);
 }
 
 /*

@@ -29,7 +29,7 @@ static void check_version(struct node *n, const char *endpoint, const char *vers
     char text[96];
 
     snprintf(text, sizeof text, "The server is older than %s, and has known bugs that affect leases", wanted);
-    if (r == VERSION_OLD)
+    if (r == VERSION_TOO_OLD)
         log_warning("server", text, "Upgrade the server", "lease=%s endpoint=%s version=%s", n->config->name,
                     endpoint, LOG_QUOTE(version));
     else if (r == VERSION_FOREIGN)

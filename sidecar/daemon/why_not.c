@@ -52,7 +52,7 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     }
     const struct poller_result *health = &n->monitors.healthy;
 
-    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->good) {
+    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->ok) {
         snprintf(buf, size, "%s health_url said last: %s", reason, health->text);
         return buf;
     }

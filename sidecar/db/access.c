@@ -26,7 +26,7 @@ static bool host_ok(const char *host, size_t size, bool v6)
     return true;
 }
 
-static bool port_parse(const char *text, uint16_t *ret_port)
+static bool parse_port(const char *text, uint16_t *ret_port)
 {
     uint64_t value;
 
@@ -72,7 +72,7 @@ static bool parse_tcp(const char *text, struct access_endpoint *endpoint)
     memcpy(endpoint->host, host, size);
     endpoint->host[size] = '\0';
     endpoint->port = ACCESS_PORT_DEFAULT;
-    return !port || port_parse(port, &endpoint->port);
+    return !port || parse_port(port, &endpoint->port);
 }
 
 int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint)
@@ -97,7 +97,7 @@ struct access_endpoint access_first_socket(const struct access_endpoint *endpoin
     return (struct access_endpoint){0};
 }
 
-bool access_endpoint_remote(const struct access_endpoint *endpoint)
+bool access_endpoint_is_remote(const struct access_endpoint *endpoint)
 {
     struct in6_addr v6;
     struct in_addr v4;
@@ -158,17 +158,17 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     struct stat st;
 
     if (fstat(fd, &st) < 0)
-        return ACCESS_MISSING;
+        return ACCESS_UNREADABLE;
     if (!S_ISREG(st.st_mode) || (st.st_mode & (S_IRWXG | S_IRWXO)) ||
         (st.st_uid != 0 && st.st_uid != geteuid()))
         return ACCESS_EXPOSED;
 
     ssize_t size = read(fd, buffer, BUFFER_MAX - 1);
     if (size < 0)
-        return ACCESS_MISSING;
+        return ACCESS_UNREADABLE;
     buffer[size] = '\0';
     if (memchr(buffer, '\0', (size_t)size))
-        return ACCESS_NO_TEXT;
+        return ACCESS_NOT_TEXT;
     char *text = buffer + (starts_with(buffer, BOM) ? strlen(BOM) : 0);
     size_t length = strcspn(text, "\n"), end = length;
     if (length > 0 && text[length - 1] == '\r')
@@ -191,7 +191,7 @@ int access_password_check(const char *path, char *ret_password, const char **ret
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     *ret_warning = NULL;
     if (fd < 0)
-        return ACCESS_MISSING;
+        return ACCESS_UNREADABLE;
     int r = read_password(fd, buffer, ret_password, ret_warning);
     close(fd);
     explicit_bzero(buffer, sizeof(buffer));
@@ -210,11 +210,11 @@ const char *access_result_text(int result)
     switch (result) {
     case ACCESS_OK: return "fine";
     case ACCESS_MALFORMED: return "is not an endpoint: write unix:/path, host:port or [v6-address]:port";
-    case ACCESS_MISSING: return "cannot be read: does it exist, and may this user read it?";
+    case ACCESS_UNREADABLE: return "cannot be read: does it exist, and may this user read it?";
     case ACCESS_EXPOSED:
         return "is not private: it must be a regular file owned by root or this user, with no access for "
                "group or others (chmod 600)";
-    case ACCESS_NO_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
+    case ACCESS_NOT_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
     case ACCESS_UNSUITABLE:
         return "contains no usable password: one line of at most 255 printable characters";
     default: return "is unusable";

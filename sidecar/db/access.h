@@ -31,10 +31,10 @@ struct access_tls {
 enum access_result {
     ACCESS_OK = 0,
     ACCESS_MALFORMED,  /* endpoint: not one of the shapes above */
-    ACCESS_MISSING,    /* password file: does not exist, or may not be read by us; see errno */
+    ACCESS_UNREADABLE, /* password file: does not exist, or may not be read by us; see errno */
     ACCESS_EXPOSED,    /* password file: not a regular file of root's or ours, or group or others may read or
                           write it */
-    ACCESS_NO_TEXT,    /* password file: UTF-16, or binary */
+    ACCESS_NOT_TEXT,   /* password file: UTF-16, or binary */
     ACCESS_UNSUITABLE, /* password file: empty, too long, or holds control characters */
 };
 
@@ -45,7 +45,7 @@ int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint
 struct access_endpoint access_first_socket(const struct access_endpoint *endpoints, size_t count);
 
 /* Does the text name another host? False for sockets, localhost, 127.0.0.0/8 and ::1. */
-bool access_endpoint_remote(const struct access_endpoint *endpoint);
+bool access_endpoint_is_remote(const struct access_endpoint *endpoint);
 
 /*
  * Reads the first line of @path into @ret_password (ACCESS_PASSWORD_MAX + 1 bytes). Strips a byte-order mark

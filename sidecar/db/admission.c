@@ -33,7 +33,7 @@ void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char 
  * The server hides the statement of a "Busy" thread for a moment. A thread that writes to a dead client does
  * not wait for the cluster.
  */
-static struct lane find_lane(const struct table *threads, const struct worker_config *config)
+static struct lane lane_state(const struct table *threads, const struct worker_config *config)
 {
     struct lane lane = {0};
 
@@ -57,7 +57,7 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
     _cleanup_(table_freep) struct table *threads = NULL;
 
     if (link_query(link, "SHOW PROCESSLIST", result, &threads)) {
-        *ret = find_lane(threads, link->config);
+        *ret = lane_state(threads, link->config);
         return true;
     }
     /* A conflict can hit any statement: repeat the query. */

@@ -9,7 +9,7 @@ enum {
     REFUSED = 1 << 0,   /* a write was not applied and never will be */
     USABLE = 1 << 1,    /* the connection may be used again */
     PERMANENT = 1 << 2, /* see answer_permanent() */
-    FULL = 1 << 3,      /* see answer_full() */
+    FULL = 1 << 3,      /* see answer_server_full() */
     LOGIN = 1 << 4,     /* see answer_login_refused() */
 
     ROLLED_BACK = REFUSED | USABLE,
@@ -82,7 +82,7 @@ static bool has_flag(unsigned error, unsigned flag)
     return false;
 }
 
-enum lease_result answer_class(enum answer_stage stage, unsigned error)
+enum lease_result answer_classify(enum answer_stage stage, unsigned error)
 {
     return stage != ANSWER_STAGE_WRITE || has_flag(error, REFUSED) ? LEASE_RESULT_REFUSED
                                                                    : LEASE_RESULT_UNKNOWN;
@@ -103,7 +103,7 @@ bool answer_disconnected(unsigned error)
     return (error >= CR_MIN_ERROR && error <= CR_MAX_ERROR) || error >= CER_MIN_ERROR;
 }
 
-bool answer_closes(unsigned error)
+bool answer_must_close(unsigned error)
 {
     return error != 0 && !has_flag(error, USABLE);
 }
@@ -115,7 +115,7 @@ bool answer_barred(unsigned error, const char *text)
     return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
 }
 
-bool answer_full(unsigned error)
+bool answer_server_full(unsigned error)
 {
     return has_flag(error, FULL);
 }

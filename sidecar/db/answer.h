@@ -41,7 +41,7 @@ enum answer_stage {
  * An UPDATE of the lease was answered OK: did it change a row, and did it leave its node? Galera answers OK
  * also to a write that it does not replicate. Such a write may still be found on that node, so it is UNKNOWN.
  */
-static inline enum lease_result answer_written(bool changed, bool left_node)
+static inline enum lease_result answer_classify_ok(bool changed, bool left_node)
 {
     if (!changed)
         return LEASE_RESULT_MISMATCH;
@@ -49,7 +49,7 @@ static inline enum lease_result answer_written(bool changed, bool left_node)
 }
 
 /* Never OK or MISMATCH: there was an error. @error is the server's or the connector's number. */
-enum lease_result answer_class(enum answer_stage stage, unsigned error);
+enum lease_result answer_classify(enum answer_stage stage, unsigned error);
 
 /* The node says that it has no quorum. */
 bool answer_non_primary(unsigned error);
@@ -64,7 +64,7 @@ bool answer_permanent(unsigned error);
 bool answer_disconnected(unsigned error);
 
 /* After this error the connection must not be used again. */
-bool answer_closes(unsigned error);
+bool answer_must_close(unsigned error);
 
 static inline bool answer_no_table(unsigned error)
 {
@@ -87,7 +87,7 @@ static inline bool answer_no_procedure(unsigned error)
 bool answer_barred(unsigned error, const char *text);
 
 /* The server or the account has no free connection. */
-bool answer_full(unsigned error);
+bool answer_server_full(unsigned error);
 
 /* The server rejects this account or this host. */
 bool answer_login_refused(unsigned error);

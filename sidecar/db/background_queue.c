@@ -45,15 +45,15 @@ static void insert(struct background_queue *queue, const struct background_queue
     queue->entries[at] = *entry;
 }
 
-static bool kind_reads(enum client_kind kind)
+static bool is_read(enum client_kind kind)
 {
     return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED ||
            kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP;
 }
 
-static bool kind_single(enum client_kind kind)
+static bool is_unique(enum client_kind kind)
 {
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON || kind_reads(kind);
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON || is_read(kind);
 }
 
 /* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
@@ -78,7 +78,7 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
                                                            kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
                                                            kind == CLIENT_CRASH_LOOP};
 
-    for (size_t i = 0; kind_single(kind) && i < queue->count; i++) {
+    for (size_t i = 0; is_unique(kind) && i < queue->count; i++) {
         if (queue->entries[i].kind != kind)
             continue;
         if (kind != CLIENT_HEARTBEAT)
@@ -110,7 +110,7 @@ void background_queue_send(struct background_queue *queue)
     if (queue->count == 0 || queue->sent || queue->wait || (first->low_priority && queue->low_priority_wait))
         return;
     int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
-                         kind_reads(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
+                         is_read(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
     queue->sent = r == 0;
     if (r < 0 && r != -EBUSY)
         queue->wait = true; /* no thread or descriptor left: retry later */
@@ -172,10 +172,10 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
         return false;
     if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT)
         return true; /* a stall or a backup may last for hours */
-    return answer_closes(result->error) || entry->tries++ < RETRIES_MAX;
+    return answer_must_close(result->error) || entry->tries++ < RETRIES_MAX;
 }
 
-static void answer_first(struct background_queue *queue, size_t endpoint, struct worker_result *result)
+static void complete_first(struct background_queue *queue, size_t endpoint, struct worker_result *result)
 {
     struct background_queue_entry entry = take_first(queue);
     struct client_answer answer = {.kind = entry.kind, .request = entry.request, .causal = entry.causal};
@@ -201,7 +201,8 @@ static void answer_first(struct background_queue *queue, size_t endpoint, struct
 void background_queue_on_result(struct background_queue *queue, struct worker_result *result)
 {
     size_t endpoint = queue->route->connections[CLIENT_BACKGROUND].endpoint;
-    bool moves = answer_closes(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
+    bool moves =
+        answer_must_close(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
 
     route_record_result(queue->route, endpoint, result);
     if (answer_no_column(result->error))
@@ -215,11 +216,11 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->sent &&
                queue->entries[0].kind == CLIENT_HEARTBEAT) {
         /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
-        route_stall_suspect(queue->route, endpoint);
+        route_stall_set_suspect(queue->route, endpoint);
         route_stall_move(queue->route, CLIENT_BACKGROUND);
     }
     if (queue->sent)
-        answer_first(queue, endpoint, result);
+        complete_first(queue, endpoint, result);
 }
 
 size_t background_queue_pending_count(const struct background_queue *queue)
@@ -233,15 +234,15 @@ size_t background_queue_pending_count(const struct background_queue *queue)
 
 void background_queue_tick(struct background_queue *queue)
 {
-    struct route_connection *own = &queue->route->connections[CLIENT_BACKGROUND];
-    uint64_t silent_ns = queue->route->now_ns - own->since_ns;
+    struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
+    uint64_t silent_ns = queue->route->now_ns - c->since_ns;
 
     queue->wait = queue->low_priority_wait = false;
     if (queue->sent && silent_ns > queue->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
-        struct worker_result result = worker_timeout(!kind_reads(queue->entries[0].kind));
+        struct worker_result result = worker_timeout_result(!is_read(queue->entries[0].kind));
 
         queue->dropped++;
-        route_stall_suspect(queue->route, own->endpoint);
+        route_stall_set_suspect(queue->route, c->endpoint);
         background_queue_on_result(queue, &result);
         queue->wait = false;
     }

@@ -18,7 +18,7 @@
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
 #define TRY_MAX_NS     (30 * LEASE_NS_PER_S)   /* the process of a try may end before it records a result */
 #define FAILURES_MAX   20
-#define REPEATED       " (from the last try)"
+#define REPEATED_TEXT  " (from the last try)"
 
 static const uint64_t pause_max_ns[BACKOFF_KINDS] = {
     [BACKOFF_HANDSHAKE] = 3600 * LEASE_NS_PER_S,
@@ -27,7 +27,7 @@ static const uint64_t pause_max_ns[BACKOFF_KINDS] = {
 
 struct pause {
     uint64_t since_ns; /* CLOCK_BOOTTIME; 0: the next try may begin */
-    uint64_t files;
+    uint64_t files_hash;
     uint32_t failures;
     uint32_t error;
     uint32_t trying; /* not 0: since_ns is the start of a try */
@@ -99,7 +99,7 @@ static void store_and_unlock(int fd, const struct record *record)
 
 /* ------------------------------------------------------------------ the rules */
 
-static uint64_t add_file(uint64_t hash, const char *path)
+static uint64_t hash_stat(uint64_t hash, const char *path)
 {
     struct stat st;
     char text[128];
@@ -119,7 +119,7 @@ static size_t applicable_kind_count(const struct worker_config *config)
 /* A start in the future is from an earlier boot. The difference then wraps, and the pause is over. */
 static bool is_paused(const struct pause *p, size_t kind, uint64_t files, uint64_t now_ns)
 {
-    if (p->failures == 0 || p->since_ns == 0 || p->files != files)
+    if (p->failures == 0 || p->since_ns == 0 || p->files_hash != files)
         return false;
     uint64_t length_ns = FIRST_PAUSE_NS << (p->failures - 1);
     uint64_t slack_ns = LEASE_NS_PER_S; /* another thread may have read the clock after us */
@@ -135,24 +135,24 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
                    struct worker_result *result)
 {
     _cleanup_(closep) int fd = open_endpoint_record(config);
-    uint64_t tls = add_file(add_file(add_file(0, config->tls.ca), config->tls.cert), config->tls.key);
+    uint64_t tls = hash_stat(hash_stat(hash_stat(0, config->tls.ca), config->tls.cert), config->tls.key);
     struct record record;
 
     *ret_attempt = (struct backoff_attempt){
-        .files = {[BACKOFF_HANDSHAKE] = tls, [BACKOFF_LOGIN] = add_file(tls, config->password_file)}};
+        .files_hash = {[BACKOFF_HANDSHAKE] = tls, [BACKOFF_LOGIN] = hash_stat(tls, config->password_file)}};
     if (fd < 0)
         return true;
     lock_and_load(fd, &record);
     for (size_t kind = 0; kind < applicable_kind_count(config); kind++) {
         struct pause *p = &record.pauses[kind];
 
-        if (is_paused(p, kind, ret_attempt->files[kind], now_ns)) {
+        if (is_paused(p, kind, ret_attempt->files_hash[kind], now_ns)) {
             store_and_unlock(fd, NULL);
-            return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED : "");
+            return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED_TEXT : "");
         }
         p->since_ns = now_ns; /* after a failure, one connection tries for all */
         p->trying = true;
-        p->files = ret_attempt->files[kind];
+        p->files_hash = ret_attempt->files_hash[kind];
         ret_attempt->failures[kind] = p->failures;
     }
     store_and_unlock(fd, &record);
@@ -177,7 +177,7 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
         p->trying = false;
         if (kind == failed) {
             p->failures += p->failures < FAILURES_MAX;
-            p->files = attempt->files[kind];
+            p->files_hash = attempt->files_hash[kind];
             p->error = result->error;
             snprintf(p->text, sizeof p->text, "%s", result->text);
         }
@@ -201,7 +201,7 @@ static void end_pauses(int record_fd)
     store_and_unlock(fd, &record);
 }
 
-void backoff_connection_lost(const struct worker_config *config)
+void backoff_on_disconnect(const struct worker_config *config)
 {
     end_pauses(open_endpoint_record(config));
 }

@@ -28,8 +28,8 @@ enum backoff_kind {
 };
 
 struct backoff_attempt {
-    uint64_t files[BACKOFF_KINDS];    /* identifies the versions of the files that it uses */
-    uint32_t failures[BACKOFF_KINDS]; /* before it began */
+    uint64_t files_hash[BACKOFF_KINDS]; /* identifies the versions of the files that it uses */
+    uint32_t failures[BACKOFF_KINDS];   /* before it began */
 };
 
 /* False: do not connect; @result repeats the last error. True: connect, then call backoff_end(). */
@@ -41,7 +41,7 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
                  enum backoff_kind failed, const struct worker_result *result);
 
 /* Allows one try: the server may be restarting with a new certificate. Each such try had a good login. */
-void backoff_connection_lost(const struct worker_config *config);
+void backoff_on_disconnect(const struct worker_config *config);
 
 /* Ends the current pauses of all endpoints. */
 void backoff_retry_now(const char *run_dir);

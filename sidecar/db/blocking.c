@@ -19,7 +19,7 @@ struct blocking {
     uint64_t end_ns; /* clocks_boot_ns() */
 };
 
-static void error_fill(struct blocking_error *error, const struct worker *worker,
+static void fill_error(struct blocking_error *error, const struct worker *worker,
                        const struct worker_result *result)
 {
     *error = (struct blocking_error){
@@ -53,9 +53,9 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
     while (worker_take(db->worker, ret_result) == 0) {
         uint64_t now_ns = clocks_boot_ns();
         if (now_ns >= end_ns) {
-            struct worker_result timeout = worker_timeout(kind == WORKER_WRITE || kind == WORKER_CALL);
+            struct worker_result timeout = worker_timeout_result(kind == WORKER_WRITE || kind == WORKER_CALL);
 
-            error_fill(ret_error, db->worker, &timeout);
+            fill_error(ret_error, db->worker, &timeout);
             db->worker = worker_abandon(db->worker);
             return BLOCKING_TIMEOUT;
         }
@@ -63,7 +63,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
     }
     if (!ret_result->error)
         return BLOCKING_OK;
-    error_fill(ret_error, db->worker, ret_result);
+    fill_error(ret_error, db->worker, ret_result);
     r = ret_result->error == WORKER_ERROR_MALFORMED ? BLOCKING_MALFORMED : BLOCKING_FAILED;
     worker_result_deinit(ret_result);
     return r;
@@ -122,8 +122,8 @@ static void keep_fallback(struct blocking *db, struct worker **fallback)
     db->worker = NULL;
 }
 
-static int connect_first(struct blocking *db, const struct blocking_config *config,
-                         struct blocking_error *ret_error)
+static int connect_any(struct blocking *db, const struct blocking_config *config,
+                       struct blocking_error *ret_error)
 {
     struct worker *fallback = NULL;
     int r = BLOCKING_UNREACHABLE;
@@ -155,7 +155,7 @@ int blocking_open(const struct blocking_config *config, struct blocking **ret_db
     if (!db)
         return -ENOMEM;
     db->end_ns = clocks_boot_ns() + config->limit_ns;
-    int r = connect_first(db, config, ret_error);
+    int r = connect_any(db, config, ret_error);
     if (r == BLOCKING_OK)
         *ret_db = db;
     else
@@ -245,7 +245,7 @@ int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct bl
 {
     struct worker_result result = {};
 
-    return perform(db, deadline(db, limit_ns), WORKER_LEASE, false, "DO 0", &result, ret_error);
+    return perform(db, deadline(db, limit_ns), WORKER_LEASE_WRITE, false, "DO 0", &result, ret_error);
 }
 
 int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,

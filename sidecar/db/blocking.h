@@ -110,8 +110,8 @@ struct blocking_request_args {
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
 };
-int blocking_request(struct blocking *db, const struct blocking_request_args *wanted, uint64_t *ret_request,
-                     struct blocking_error *ret_error);
+int blocking_submit(struct blocking *db, const struct blocking_request_args *args, uint64_t *ret_request,
+                    struct blocking_error *ret_error);
 /* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error);
@@ -122,8 +122,8 @@ void blocking_set_timeout(struct blocking *db, uint64_t limit_ns);
  * request is claimed or finished. Returns BLOCKING_TIMEOUT after @limit_ns. Returns BLOCKING_MALFORMED also
  * if this node has not applied the request yet.
  */
-int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                             char *ret_outcome, struct blocking_error *ret_error);
+int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                          char *ret_outcome, struct blocking_error *ret_error);
 
 /* Who leads after a step-down or switchover. */
 struct blocking_successor {

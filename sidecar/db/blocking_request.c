@@ -8,26 +8,26 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-int blocking_request(struct blocking *db, const struct blocking_request_args *wanted, uint64_t *ret_request,
-                     struct blocking_error *ret_error)
+int blocking_submit(struct blocking *db, const struct blocking_request_args *args, uint64_t *ret_request,
+                    struct blocking_error *ret_error)
 {
-    const struct action_spec *a = &action_specs[wanted->action];
+    const struct action_spec *a = &action_specs[args->action];
     struct strbuf s;
     char sql[1024];
 
-    if (!rows_name_ok(wanted->lease) || (a->target && !rows_name_ok(wanted->target)))
+    if (!rows_name_ok(args->lease) || (a->target && !rows_name_ok(args->target)))
         return -EINVAL;
     strbuf_init(&s, sql, sizeof(sql));
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, wanted->lease);
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, args->lease);
     if (a->target)
-        strbuf_add(&s, ", '%s'", wanted->target);
+        strbuf_add(&s, ", '%s'", args->target);
     if (a->duration)
-        strbuf_add(&s, ", %" PRIu64, wanted->hold_s);
+        strbuf_add(&s, ", %" PRIu64, args->hold_s);
     if (a->epoch)
-        strbuf_add(&s, ", %" PRIu64, wanted->epoch);
+        strbuf_add(&s, ", %" PRIu64, args->epoch);
     if (a->reason) {
         strbuf_add(&s, ", ");
-        statement_quote(&s, wanted->reason, ROWS_TEXT_MAX);
+        statement_quote(&s, args->reason, ROWS_TEXT_MAX);
     }
     strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
@@ -49,8 +49,8 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
 }
 
-int blocking_request_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
-                             char *ret_outcome, struct blocking_error *ret_error)
+int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                          char *ret_outcome, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[256];

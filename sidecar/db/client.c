@@ -22,7 +22,7 @@ static bool is_watching_mark(const struct client *client)
     return mark_watched(&client->mark, client->route.now_ns, client->config.silence_ns);
 }
 
-static void hedge_timer(struct client *client, uint64_t ns)
+static void hedge_set_timer(struct client *client, uint64_t ns)
 {
     struct itimerspec time = {.it_value = clocks_timespec(ns)};
 
@@ -42,8 +42,8 @@ static void hedge_begin(struct client *client)
     if (op->is_write || op->causal || op->role != CLIENT_LEASE || is_watching_mark(client) ||
         client->config.endpoints[endpoint].socket[0])
         return;
-    op->hedge = HEDGE_WAITS;
-    hedge_timer(client, client->config.hedge_ns);
+    op->hedge = HEDGE_ARMED;
+    hedge_set_timer(client, client->config.hedge_ns);
 }
 
 static void hedge_send_if_due(struct client *client)
@@ -51,7 +51,7 @@ static void hedge_send_if_due(struct client *client)
     struct row_op *op = &client->op;
     uint64_t count;
 
-    if (op->hedge != HEDGE_WAITS || read(client->hedge_fd, &count, sizeof count) < 0)
+    if (op->hedge != HEDGE_ARMED || read(client->hedge_fd, &count, sizeof count) < 0)
         return;
     bool sent = route_connected(&client->route, CLIENT_SPARE) &&
                 route_submit(&client->route, CLIENT_SPARE, op->id, WORKER_READ, false, op->sql) == 0;
@@ -63,20 +63,20 @@ static void hedge_send_if_due(struct client *client)
 
 static void op_end(struct client *client)
 {
-    if (client->op.hedge == HEDGE_WAITS)
-        hedge_timer(client, 0);
+    if (client->op.hedge == HEDGE_ARMED)
+        hedge_set_timer(client, 0);
     client->op.hedge = HEDGE_NONE;
     client->op.active = false;
 }
 
-static void answer_malformed(struct client_answer *answer)
+static void set_malformed(struct client_answer *answer)
 {
     answer->answer = LEASE_RESULT_REFUSED;
     answer->error = WORKER_ERROR_MALFORMED;
     answer->text = ROWS_MALFORMED_TEXT;
 }
 
-static void op_answer(struct client *client, size_t endpoint, struct worker_result *result, bool barred)
+static void op_complete(struct client *client, size_t endpoint, struct worker_result *result, bool barred)
 {
     struct client_answer answer = {.kind = client->op.is_write ? CLIENT_WRITE : CLIENT_READ,
                                    .id = client->op.id,
@@ -88,22 +88,22 @@ static void op_answer(struct client *client, size_t endpoint, struct worker_resu
         if (!result->table || result->table->rows == 0)
             answer.answer = LEASE_RESULT_NO_ROW;
         else if (!rows_lease_decode(result->table, 0, &answer.row))
-            answer_malformed(&answer);
+            set_malformed(&answer);
     }
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
     mark_on_answer(&client->mark, &answer, client->route.now_ns);
     if (answer.kind == CLIENT_READ && answer.answer == LEASE_RESULT_OK) {
         client->background.pulse_column = answer.row.pulse != 0;
-        client->bar_columns = rows_lease_has_bar(result->table);
+        client->has_bar_columns = rows_lease_has_bar(result->table);
     }
     op_end(client);
     client->callback(&answer, client->userdata);
 }
 
-static void lease_send(struct client *client)
+static void op_send(struct client *client)
 {
     struct row_op *op = &client->op;
-    enum worker_kind kind = op->is_write ? WORKER_LEASE : WORKER_READ;
+    enum worker_kind kind = op->is_write ? WORKER_LEASE_WRITE : WORKER_READ;
 
     if (!op->active || op->sent || op->failed)
         return;
@@ -152,12 +152,12 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     if (ours && client->op.sent)
         client->outcome_unknown = result->answer == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
-        lease_send(client); /* the statement waited for this connect, or a former spare's ping */
+        op_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
     }
     if (result->error == WORKER_ERROR_STALLED) {
         if (role == CLIENT_LEASE)
-            route_alternate(&client->route);
+            route_swap_with_spare(&client->route);
     } else if (should_switch(client, result)) {
         if (role != CLIENT_LEASE)
             route_drop(&client->route, role);
@@ -167,7 +167,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
             route_defer_reconnect(&client->route);
     }
     if (ours)
-        op_answer(client, endpoint, result, barred);
+        op_complete(client, endpoint, result, barred);
 }
 
 static void on_spare_result(struct client *client, struct worker_result *result)
@@ -176,7 +176,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
         route_take_spare(&client->route);
         on_lease_result(client, CLIENT_LEASE, result);
     } else if (route_on_spare_result(&client->route, result)) {
-        lease_send(client);
+        op_send(client);
     }
 }
 
@@ -186,14 +186,14 @@ static bool can_switch_safely(const struct client *client)
     return !client->op.active && !client->outcome_unknown && !is_watching_mark(client);
 }
 
-static void op_failed(struct client *client)
+static void op_report_failure(struct client *client)
 {
     struct worker_result result = {.answer = LEASE_RESULT_REFUSED,
                                    .error = CR_OUT_OF_MEMORY,
                                    .text = "no database thread could be started"};
     size_t endpoint = client->route.connections[client->op.role].endpoint;
 
-    op_answer(client, endpoint, &result, false);
+    op_complete(client, endpoint, &result, false);
 }
 
 /* ------------------------------------------------------------------ dispatch and time */
@@ -222,7 +222,7 @@ int client_dispatch(struct client *client)
         worker_result_deinit(&result);
     }
     if (client->op.active && client->op.failed)
-        op_failed(client);
+        op_report_failure(client);
     hedge_send_if_due(client);
     probe_dispatch(&client->probe);
     background_queue_send(&client->background);
@@ -309,7 +309,7 @@ static int op_start(struct client *client, uint32_t id, bool is_write, bool caus
     client->op.id = id;
     client->op.is_write = is_write;
     client->op.causal = causal;
-    lease_send(client);
+    op_send(client);
     return 0;
 }
 
@@ -318,7 +318,7 @@ int client_read(struct client *client, uint32_t id, bool causal, bool controller
     if (client->op.active)
         return -EBUSY;
     int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease,
-                           client->mark.used && client->bar_columns);
+                           client->mark.used && client->has_bar_columns);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 
@@ -352,7 +352,7 @@ const char *client_cancel(struct client *client, uint32_t id)
     client->outcome_unknown = true;
     client->mark.admitted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
-    route_stall_suspect(&client->route, endpoint);
+    route_stall_set_suspect(&client->route, endpoint);
     if (client->op.role == CLIENT_LEASE)
         route_switch(&client->route);
     else
@@ -367,7 +367,7 @@ bool client_connected(const struct client *client)
 
 const char *client_unreachable_reason(const struct client *client)
 {
-    if (client->reach.answers)
+    if (client->reach.reachable)
         return NULL;
     return client->reach.tested ? client->reach.reason : "";
 }
@@ -393,7 +393,7 @@ size_t client_pending_count(const struct client *client)
 
 void client_status(const struct client *client, struct client_status *ret_status)
 {
-    route_status(&client->route, ret_status);
+    route_get_status(&client->route, ret_status);
     ret_status->dropped = client->background.dropped;
     ret_status->queued = client->background.count;
 }

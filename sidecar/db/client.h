@@ -209,19 +209,19 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);
-int client_members(struct client *client, bool causal);
-int client_requests(struct client *client);
+int client_read_members(struct client *client, bool causal);
+int client_read_requests(struct client *client);
 int client_claim(struct client *client, uint64_t request); /* before acting on it */
 int client_finish(struct client *client, uint64_t request, const char *outcome);
 /* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
  * through another node. */
-int client_unfinished(struct client *client);
-/* Sets @outcome for those @requests that still have none. No retry: check with client_unfinished(). */
+int client_read_unfinished(struct client *client);
+/* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome);
 int client_event(struct client *client, const struct client_event *event);
-int client_prune(struct client *client, uint32_t days); /* deletes some older events; leaders only */
-int client_history(struct client *client);              /* for display: see statement_history() */
-int client_crash_loop(struct client *client, struct crash_loop_window window);
+int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
+int client_read_history(struct client *client);                /* for display: see statement_history() */
+int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_idle(const struct client *client);
@@ -251,5 +251,5 @@ size_t client_pending_count(const struct client *client);
 
 void client_status(const struct client *client, struct client_status *ret_status);
 
-/* A member's row as last read; NULL: there is none. Valid until the next answer to client_members(). */
+/* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
 const struct rows_member *client_member_info(const struct client *client, const char *member);

@@ -25,7 +25,7 @@ int client_heartbeat(struct client *client, const struct client_heartbeat *heart
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
 }
 
-int client_members(struct client *client, bool causal)
+int client_read_members(struct client *client, bool causal)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
@@ -33,7 +33,7 @@ int client_members(struct client *client, bool causal)
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
-int client_requests(struct client *client)
+int client_read_requests(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
@@ -54,7 +54,7 @@ int client_finish(struct client *client, uint64_t request, const char *outcome)
     return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, false, sql);
 }
 
-int client_unfinished(struct client *client)
+int client_read_unfinished(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
@@ -78,21 +78,21 @@ int client_event(struct client *client, const struct client_event *event)
     return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
 }
 
-int client_prune(struct client *client, uint32_t days)
+int client_prune_events(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_prune(sql, sizeof(sql), client->config.lease, days);
     return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
 }
 
-int client_history(struct client *client)
+int client_read_history(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_history(sql, sizeof(sql), client->config.lease);
     return r < 0 ? r : enqueue(client, CLIENT_HISTORY, 0, false, sql);
 }
 
-int client_crash_loop(struct client *client, struct crash_loop_window window)
+int client_read_crash_loop(struct client *client, struct crash_loop_window window)
 {
     char sql[WORKER_SQL_MAX];
     int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);

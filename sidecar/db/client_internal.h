@@ -14,7 +14,7 @@ struct row_op {
     bool sent;   /* false: waits for its connection */
     bool failed; /* submitting failed: client_dispatch() reports it */
     bool is_write, causal;
-    enum { HEDGE_NONE, HEDGE_WAITS, HEDGE_SENT } hedge;
+    enum { HEDGE_NONE, HEDGE_ARMED, HEDGE_SENT } hedge;
     uint32_t id;
     enum client_connection_role role;
     char sql[WORKER_SQL_MAX + 1];
@@ -32,7 +32,7 @@ struct client {
     struct background_queue background;
     struct probe probe;
     struct mark_state mark;
-    bool bar_columns; /* the last read found them in the schema */
+    bool has_bar_columns; /* the last read found them in the schema */
 };
 
 static inline void client_wake(struct client *client)

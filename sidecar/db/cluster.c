@@ -13,7 +13,7 @@ bool cluster_lacks_uuid(const struct worker_facts *facts)
 
 void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, CLUSTER_ACCEPTED);
+    _cleanup_(table_freep) struct table *t = blocking_select(db, CLUSTER_ACCEPTED_SQL);
 
     utf8_copy(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
 }

@@ -6,7 +6,7 @@
  */
 #include "db/blocking.h"
 
-#define CLUSTER_ACCEPTED "SELECT uuid FROM galera_lease.cluster WHERE id = 1"
+#define CLUSTER_ACCEPTED_SQL "SELECT uuid FROM galera_lease.cluster WHERE id = 1"
 
 /*
  * During DDL, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover as a cluster

@@ -87,9 +87,9 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
     _cleanup_(table_freep) struct table *table = NULL;
     uint64_t version = WORKER_SCHEMA_NONE;
 
-    if (link_query(link, SCHEMA_VERSION_READ, result, &table))
+    if (link_query(link, SCHEMA_VERSION_SQL, result, &table))
         table_u64(table, 0, 0, &version);
-    else if (link->config->lease_rules || answer_closes(result->error))
+    else if (link->config->lease_rules || answer_must_close(result->error))
         return false;
     link->facts.schema = (uint32_t)min_u64(version, UINT32_MAX);
     if (link->config->lease_rules && version == WORKER_SCHEMA_NONE)
@@ -125,7 +125,7 @@ static bool check_cluster(struct link *link, struct worker_result *result)
     _cleanup_(table_freep) struct table *table = NULL;
     char accepted[WORKER_CLUSTER_SIZE];
 
-    if (!link_query(link, CLUSTER_ACCEPTED, result, &table))
+    if (!link_query(link, CLUSTER_ACCEPTED_SQL, result, &table))
         return answer_permanent(result->error) && link_ignore_error(result);
     utf8_copy(accepted, sizeof(accepted), table_text(table, 0, 0));
     if (!accepted[0] || strcmp(accepted, link->facts.cluster) == 0)
@@ -199,7 +199,7 @@ static void explain_foreign_server(struct link *link, struct worker_result *resu
 }
 
 /* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
-static bool stop_streaming(struct link *link, struct worker_result *result)
+static bool disable_streaming(struct link *link, struct worker_result *result)
 {
     return link_query(link, "SET SESSION wsrep_trx_fragment_size = 0", result, NULL) ||
            (result->error == ER_WRONG_ARGUMENTS && link_ignore_error(result));
@@ -212,7 +212,7 @@ static bool set_session(struct link *link, struct worker_result *result)
             explain_foreign_server(link, result);
             return false;
         }
-    return stop_streaming(link, result);
+    return disable_streaming(link, result);
 }
 
 static bool check_galera(struct link *link, struct worker_result *result)
@@ -220,7 +220,7 @@ static bool check_galera(struct link *link, struct worker_result *result)
     if (link->facts.galera || accept_standalone(link))
         return true;
     if (link->facts.wsrep_off)
-        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
+        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF_TEXT);
     return link_refuse(
         result, WORKER_ERROR_NOT_GALERA,
         "this server is not a member of a Galera cluster (or wsrep_on is off); a single server "

@@ -65,7 +65,7 @@ void link_close(struct link *link)
 
 static bool set_error(struct worker_result *result, enum answer_stage stage, unsigned error, const char *text)
 {
-    result->answer = answer_class(stage, error);
+    result->answer = answer_classify(stage, error);
     result->error = error;
     result->non_primary = answer_non_primary(error);
     utf8_copy(result->text, sizeof(result->text), text);
@@ -103,7 +103,7 @@ bool link_ignore_error(struct worker_result *result)
 }
 
 /* Reads one result set. NULL: it is too large, memory ran out, or the connection broke. */
-static struct table *fetch(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
+static struct table *fetch_table(MYSQL_RES *res, bool *ret_broken, MYSQL *mysql)
 {
     struct table *table = table_new(mysql_num_fields(res));
     MYSQL_ROW row;
@@ -131,7 +131,7 @@ static bool read_result(struct link *link, enum answer_stage stage, struct worke
             result->changed = changed == (my_ulonglong)-1 ? 0 : changed;
         return true;
     }
-    _cleanup_(table_freep) struct table *table = *malformed ? NULL : fetch(res, &broken, link->mysql);
+    _cleanup_(table_freep) struct table *table = *malformed ? NULL : fetch_table(res, &broken, link->mysql);
 
     *malformed = !table;
     if (broken)

@@ -19,7 +19,7 @@ struct link {
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* of the last connection */
     bool proven;                        /* its writes are replicated (replication.h) */
-    char last_written[64];              /* GTID of its last write; empty: another write followed */
+    char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
     uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
     bool stalled;                       /* the last admission was refused */
 

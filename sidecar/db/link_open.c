@@ -78,10 +78,10 @@ static bool choose_transport(struct link *link, bool *ret_tls, struct worker_res
 {
     const struct worker_config *c = link->config;
 
-    link->facts.plain_tcp = restrict_auth(link->mysql);
-    bool must_verify = !link->facts.plain_tcp && !c->endpoint.socket[0];
+    link->facts.auth_restricted = restrict_auth(link->mysql);
+    bool must_verify = !link->facts.auth_restricted && !c->endpoint.socket[0];
 
-    *ret_tls = c->tls.ca[0] && (must_verify || access_endpoint_remote(&c->endpoint));
+    *ret_tls = c->tls.ca[0] && (must_verify || access_endpoint_is_remote(&c->endpoint));
     if (*ret_tls || !must_verify)
         return true;
     return link_refuse(
@@ -110,11 +110,11 @@ static bool read_password(const struct link *link, char *password, struct worker
  * server's error in its text. Anyone on the network could have sent that, so we accept only what a server
  * says this early.
  */
-static bool fail_before_tls(const char *message, struct worker_result *result)
+static bool parse_early_error(const char *message, struct worker_result *result)
 {
-    const char *words = "cannot be verified:", *found = strstr(message, words);
+    const char *marker = "cannot be verified:", *found = strstr(message, marker);
     char *text = NULL;
-    long error = found ? strtol(found + strlen(words), &text, 10) : 0;
+    long error = found ? strtol(found + strlen(marker), &text, 10) : 0;
 
     if (error != ER_CON_COUNT_ERROR && error != ER_HOST_IS_BLOCKED && error != ER_HOST_NOT_PRIVILEGED)
         return false;
@@ -123,14 +123,14 @@ static bool fail_before_tls(const char *message, struct worker_result *result)
 }
 
 /* The connector gives a reason for each certificate error except a wrong host name. Add that hint. */
-static bool fail_connect(struct link *link, bool secure, struct worker_result *result)
+static bool fail_connect(struct link *link, bool use_tls, struct worker_result *result)
 {
     const char *message = mysql_error(link->mysql), *bare = "Validation of SSL server certificate failed";
     size_t length = strlen(message);
 
-    if (fail_before_tls(message, result))
+    if (parse_early_error(message, result))
         return false;
-    if (!secure || length < strlen(bare) || strcmp(message + length - strlen(bare), bare) != 0)
+    if (!use_tls || length < strlen(bare) || strcmp(message + length - strlen(bare), bare) != 0)
         return link_fail(link, ANSWER_STAGE_CONNECT, result);
     return link_refuse(result, mysql_errno(link->mysql), "%s (is it issued for the host %s?)", message,
                        link->config->endpoint.host);
@@ -154,19 +154,19 @@ static void explain_mysql(const struct link *link, struct worker_result *result)
             result->text);
 }
 
-static bool handshake(struct link *link, const char *password, bool secure, struct worker_result *result)
+static bool handshake(struct link *link, const char *password, bool use_tls, struct worker_result *result)
 {
     const struct worker_config *c = link->config;
-    bool in_socket = c->endpoint.socket[0] != '\0';
+    bool is_unix = c->endpoint.socket[0] != '\0';
 
-    if (secure)
+    if (use_tls)
         set_tls(link);
-    if (!mysql_real_connect(link->mysql, in_socket ? NULL : c->endpoint.host, c->user,
-                            password[0] ? password : NULL, NULL, in_socket ? 0 : c->endpoint.port,
-                            in_socket ? c->endpoint.socket : NULL, 0))
-        return fail_connect(link, secure, result);
+    if (!mysql_real_connect(link->mysql, is_unix ? NULL : c->endpoint.host, c->user,
+                            password[0] ? password : NULL, NULL, is_unix ? 0 : c->endpoint.port,
+                            is_unix ? c->endpoint.socket : NULL, 0))
+        return fail_connect(link, use_tls, result);
     /* Some connector versions accept a server without TLS despite MYSQL_OPT_SSL_ENFORCE. */
-    if (secure && !mysql_get_ssl_cipher(link->mysql))
+    if (use_tls && !mysql_get_ssl_cipher(link->mysql))
         return link_refuse(result, WORKER_ERROR_TLS,
                            "the server does not use TLS, but tls_ca requires it: refused");
     return true;
@@ -188,19 +188,19 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
         return BACKOFF_LOGIN;
     if (!greeted || !broken || timed_out)
         return BACKOFF_NONE;
-    return access_endpoint_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
+    return access_endpoint_is_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
 }
 
 static bool log_in(struct link *link, const char *password, struct worker_result *result)
 {
     uint64_t started_ns = clocks_boot_ns();
     struct backoff_attempt attempt;
-    bool secure;
+    bool use_tls;
 
-    if (!choose_transport(link, &secure, result) ||
+    if (!choose_transport(link, &use_tls, result) ||
         !backoff_begin(link->config, started_ns, &attempt, result))
         return false;
-    bool ok = handshake(link, password, secure, result);
+    bool ok = handshake(link, password, use_tls, result);
     uint64_t now_ns = clocks_boot_ns();
 
     if (!ok)

@@ -7,7 +7,7 @@
 
 #include "util/cleanup.h"
 
-#define IDENTITY "SELECT CURRENT_USER(), @@socket"
+#define IDENTITY_SQL "SELECT CURRENT_USER(), @@socket"
 
 static bool peer_is_this_host(int fd)
 {
@@ -40,7 +40,7 @@ void local_account_prefer(struct link *link)
     struct worker_result ignored = {0}; /* the next statement reports a broken connection */
 
     if (!link->config->local.socket[0] || !peer_is_this_host(mysql_get_socket(link->mysql)) ||
-        !link_query(link, IDENTITY, &ignored, &by_tcp) ||
+        !link_query(link, IDENTITY_SQL, &ignored, &by_tcp) ||
         !same_file(table_text(by_tcp, 0, 1), link->config->local.socket))
         return;
     struct worker_config config = *link->config;
@@ -49,7 +49,7 @@ void local_account_prefer(struct link *link)
     config.endpoint = config.local;
     link_init(&local, &config);
     if (link_open(&local, &ignored) && local.facts.instance == link->facts.instance &&
-        link_query(&local, IDENTITY, &ignored, &by_socket) &&
+        link_query(&local, IDENTITY_SQL, &ignored, &by_socket) &&
         strcmp(table_text(by_tcp, 0, 0), table_text(by_socket, 0, 0)) != 0)
         link_exchange(link, &local);
     link_deinit(&local);

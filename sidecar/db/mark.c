@@ -6,7 +6,7 @@
 static bool is_stall_error(unsigned error)
 {
     return error == WORKER_ERROR_STALLED || error == ER_LOCK_WAIT_TIMEOUT || error == ER_LOCK_DEADLOCK ||
-           error == CR_SERVER_LOST || answer_full(error);
+           error == CR_SERVER_LOST || answer_server_full(error);
 }
 
 void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-bool member_status_holds(const struct member_context *s, const struct rows_member *m)
+bool member_status_is_holder(const struct member_context *s, const struct rows_member *m)
 {
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
 }
@@ -11,7 +11,7 @@ bool member_status_holds(const struct member_context *s, const struct rows_membe
 /* A stall can begin before the holder's first heartbeat as leader. */
 static bool leads_by_evidence(const struct member_context *s, const struct rows_member *m)
 {
-    if (!member_status_holds(s, m) || s->freshness.evidence == EVIDENCE_NONE)
+    if (!member_status_is_holder(s, m) || s->freshness.evidence == EVIDENCE_NONE)
         return false;
     if (s->freshness.evidence == EVIDENCE_RENEWAL)
         return rows_member_has_role(m, "leader");
@@ -34,14 +34,14 @@ char member_status_state_char(const struct member_context *s, const struct rows_
         return '?';
     if (rows_member_silent(m, s->ttl_ms, s->row))
         return '-';
-    if (rows_member_has_role(m, "leader") && member_status_holds(s, m))
+    if (rows_member_has_role(m, "leader") && member_status_is_holder(s, m))
         return 'l';
     return rows_member_has_role(m, "follower") ? 'f' : '?';
 }
 
 bool member_status_starting(const struct member_context *s, const struct rows_member *m)
 {
-    return member_status_state_char(s, m) == 'l' && strcmp(m->why_not, ROWS_LEADER_STARTS) == 0;
+    return member_status_state_char(s, m) == 'l' && strcmp(m->why_not, ROWS_STARTING_TEXT) == 0;
 }
 
 void member_status_comment(const struct member_context *s, const struct rows_member *m, char *buf,
@@ -54,7 +54,7 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
             snprintf(buf, size, "Ended at %s.", m->seen_at);
         else
             snprintf(buf, size, "Not seen since %s%s.", m->seen_at,
-                     member_status_holds(s, m) ? "; it holds the lease" : "");
+                     member_status_is_holder(s, m) ? "; it holds the lease" : "");
         break;
     case 'f':
         /* The member list has its own wording for a normal follower. */
@@ -73,7 +73,7 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
 bool member_status_mark_blocks(const struct member_context *s, const struct rows_member *members,
                                size_t count)
 {
-    bool old_alive = false;
+    bool legacy_alive = false;
 
     if (!s->row->marked || s->freshness.stale_ms > 0 || s->freshness.evidence != EVIDENCE_NONE)
         return false;
@@ -82,14 +82,14 @@ bool member_status_mark_blocks(const struct member_context *s, const struct rows
 
         if (member_status_state_char(s, m) == '-')
             continue;
-        if (m->member.reads_pulse && (m->member.priority > 0 || member_status_holds(s, m)))
+        if (m->member.reads_pulse && (m->member.priority > 0 || member_status_is_holder(s, m)))
             return false;
-        old_alive = old_alive || !m->member.reads_pulse;
+        legacy_alive = legacy_alive || !m->member.reads_pulse;
     }
-    return old_alive;
+    return legacy_alive;
 }
 
 uint64_t member_status_epoch(const struct member_context *s, const struct rows_member *m)
 {
-    return member_status_holds(s, m) ? s->row->version.epoch : m->member.epoch_seen;
+    return member_status_is_holder(s, m) ? s->row->version.epoch : m->member.epoch_seen;
 }

@@ -10,7 +10,7 @@ struct member_context {
 };
 
 /* Does the lease row name this member? A silent member's own row may be older than its lease. */
-bool member_status_holds(const struct member_context *member_context, const struct rows_member *member);
+bool member_status_is_holder(const struct member_context *member_context, const struct rows_member *member);
 
 /* l leader, f follower, - not seen lately, ? in transition, or unknown because the rows are old. */
 char member_status_state_char(const struct member_context *member_context, const struct rows_member *member);

@@ -2,12 +2,12 @@
 
 #include "db/pulse.h"
 
-static bool busy(const struct route_connection *c)
+static bool is_busy(const struct route_connection *c)
 {
     return c->worker && worker_busy(c->worker);
 }
 
-static void answer(struct probe *probe, size_t endpoint, const struct worker_result *result)
+static void deliver_answer(struct probe *probe, size_t endpoint, const struct worker_result *result)
 {
     struct client_answer a = {.kind = CLIENT_PROBE,
                               .id = result->id,
@@ -23,7 +23,7 @@ static void send_unsent(struct probe *probe)
     for (size_t i = 0; i < probe->route->config->endpoint_count; i++) {
         struct route_connection *c = &probe->connections[i];
 
-        if (!(probe->unsent & 1u << i) || busy(c))
+        if (!(probe->unsent & 1u << i) || is_busy(c))
             continue;
         probe->unsent &= ~(1u << i);
         if (!c->worker && route_open_probe(probe->route, c, i) < 0)
@@ -48,7 +48,7 @@ int probe_send(struct probe *probe, uint32_t id, uint32_t endpoints, const struc
 }
 
 /* The survey counts only the first endpoint that answers for a node. */
-static bool duplicate(const struct probe *probe, size_t endpoint, const struct worker_result *result)
+static bool is_duplicate(const struct probe *probe, size_t endpoint, const struct worker_result *result)
 {
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
         const struct worker *other = probe->connections[i].worker;
@@ -70,12 +70,12 @@ void probe_dispatch(struct probe *probe)
 
         if (!c->worker || worker_take(c->worker, &result) == 0)
             continue;
-        if (duplicate(probe, i, &result))
+        if (is_duplicate(probe, i, &result))
             route_close(probe->route, c);
         if (result.id == probe->id && reused && answer_disconnected(result.error))
             probe->unsent |= 1u << i; /* the server may have closed an idle connection: try a new one */
         else
-            answer(probe, i, &result);
+            deliver_answer(probe, i, &result);
         worker_result_deinit(&result);
     }
     send_unsent(probe);
@@ -87,7 +87,7 @@ void probe_tick(struct probe *probe)
 
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
         struct route_connection *c = &probe->connections[i];
-        uint64_t limit_ns = busy(c) ? config->silence_ns : config->probe_idle_ns;
+        uint64_t limit_ns = is_busy(c) ? config->silence_ns : config->probe_idle_ns;
 
         if (probe->route->now_ns - c->since_ns > limit_ns + LEASE_NS_PER_S) /* since_ns is a tick early */
             route_close(probe->route, c);

@@ -5,7 +5,7 @@
 #include "db/route_stall.h"
 #include "db/version.h"
 
-#define HEALTHY_NS   (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
+#define INTERVAL_NS  (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
 #define COMMITTED_NS (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
 #define IDLE_NS      (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
@@ -22,24 +22,24 @@ static bool committed_recently(const struct reach *reach, const struct route *ro
 static void record_timeout(struct reach *reach)
 {
     reach->tested = true;
-    reach->answers = false;
+    reach->reachable = false;
     snprintf(reach->reason, sizeof(reach->reason), WORKER_TIMEOUT_TEXT);
 }
 
 void reach_tick(struct reach *reach, struct route *route, bool in_use)
 {
-    struct route_connection *own = &route->connections[CLIENT_CONTROLLER];
+    struct route_connection *c = &route->connections[CLIENT_CONTROLLER];
 
     if (in_use)
         return;
     if (committed_recently(reach, route)) {
-        if (route->now_ns - own->since_ns >= IDLE_NS)
+        if (route->now_ns - c->since_ns >= IDLE_NS)
             route_drop(route, CLIENT_CONTROLLER);
         return;
     }
-    if (own->worker && worker_busy(own->worker)) {
+    if (c->worker && worker_busy(c->worker)) {
         /* Keep the connection: a late answer then counts at once. */
-        if (route->now_ns - own->since_ns > route->config->silence_ns)
+        if (route->now_ns - c->since_ns > route->config->silence_ns)
             record_timeout(reach);
         return;
     }
@@ -49,10 +49,10 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
             record_timeout(reach);
         return;
     }
-    if (own->worker && reach->answers && route->now_ns - own->since_ns < HEALTHY_NS)
+    if (c->worker && reach->reachable && route->now_ns - c->since_ns < INTERVAL_NS)
         return;
-    own->endpoint = route->config->controller;
-    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, SCHEMA_VERSION_READ);
+    c->endpoint = route->config->controller;
+    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, SCHEMA_VERSION_SQL);
 }
 
 void reach_on_result(struct reach *reach, const struct worker_result *result)
@@ -62,7 +62,7 @@ void reach_on_result(struct reach *reach, const struct worker_result *result)
     if (conflict || (!result->error && result->kind != WORKER_READ))
         return; /* a conflict or a connect says nothing about reads */
     reach->tested = true;
-    reach->answers = !result->error;
+    reach->reachable = !result->error;
     snprintf(reach->reason, sizeof(reach->reason), "%s", result->text);
 }
 
@@ -71,11 +71,11 @@ void reach_on_background_result(struct reach *reach, const struct route *route,
 {
     if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
-    if (answer_closes(result->error))
+    if (answer_must_close(result->error))
         reach->committed_ns = 0; /* test at the next tick */
     if (result->kind != WORKER_WRITE || result->error || result->changed == 0)
         return;
     reach->committed_ns = route->now_ns;
-    reach->tested = reach->answers = true;
+    reach->tested = reach->reachable = true;
     reach->reason[0] = '\0';
 }

@@ -15,8 +15,8 @@
 #include "db/route.h"
 
 struct reach {
-    bool tested;  /* a read was answered or timed out */
-    bool answers; /* the endpoint answers causal reads */
+    bool tested;    /* a read was answered or timed out */
+    bool reachable; /* the endpoint answers causal reads */
     char reason[WORKER_TEXT_MAX + 1];
     uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
 };

@@ -7,14 +7,14 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-#define LAST_WRITTEN "SELECT WSREP_LAST_WRITTEN_GTID()"
+#define GTID_SQL "SELECT WSREP_LAST_WRITTEN_GTID()"
 
 #define PROOF                                                                                                \
     REPLICATION_PROOF("INSERT %sINTO galera_lease.event (lease, epoch, member, what, at) VALUES ('', 0, "    \
                       "'', 'proof', UTC_TIMESTAMP(3))",                                                      \
                       "DELETE %sFROM galera_lease.event WHERE id = LAST_INSERT_ID()", "%s")
 
-#define OPTIONS                                                                                              \
+#define OPTIONS_SQL                                                                                          \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
     "AND table_name = 'lease'), (SELECT engine FROM information_schema.tables WHERE table_schema = "         \
     "'galera_lease' AND table_name = 'event')"
@@ -26,11 +26,11 @@ static bool proof_needed(const struct link *link)
 
 static void store_gtid(struct link *link, const struct table *table, size_t column)
 {
-    snprintf(link->last_written, sizeof link->last_written, "%s", table_text(table, 0, column));
+    snprintf(link->last_gtid, sizeof link->last_gtid, "%s", table_text(table, 0, column));
 }
 
 struct options {
-    bool off;              /* wsrep_on */
+    bool wsrep_off;        /* wsrep_on */
     char engine[32];       /* of the lease's table, if it is not InnoDB */
     bool event_not_innodb; /* the table that the proof uses is not InnoDB */
 };
@@ -39,9 +39,9 @@ static bool read_options(struct link *link, struct worker_result *result, struct
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (!link_query(link, OPTIONS, result, &t))
+    if (!link_query(link, OPTIONS_SQL, result, &t))
         return false;
-    *ret = (struct options){.off = !table_equals(t, 0, 0, "1"),
+    *ret = (struct options){.wsrep_off = !table_equals(t, 0, 0, "1"),
                             .event_not_innodb = strcasecmp(table_text(t, 0, 2), "InnoDB") != 0};
     if (table_text(t, 0, 1)[0] && strcasecmp(table_text(t, 0, 1), "InnoDB") != 0)
         utf8_copy(ret->engine, sizeof ret->engine, table_text(t, 0, 1));
@@ -51,8 +51,8 @@ static bool read_options(struct link *link, struct worker_result *result, struct
 /* Returns false if an option prevents replication; @result names it. */
 static bool check_options(const struct options *o, struct worker_result *result)
 {
-    if (o->off)
-        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF);
+    if (o->wsrep_off)
+        return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF_TEXT);
     if (o->engine[0])
         return link_refuse(
             result, WORKER_ERROR_ENGINE,
@@ -67,7 +67,7 @@ static bool skip_proof(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
-    if (!link_query(link, LAST_WRITTEN, result, &t))
+    if (!link_query(link, GTID_SQL, result, &t))
         return false;
     store_gtid(link, t, 0);
     link->proven = true;
@@ -93,20 +93,20 @@ static bool prove(struct link *link, struct worker_result *result)
         return false;
     if (options.event_not_innodb)
         return skip_proof(link, result);
-    return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTERED);
+    return link_refuse(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTER_TEXT);
 }
 
-bool replication_prove(struct link *link, bool of_lease, struct worker_result *result)
+bool replication_prove(struct link *link, bool is_lease, struct worker_result *result)
 {
     struct worker_result query = {.id = result->id, .kind = result->kind};
-    bool known = link->proven && (!of_lease || link->last_written[0]);
+    bool known = link->proven && (!is_lease || link->last_gtid[0]);
 
     if (proof_needed(link) && !known && !prove(link, &query)) {
         *result = query;
         return false;
     }
-    if (!of_lease)
-        link->last_written[0] = '\0'; /* this write changes the GTID, and we do not read it */
+    if (!is_lease)
+        link->last_gtid[0] = '\0'; /* this write changes the GTID, and we do not read it */
     return true;
 }
 
@@ -114,10 +114,10 @@ bool replication_prove(struct link *link, bool of_lease, struct worker_result *r
 static bool read_last_written(struct link *link, struct worker_result *result, struct worker_result *query,
                               struct table **ret_table)
 {
-    char sql[sizeof LAST_WRITTEN + 2 + WORKER_CONDITION_MAX];
+    char sql[sizeof GTID_SQL + 2 + WORKER_CONDITION_MAX];
 
     if (link->config->extra_condition[0]) {
-        snprintf(sql, sizeof sql, LAST_WRITTEN ", %s", link->config->extra_condition);
+        snprintf(sql, sizeof sql, GTID_SQL ", %s", link->config->extra_condition);
         result->extra_condition_known = link_query(link, sql, query, ret_table);
         if (result->extra_condition_known)
             result->extra_condition = table_equals(*ret_table, 0, 1, "1");
@@ -125,7 +125,7 @@ static bool read_last_written(struct link *link, struct worker_result *result, s
             return result->extra_condition_known;
         *query = (struct worker_result){.id = result->id, .kind = result->kind};
     }
-    return link_query(link, LAST_WRITTEN, query, ret_table);
+    return link_query(link, GTID_SQL, query, ret_table);
 }
 
 bool replication_confirm(struct link *link, struct worker_result *result)
@@ -137,9 +137,9 @@ bool replication_confirm(struct link *link, struct worker_result *result)
     if (!proof_needed(link))
         return true;
     bool answered = read_last_written(link, result, &query, &t);
-    bool left_node = answered && !table_equals(t, 0, 0, link->last_written);
+    bool left_node = answered && !table_equals(t, 0, 0, link->last_gtid);
 
-    if (answered && answer_written(result->changed > 0, left_node) == LEASE_RESULT_OK) {
+    if (answered && answer_classify_ok(result->changed > 0, left_node) == LEASE_RESULT_OK) {
         store_gtid(link, t, 0);
         return true;
     }

@@ -20,10 +20,10 @@
 #include "db/worker.h"
 
 /* For operators. */
-#define REPLICATION_OFF                                                                                      \
+#define REPLICATION_OFF_TEXT                                                                                 \
     "wsrep_on is OFF for sessions on this node: what is written here does not reach the cluster, so no "     \
     "member leads through it. SET GLOBAL wsrep_on = ON, and check init_connect"
-#define REPLICATION_FILTERED                                                                                 \
+#define REPLICATION_FILTER_TEXT                                                                              \
     "binlog_ignore_db or binlog_do_db of this server leaves out galera_lease: what is written here does "    \
     "not reach the cluster, so no member leads through it. Change the option and restart the server"
 
@@ -54,7 +54,7 @@
  * Call before any write; tests once per connection. False: writes are not replicated, or the test failed.
  * Then @result says why, and the write must not be sent. Always true without a cluster.
  */
-bool replication_prove(struct link *link, bool of_lease, struct worker_result *result);
+bool replication_prove(struct link *link, bool is_lease, struct worker_result *result);
 
 /*
  * Call after a lease write was answered. False: the write does not count. Then @result is REFUSED (nothing

@@ -134,7 +134,7 @@ static bool is_established(const struct route *route, enum client_connection_rol
 }
 
 /* Opens the spare, if possible not on the lease connection's endpoint. */
-static void spare_open(struct route *route, size_t endpoint)
+static void open_spare(struct route *route, size_t endpoint)
 {
     bool replaces_suspect = route->racing && is_established(route, CLIENT_LEASE); /* which may be dead */
 
@@ -155,7 +155,7 @@ static void exchange(struct route *route, enum client_connection_role a, enum cl
 /* Not SELECT 1: a node without quorum answers that. */
 static void ping(struct route *route, enum client_connection_role role)
 {
-    route_submit(route, role, 0, WORKER_READ, false, SCHEMA_VERSION_READ);
+    route_submit(route, role, 0, WORKER_READ, false, SCHEMA_VERSION_SQL);
 }
 
 /*
@@ -175,7 +175,7 @@ static void connect_in_parallel(struct route *route, size_t failed)
     } else {
         connect_to(route, CLIENT_LEASE, other);
         if (!spare->worker)
-            spare_open(route, route_next(route, other));
+            open_spare(route, route_next(route, other));
     }
     route->racing = true;
 }
@@ -209,7 +209,7 @@ void route_take_spare(struct route *route)
 
     route->status.endpoints[failed].failures++;
     exchange(route, CLIENT_LEASE, CLIENT_SPARE);
-    spare_open(route, route_next(route, failed));
+    open_spare(route, route_next(route, failed));
 }
 
 void route_defer_reconnect(struct route *route)
@@ -222,7 +222,7 @@ void route_defer_reconnect(struct route *route)
     route->connections[CLIENT_LEASE].endpoint = next;
 }
 
-void route_alternate(struct route *route)
+void route_swap_with_spare(struct route *route)
 {
     if (!route_connected(route, CLIENT_SPARE))
         return;
@@ -233,7 +233,7 @@ void route_alternate(struct route *route)
 
 void route_switch(struct route *route)
 {
-    if (route_stall_full(route) && is_established(route, CLIENT_LEASE) &&
+    if (route_stall_any_full(route) && is_established(route, CLIENT_LEASE) &&
         !is_established(route, CLIENT_SPARE)) {
         /* Only a busy connection may race: an idle one gets the next statement at once. */
         route->racing = worker_busy(route->connections[CLIENT_LEASE].worker);
@@ -276,13 +276,13 @@ static void fail_back(struct route *route)
     route->status.switches++;
 }
 
-void route_on_failback_result(struct route *route, const struct worker_result *result, bool quiet)
+void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move)
 {
     const struct worker_facts *facts = &result->facts;
 
     route_record_result(route, 0, result);
     route->moved_ns = route->now_ns; /* the pause before the next try starts now */
-    if (!result->error && facts->primary && facts->synced && facts->writable && quiet && !route->racing &&
+    if (!result->error && facts->primary && facts->synced && facts->writable && can_move && !route->racing &&
         route->connections[CLIENT_LEASE].endpoint != 0)
         fail_back(route);
     else
@@ -290,7 +290,7 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
 }
 
 /* Tests the first endpoint on a separate connection, so that the spare stays available. */
-static void tick_failback(struct route *route, bool quiet)
+static void tick_failback(struct route *route, bool can_move)
 {
     struct route_connection *failback = &route->connections[CLIENT_FAILBACK];
 
@@ -299,7 +299,7 @@ static void tick_failback(struct route *route, bool quiet)
             route_drop(route, CLIENT_FAILBACK);
             route->moved_ns = route->now_ns;
         }
-    } else if (route->connections[CLIENT_LEASE].endpoint != 0 && quiet && !route_stall_known(route, 0) &&
+    } else if (route->connections[CLIENT_LEASE].endpoint != 0 && can_move && !route_stall_known(route, 0) &&
                route->now_ns - route->moved_ns >= failback_pause_ns(route)) {
         connect_to(route, CLIENT_FAILBACK, 0);
     }
@@ -314,10 +314,10 @@ static void tick_spare(struct route *route)
     if (route_connected(route, CLIENT_SPARE))
         route_stall_move(route, CLIENT_SPARE);
     if (!spare->worker) {
-        spare_open(route, spare->endpoint);
+        open_spare(route, spare->endpoint);
     } else if (worker_busy(spare->worker)) {
         if (route->now_ns - spare->since_ns > route->config->silence_ns + LEASE_NS_PER_S)
-            spare_open(route, route_next(route, spare->endpoint));
+            open_spare(route, route_next(route, spare->endpoint));
     } else if (route->now_ns - spare->since_ns >= PING_NS) {
         ping(route, CLIENT_SPARE);
     }
@@ -336,7 +336,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
     }
 }
 
-void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool background_queue_busy)
+void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy)
 {
     if (route->now_ns == 0) { /* first tick: the stored times are not valid yet */
         route->moved_ns = now_ns;
@@ -345,7 +345,7 @@ void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool backgroun
     }
     route->now_ns = now_ns;
     tick_spare(route);
-    tick_failback(route, quiet);
+    tick_failback(route, can_move);
     tick_background(route, background_queue_busy);
 }
 
@@ -356,7 +356,7 @@ void route_init(struct route *route, const struct client_config *config, int epo
 {
     *route = (struct route){.config = config, .epoll_fd = epoll_fd};
     snprintf(route->extra_condition, sizeof(route->extra_condition), "%s", extra_condition);
-    spare_open(route, route_next(route, 0));
+    open_spare(route, route_next(route, 0));
 }
 
 void route_deinit(struct route *route)

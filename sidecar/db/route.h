@@ -21,10 +21,10 @@ struct route_connection {
  * or rejects this account.
  */
 struct route_unusable {
-    unsigned error; /* 0: no such problem */
-    bool of_write;  /* a write failed; a successful read does not clear this */
-    uint64_t at_ns; /* as of the last tick */
-    size_t prefix;  /* length of the endpoint prefix that was added to text */
+    unsigned error;       /* 0: no such problem */
+    bool on_write;        /* a write failed; a successful read does not clear this */
+    uint64_t at_ns;       /* as of the last tick */
+    size_t prefix_length; /* length of the endpoint prefix that was added to text */
     char text[ACCESS_ENDPOINT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
@@ -84,7 +84,7 @@ bool route_may_switch(const struct route *route);
 void route_switch(struct route *route);
 
 /* The lease connection's node is stalled. It changes roles with the spare, and both stay open. */
-void route_alternate(struct route *route);
+void route_swap_with_spare(struct route *route);
 
 /*
  * The lease connection failed while no statement was waiting. The next statement reopens it on the next
@@ -110,12 +110,12 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
 
 /* Handles the test result of the first endpoint. @quiet: no lease statement is running or of unknown outcome.
  */
-void route_on_failback_result(struct route *route, const struct worker_result *result, bool quiet);
+void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move);
 
 /*
  * Call once a second. Keeps a spare connected, and returns to the first endpoint when possible.
  * @background_queue_busy: a background statement is queued or running.
  */
-void route_tick(struct route *route, uint64_t now_ns, bool quiet, bool background_queue_busy);
+void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy);
 
-void route_status(const struct route *route, struct client_status *ret_status);
+void route_get_status(const struct route *route, struct client_status *ret_status);

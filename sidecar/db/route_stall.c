@@ -17,23 +17,23 @@ static bool same_server(const struct route *route, size_t a, size_t b)
            (route->servers[a].instance != 0 && route->servers[a].instance == route->servers[b].instance);
 }
 
-void route_stall_suspect(struct route *route, size_t endpoint)
+void route_stall_set_suspect(struct route *route, size_t endpoint)
 {
     route->servers[endpoint].stalled_ns = route->now_ns;
 }
 
 void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
-    bool committed = (result->kind == WORKER_LEASE || result->kind == WORKER_WRITE) && !result->error &&
+    bool committed = (result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE) && !result->error &&
                      result->changed > 0;
 
     if (result->facts.instance != 0)
         route->servers[endpoint].instance = result->facts.instance;
-    route->servers[endpoint].failed_ns = answer_closes(result->error) ? route->now_ns : 0;
-    if (answer_full(result->error))
+    route->servers[endpoint].failed_ns = answer_must_close(result->error) ? route->now_ns : 0;
+    if (answer_server_full(result->error))
         route->full_ns = route->now_ns;
     if (result->error == WORKER_ERROR_STALLED)
-        route_stall_suspect(route, endpoint);
+        route_stall_set_suspect(route, endpoint);
     for (size_t i = 0; committed && i < route->config->endpoint_count; i++)
         if (same_server(route, i, endpoint))
             route->servers[i].stalled_ns = 0;
@@ -47,7 +47,7 @@ bool route_stall_known(const struct route *route, size_t endpoint)
     return false;
 }
 
-bool route_stall_full(const struct route *route)
+bool route_stall_any_full(const struct route *route)
 {
     return is_recent(route, route->full_ns);
 }
@@ -80,7 +80,7 @@ void route_stall_move(struct route *route, enum client_connection_role role)
 {
     struct route_connection *c = &route->connections[role];
 
-    if (!route_stall_known(route, c->endpoint) || route_stall_full(route))
+    if (!route_stall_known(route, c->endpoint) || route_stall_any_full(route))
         return;
     for (size_t i = route_next(route, c->endpoint); i != c->endpoint; i = route_next(route, i)) {
         bool taken = role == CLIENT_SPARE && same_server(route, i, route->connections[CLIENT_LEASE].endpoint);

@@ -21,12 +21,12 @@
 void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
 /* A statement got no answer in time, so its server thread may stay. */
-void route_stall_suspect(struct route *route, size_t endpoint);
+void route_stall_set_suspect(struct route *route, size_t endpoint);
 
 bool route_stall_known(const struct route *route, size_t endpoint);
 
 /* A server had no free connection lately. We may not get back a connection that we close. */
-bool route_stall_full(const struct route *route);
+bool route_stall_any_full(const struct route *route);
 
 /* May this role have a connection to that endpoint? */
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint);

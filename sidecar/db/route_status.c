@@ -26,21 +26,21 @@ static bool is_rejection(const struct worker_result *result)
 static void update_unusable(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     struct route_unusable *unusable = &route->unusable[endpoint];
-    bool writes = result->kind == WORKER_LEASE || result->kind == WORKER_WRITE;
-    bool disproves = result->kind == WORKER_LEASE || !unusable->of_write ||
-                     (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
+    bool writes = result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE;
+    bool clears = result->kind == WORKER_LEASE_WRITE || !unusable->on_write ||
+                  (result->kind == WORKER_WRITE && unusable->error != WORKER_ERROR_ENGINE);
 
     if (is_replication_error(result->error) || is_rejection(result)) {
         *unusable = (struct route_unusable){.error = result->error,
                                             .at_ns = route->now_ns,
-                                            .of_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
+                                            .on_write = result->error != WORKER_ERROR_OTHER_CLUSTER &&
                                                         (writes || is_replication_error(result->error))};
         if (!is_replication_error(result->error))
-            unusable->prefix = (size_t)snprintf(unusable->text, sizeof(unusable->text),
-                                                "%s: ", route->config->endpoints[endpoint].text);
-        snprintf(unusable->text + unusable->prefix, sizeof(unusable->text) - unusable->prefix, "%s",
-                 result->text);
-    } else if (!result->error && disproves) {
+            unusable->prefix_length = (size_t)snprintf(unusable->text, sizeof(unusable->text),
+                                                       "%s: ", route->config->endpoints[endpoint].text);
+        snprintf(unusable->text + unusable->prefix_length, sizeof(unusable->text) - unusable->prefix_length,
+                 "%s", result->text);
+    } else if (!result->error && clears) {
         unusable->error = 0;
     }
 }
@@ -91,7 +91,7 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
     answer->instance_up_ns = result->facts.up_ns;
 }
 
-void route_status(const struct route *route, struct client_status *ret_status)
+void route_get_status(const struct route *route, struct client_status *ret_status)
 {
     *ret_status = route->status;
     ret_status->endpoint_count = route->config->endpoint_count;
@@ -100,7 +100,7 @@ void route_status(const struct route *route, struct client_status *ret_status)
 
         memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ACCESS_ENDPOINT_MAX + 1);
         snprintf(ret_status->endpoints[i].unusable, sizeof(ret_status->endpoints[i].unusable), "%s",
-                 unusable ? unusable + route->unusable[i].prefix : "");
+                 unusable ? unusable + route->unusable[i].prefix_length : "");
     }
     for (size_t i = 0; i < CLIENT_CONNECTIONS; i++) {
         const struct route_connection *c = &route->connections[i];

@@ -17,7 +17,7 @@
 #define ROWS_DIGEST_MAX  1023
 
 /* A leader publishes this until its controller gives the first healthy answer. */
-#define ROWS_LEADER_STARTS "Its controller is starting."
+#define ROWS_STARTING_TEXT "Its controller is starting."
 
 /* How a member's reason begins if its controller cannot start (R11). */
 #define ROWS_CANNOT_START "Its controller cannot start: "

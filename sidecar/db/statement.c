@@ -71,7 +71,7 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
  * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
  * text fits every revision, also when init runs while we are connected. It costs the server a quarter more.
  */
-int statement_read(char *buffer, size_t size, const char *lease, bool current)
+int statement_read(char *buffer, size_t size, const char *lease, bool has_columns)
 {
     static const char current_sql[] =
         READ_COLUMNS MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
@@ -84,14 +84,14 @@ int statement_read(char *buffer, size_t size, const char *lease, bool current)
 
     if (!rows_name_ok(lease))
         return -EINVAL;
-    return current ? statement_format(buffer, size, current_sql, lease, lease)
-                   : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease);
+    return has_columns ? statement_format(buffer, size, current_sql, lease, lease)
+                       : statement_format(buffer, size, any_revision_sql, lease, lease, lease, lease);
 }
 
 /* The last safety check: a statement that breaks the protocol is never sent. */
-static bool successor_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
+static bool transition_ok(enum lease_write kind, const struct lease_version *from, const struct lease_row *to)
 {
-    bool same = memcmp(&from->nonce, &to->version.nonce, LEASE_NONCE_SIZE) == 0;
+    bool same_nonce = memcmp(&from->nonce, &to->version.nonce, LEASE_NONCE_SIZE) == 0;
     bool frees = rows_nonce_is_zero(&to->version.nonce);
 
     if (to->version.counter != from->counter + 1 || to->version.epoch < from->epoch || to->ttl_ms == 0 ||
@@ -100,10 +100,10 @@ static bool successor_ok(enum lease_write kind, const struct lease_version *from
     if (frees != (to->state == LEASE_ROW_FREE))
         return false;
     switch (kind) {
-    case LEASE_WRITE_ACQUIRE: return !frees && !same;
-    case LEASE_WRITE_RESUME: return !frees && !same && !rows_nonce_is_zero(&from->nonce);
-    case LEASE_WRITE_RENEW: return !frees && same && to->version.epoch == from->epoch;
-    case LEASE_WRITE_BUMP: return !frees && same && to->version.epoch > from->epoch;
+    case LEASE_WRITE_ACQUIRE: return !frees && !same_nonce;
+    case LEASE_WRITE_RESUME: return !frees && !same_nonce && !rows_nonce_is_zero(&from->nonce);
+    case LEASE_WRITE_RENEW: return !frees && same_nonce && to->version.epoch == from->epoch;
+    case LEASE_WRITE_BUMP: return !frees && same_nonce && to->version.epoch > from->epoch;
     case LEASE_WRITE_RELEASE:
         return frees && !rows_nonce_is_zero(&from->nonce) && to->version.epoch == from->epoch;
     }
@@ -116,7 +116,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
 {
     struct strbuf s;
 
-    if (!rows_name_ok(lease) || !successor_ok(kind, expected, wanted))
+    if (!rows_name_ok(lease) || !transition_ok(kind, expected, wanted))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",

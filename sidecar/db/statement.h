@@ -33,7 +33,7 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
 
 /* The lease row, for rows_lease_decode(). @current: the schema is known to have the columns of R15 and R16.
  */
-int statement_read(char *buffer, size_t size, const char *lease, bool current);
+int statement_read(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */

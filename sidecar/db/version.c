@@ -11,7 +11,7 @@
  * The first release of each series with the fix for MDEV-35446: before it, an aborted commit could report
  * success. The series in between ended without that fix. All later series have it.
  */
-static const char *const floors[] = {VERSION_OLDEST, "10.6.21", "10.11.11", "11.4.5", "11.7.2", "11.8.1"};
+static const char *const minimums[] = {VERSION_MINIMUM, "10.6.21", "10.11.11", "11.4.5", "11.7.2", "11.8.1"};
 
 struct number {
     unsigned series, patch;
@@ -29,20 +29,20 @@ static bool parse(const char *text, struct number *ret)
 
 enum version_result version_check(const char *text, const char **ret_wanted)
 {
-    struct number server, floor;
+    struct number server, minimum;
 
     if (strncmp(text, "5.5.5-10.", 9) == 0) /* old servers add this prefix for MySQL replicas */
         text += 6;
     if (!strcasestr(text, "mariadb") || !parse(text, &server))
         return VERSION_FOREIGN;
-    for (size_t i = 0; i < ARRAY_SIZE(floors); i++) {
-        if (!parse(floors[i], &floor) || floor.series < server.series)
+    for (size_t i = 0; i < ARRAY_SIZE(minimums); i++) {
+        if (!parse(minimums[i], &minimum) || minimum.series < server.series)
             continue;
-        if (floor.series == server.series && server.patch >= floor.patch)
+        if (minimum.series == server.series && server.patch >= minimum.patch)
             break;
         if (ret_wanted)
-            *ret_wanted = floors[i];
-        return VERSION_OLD;
+            *ret_wanted = minimums[i];
+        return VERSION_TOO_OLD;
     }
     return VERSION_OK;
 }

@@ -7,19 +7,19 @@
  */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION     7
-#define SCHEMA_VERSION_READ "SELECT MAX(version) FROM galera_lease.schema_version"
+#define SCHEMA_REVISION    7
+#define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
-#define VERSION_OLDEST "10.5.28" /* the first floor */
+#define VERSION_MINIMUM "10.5.28" /* the first floor */
 
 enum version_result {
     VERSION_OK = 0,
-    VERSION_OLD,     /* MariaDB, below the floor of its series */
+    VERSION_TOO_OLD, /* MariaDB, below the floor of its series */
     VERSION_FOREIGN, /* another product, or a text that cannot be read */
 };
 
 /*
- * Checks the result of `SELECT VERSION()`, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_OLD,
+ * Checks the result of `SELECT VERSION()`, like "10.11.14-MariaDB-0+deb12u2-log". With VERSION_TOO_OLD,
  * @ret_wanted is the next version that has no known bug. It may be NULL.
  */
 enum version_result version_check(const char *text, const char **ret_wanted);

@@ -40,7 +40,7 @@ struct worker {
 
     /* used only by the owner */
     bool busy, connected;
-    struct worker_facts known;
+    struct worker_facts facts;
 };
 
 static atomic_uint abandoned_count;
@@ -106,7 +106,7 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
 {
     enum answer_stage stage = kind == WORKER_READ ? ANSWER_STAGE_READ : ANSWER_STAGE_WRITE;
     char text[WORKER_TAG_SIZE + sizeof(worker->op_sql)];
-    bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE, waits = writes || causal, ok;
+    bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE_WRITE, waits = writes || causal, ok;
 
     result->answer = LEASE_RESULT_OK;
     if (kind == WORKER_CLOSE) {
@@ -121,21 +121,21 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
     snprintf(text, sizeof(text), "%s%s%s", waits ? worker->config.tag : "",
              causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "", sql);
     ok = (!waits || admission_wait(&worker->link, writes, result)) &&
-         (!writes || replication_prove(&worker->link, kind == WORKER_LEASE, result)) &&
+         (!writes || replication_prove(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
          link_run(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
-         (kind != WORKER_LEASE || replication_confirm(&worker->link, result));
+         (kind != WORKER_LEASE_WRITE || replication_confirm(&worker->link, result));
     if (writes)
         admission_on_write(&worker->link, ok);
     if (ok && writes && result->changed == 0)
         result->answer = LEASE_RESULT_MISMATCH;
-    if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_closes(result->error))) {
+    if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_must_close(result->error))) {
         link_close(&worker->link);
-        backoff_connection_lost(&worker->config);
+        backoff_on_disconnect(&worker->config);
     }
 }
 
 /* Waits for the next operation and copies it. False: the thread must stop. */
-static bool next_op(struct worker *worker, struct worker_result *result, bool *ret_causal, char *sql)
+static bool wait_for_op(struct worker *worker, struct worker_result *result, bool *ret_causal, char *sql)
 {
     bool more;
 
@@ -161,7 +161,7 @@ static void worker_main(void *userdata)
     bool causal;
 
     mysql_thread_init();
-    while (next_op(worker, &result, &causal, sql)) {
+    while (wait_for_op(worker, &result, &causal, sql)) {
         perform(worker, result.kind, causal, sql, &result);
         result.facts = current_facts(worker);
         result.connected = worker->link.mysql != NULL;
@@ -235,7 +235,7 @@ struct worker *worker_abandon(struct worker *worker)
     return NULL;
 }
 
-bool worker_all_ended(uint64_t limit_ns)
+bool worker_wait_abandoned(uint64_t limit_ns)
 {
     const struct timespec pause = {.tv_nsec = ENDED_POLL_NS};
 
@@ -288,7 +288,7 @@ int worker_take(struct worker *worker, struct worker_result *ret_result)
     if (taken) {
         worker->busy = false;
         worker->connected = ret_result->connected;
-        worker->known = ret_result->facts;
+        worker->facts = ret_result->facts;
     }
     return taken;
 }
@@ -325,7 +325,7 @@ bool worker_connected(const struct worker *worker)
 
 const struct worker_facts *worker_facts(const struct worker *worker)
 {
-    return &worker->known;
+    return &worker->facts;
 }
 
 const struct worker_config *worker_config(const struct worker *worker)

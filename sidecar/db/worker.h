@@ -78,7 +78,7 @@ struct worker_facts {
     bool synced;                       /* it has caught up with the cluster */
     uint32_t schema;                   /* WORKER_SCHEMA_NONE: none */
     uint32_t revision;                 /* of the schema; 0: none is recorded */
-    bool plain_tcp;                    /* our connector may use TCP without TLS (link_open.c) */
+    bool auth_restricted;              /* our connector may use TCP without TLS (link_open.c) */
     char version[64];                  /* sanitised */
     char status[32];                   /* wsrep_cluster_status, sanitised */
     char node_name[64];                /* wsrep_node_name, sanitised */
@@ -89,9 +89,9 @@ enum worker_kind {
     WORKER_CONNECT, /* only connect */
     WORKER_READ,
     WORKER_WRITE,
-    WORKER_LEASE, /* a write that counts only when it left its node (R3) */
-    WORKER_CALL,  /* classed like a write, but answers with rows */
-    WORKER_CLOSE, /* close the connection; the thread stays */
+    WORKER_LEASE_WRITE, /* a write that counts only when it left its node (R3) */
+    WORKER_CALL,        /* classed like a write, but answers with rows */
+    WORKER_CLOSE,       /* close the connection; the thread stays */
 };
 
 struct worker_result {
@@ -124,7 +124,7 @@ struct worker *worker_abandon(struct worker *worker);
  * Waits at most @limit_ns for all abandoned workers to end. False: some are still in a call. Then use
  * _exit(), because OpenSSL's exit handlers free memory that a closing connection uses.
  */
-bool worker_all_ended(uint64_t limit_ns);
+bool worker_wait_abandoned(uint64_t limit_ns);
 
 /* Readable when a result is ready. */
 int worker_fd(const struct worker *worker);
@@ -153,7 +153,7 @@ const struct worker_facts *worker_facts(const struct worker *worker);
 const struct worker_config *worker_config(const struct worker *worker);
 
 /* The result of an operation that the owner gave up on. */
-static inline struct worker_result worker_timeout(bool writes)
+static inline struct worker_result worker_timeout_result(bool writes)
 {
     return (struct worker_result){.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
                                   .error = CR_SERVER_LOST,

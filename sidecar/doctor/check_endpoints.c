@@ -25,18 +25,18 @@ static const char *connect_advice(const struct doctor_node *n)
 
 static void check_version(const struct doctor_node *n, struct findings *f)
 {
-    const char *wanted = VERSION_OLDEST;
+    const char *wanted = VERSION_MINIMUM;
     enum version_result result = version_check(n->server.version, &wanted);
 
     switch (result) {
     case VERSION_OK: break;
-    case VERSION_OLD:
+    case VERSION_TOO_OLD:
         findings_add(f, FINDING_WARN, "version", n->endpoint, FORMAT(64, "upgrade it to %s or later", wanted),
                      "MariaDB %s has known bugs that affect leases; they are fixed in %s", n->server.version,
                      wanted);
         break;
     case VERSION_FOREIGN:
-        findings_add(f, FINDING_WARN, "version", n->endpoint, "use MariaDB " VERSION_OLDEST " or later",
+        findings_add(f, FINDING_WARN, "version", n->endpoint, "use MariaDB " VERSION_MINIMUM " or later",
                      "\"%s\" is not a known MariaDB version: galera-lease is tested with MariaDB only",
                      n->server.version);
         break;

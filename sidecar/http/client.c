@@ -45,17 +45,17 @@ void http_client_response_deinit(struct http_client_response *response)
 }
 
 /* Sanitises remote text, because it goes to logs and terminals. */
-static void printable(char *text)
+static void sanitise(char *text)
 {
     for (; *text; text++)
         if (*text < ' ' || *text > '~' || *text == '"')
             *text = '?';
 }
 
-static size_t on_body(char *data, size_t one, size_t count, void *userdata)
+static size_t on_body(char *data, size_t item_size, size_t count, void *userdata)
 {
     struct http_client_response *response = userdata;
-    size_t size = one * count, room = HTTP_CLIENT_BODY_MAX - response->length;
+    size_t size = item_size * count, room = HTTP_CLIENT_BODY_MAX - response->length;
     size_t take = size < room ? size : room;
     char *bigger = realloc(response->body, response->length + take + 1);
 
@@ -77,8 +77,8 @@ static int on_socket(void *userdata, curl_socket_t fd, curlsocktype purpose)
 }
 
 /* Sets the options for the request, its target and TLS verification. */
-static CURLcode prepare(struct transfer *t, const struct http_client_request *q,
-                        struct http_client_response *response)
+static CURLcode set_options(struct transfer *t, const struct http_client_request *q,
+                            struct http_client_response *response)
 {
     CURLcode r = CURLE_OK;
     char agent[128];
@@ -163,7 +163,7 @@ static int run_until_done(struct transfer *t, const struct http_client_request *
 
 static int transfer(struct transfer *t, const struct http_client_request *q, struct http_client_response *ret)
 {
-    CURLcode code = prepare(t, q, ret);
+    CURLcode code = set_options(t, q, ret);
     long status = 0;
 
     if (code != CURLE_OK)
@@ -182,7 +182,7 @@ static int transfer(struct transfer *t, const struct http_client_request *q, str
     }
     if (r != HTTP_CLIENT_OK) {
         snprintf(ret->error, sizeof ret->error, "%s", t->error[0] ? t->error : curl_easy_strerror(code));
-        printable(ret->error);
+        sanitise(ret->error);
     }
     return r;
 }

@@ -34,7 +34,7 @@ void counters_write_timed_out(struct counters *c)
     c->renewing = false;
 }
 
-void counters_note(struct counters *c, enum lease_note note, enum lease_role role, bool alarm)
+void counters_on_note(struct counters *c, enum lease_note note, enum lease_role role, bool alarm)
 {
     c->alarms[note] += alarm;
     c->write_stalls += note == LEASE_NOTE_STALLED;
@@ -63,7 +63,7 @@ void counters_hook_add(struct counters *c, enum counters_hook hook, bool failed,
     histogram_add(&c->hooks[hook].duration, took_ns);
 }
 
-void counters_fencing(struct counters *c, bool fencing, uint64_t now_ns)
+void counters_set_fencing(struct counters *c, bool fencing, uint64_t now_ns)
 {
     if (!fencing)
         counters_hook_ended(c, COUNTERS_FENCE, false, now_ns);
@@ -71,7 +71,7 @@ void counters_fencing(struct counters *c, bool fencing, uint64_t now_ns)
         counters_hook_started(c, COUNTERS_FENCE, now_ns);
 }
 
-uint64_t counters_fences(const struct counters *c)
+uint64_t counters_fence_count(const struct counters *c)
 {
     uint64_t count = c->hooks[COUNTERS_FENCE].started_ns != 0;
 

@@ -52,7 +52,7 @@ void counters_write_sent(struct counters *counters, enum lease_write kind, uint6
 void counters_write_answered(struct counters *counters, enum lease_result answer, uint64_t now_ns);
 void counters_write_timed_out(struct counters *counters); /* a timeout; ignored if no renewal is running */
 
-void counters_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
+void counters_on_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
 
 /* An end is ignored unless a start was counted. */
 void counters_hook_started(struct counters *counters, enum counters_hook hook, uint64_t now_ns);
@@ -60,8 +60,8 @@ void counters_hook_ended(struct counters *counters, enum counters_hook hook, boo
 void counters_hook_add(struct counters *counters, enum counters_hook hook, bool failed, uint64_t took_ns);
 
 /* Reports whether the guardian is fencing. A change of @fencing counts as the start or end of a fence. */
-void counters_fencing(struct counters *counters, bool fencing, uint64_t now_ns);
-uint64_t counters_fences(const struct counters *counters);
+void counters_set_fencing(struct counters *counters, bool fencing, uint64_t now_ns);
+uint64_t counters_fence_count(const struct counters *counters);
 
 const char *counters_outcome_name(enum counters_outcome outcome);
 const char *counters_hook_name(enum counters_hook hook);

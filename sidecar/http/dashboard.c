@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUERY_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
-#define FRESH_NS (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
-#define WAIT_NS  LEASE_NS_PER_S       /* for the history */
+#define QUERY_INTERVAL_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
+#define FRESH_NS          (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
+#define WAIT_MAX_NS       LEASE_NS_PER_S       /* for the history */
 
 /* ---------------------------------------------------------------- in the sidecar's loop */
 
@@ -78,11 +78,11 @@ static void unpack(const struct dashboard_packed *p, struct dashboard_table *t)
     }
 }
 
-bool dashboard_wants_history(struct dashboard_reader *d)
+bool dashboard_claim_history_read(struct dashboard_reader *d)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (d->queried_ns != 0 && now - d->queried_ns < QUERY_NS)
+    if (d->queried_ns != 0 && now - d->queried_ns < QUERY_INTERVAL_NS)
         return false;
     d->queried_ns = now;
     return true;
@@ -94,7 +94,7 @@ static bool awaits_history(const struct dashboard_reader *d, const struct view *
     uint64_t read_ns = d->data.history.at_fast_ns;
 
     return (read_ns == 0 || now->clocks.fast_ns > read_ns + FRESH_NS) &&
-           clocks_boot_ns() - d->queried_ns < WAIT_NS && !view_is_stale(v, now) &&
+           clocks_boot_ns() - d->queried_ns < WAIT_MAX_NS && !view_is_stale(v, now) &&
            !view_database_is_silent(v, now);
 }
 

@@ -57,7 +57,7 @@ void dashboard_post_event(struct double_buffer *buffer, struct dashboard_events 
                           const struct client_event *event);
 
 /* For the HTTP process, on each request. True: the sidecar should read the history now. */
-bool dashboard_wants_history(struct dashboard_reader *reader);
+bool dashboard_claim_history_read(struct dashboard_reader *reader);
 
 /* For the HTTP process. False: no reply yet, because the history is being read. That lasts a second at most.
  */

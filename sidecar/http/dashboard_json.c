@@ -55,17 +55,17 @@ static void fill_self(const struct context *s, struct rows_member *m)
 
     snprintf(m->member.name, sizeof m->member.name, "%s", s->v->site.member);
     snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->v->role));
-    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_LEADER_STARTS : d->why_not);
+    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
     snprintf(m->sidecar, sizeof m->sidecar, "%s", s->v->site.version);
     m->member.epoch_seen = s->v->epoch_seen;
     m->seen_ms = 0;
 }
 
-static void read_members(struct context *s)
+static void decode_members(struct context *s)
 {
     const struct table *t = &s->d->members.table;
     uint64_t newest_ms = UINT64_MAX;
-    bool self = false, stale = false;
+    bool has_self = false, stale = false;
 
     s->list = calloc(t->rows + 1, sizeof *s->list);
     if (!s->list)
@@ -79,14 +79,14 @@ static void read_members(struct context *s)
         if (strcmp(m->member.name, s->v->site.member) == 0) {
             stale = m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
             fill_self(s, m);
-            self = true;
+            has_self = true;
         }
         s->count++;
     }
     /* This member is alive. If its own row is old, the table is. */
     if (stale && newest_ms > s->member_context.freshness.stale_ms)
         s->member_context.freshness.stale_ms = newest_ms;
-    if (!self) /* the table was never read, or this member has only begun */
+    if (!has_self) /* the table was never read, or this member has only begun */
         fill_self(s, &s->list[s->count++]);
 }
 
@@ -217,7 +217,7 @@ static int newest_first(const void *a, const void *b)
 static bool is_stored(const struct context *s, const char *at, const char *what)
 {
     const struct table *t = &s->d->history.table;
-    bool older = false;
+    bool has_older = false;
 
     for (size_t i = 0; i < s->history_rows; i++) {
         if (!is_kind(t, i, "event"))
@@ -227,9 +227,9 @@ static bool is_stored(const struct context *s, const char *at, const char *what)
         if (order == 0 && strcmp(table_text(t, i, WHAT), what) == 0 &&
             strcmp(table_text(t, i, MEMBER), s->v->site.member) == 0)
             return true;
-        older = older || order < 0;
+        has_older = has_older || order < 0;
     }
-    return s->history_rows >= CLIENT_HISTORY_MAX && !older;
+    return s->history_rows >= CLIENT_HISTORY_MAX && !has_older;
 }
 
 /* The events in the database, plus those that this member could not write yet. */
@@ -355,7 +355,7 @@ json_t *dashboard_json(const struct dashboard *d, const struct view *v, const st
     s.history_rows = d->history.table.columns == COLUMNS ? d->history.table.rows : 0;
     s.member_context = (struct member_context){
         .row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
-    read_members(&s);
+    decode_members(&s);
     json_t *root = dashboard_object(&s);
 
     free(s.list);

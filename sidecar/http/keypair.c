@@ -25,7 +25,7 @@ static void read_and_post(struct keypair_reader *k)
     if (r == -ENOENT && k->has_posted) /* a renewal may be under way */
         return;
     if (r < 0 && r != k->error)
-        k->config.failed(k->config.userdata, r);
+        k->config.on_error(k->config.userdata, r);
     k->error = r;
     if (r < 0 || (k->has_posted && strcmp(k->read.cert, k->posted.cert) == 0 &&
                   strcmp(k->read.key, k->posted.key) == 0))

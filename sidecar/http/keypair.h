@@ -16,7 +16,7 @@ struct keypair {
 struct keypair_config {
     const char *cert, *key;
     struct double_buffer *double_buffer;
-    void (*failed)(void *userdata, int error); /* runs in the thread, once for each new error */
+    void (*on_error)(void *userdata, int error); /* runs in the thread, once for each new error */
     void *userdata;
 };
 

@@ -204,7 +204,7 @@ static void guardian_and_loop(struct metrics *m, const struct view *v, const str
     number(m, "guardian_up", "gauge", v->guardian_up, "1: the guardian runs.");
     number(m, "guardian_restarts_total", "counter", c->guardian_starts > 0 ? c->guardian_starts - 1 : 0,
            "Times that the guardian had to be started again.");
-    number(m, "guardian_fences_total", "counter", counters_fences(c),
+    number(m, "guardian_fences_total", "counter", counters_fence_count(c),
            "Times that the guardian stopped the controller.");
     duration(m, "clock_seconds", now->clocks.fast_ns,
              "The clock that times leases. It must run at the same rate as other clocks.");

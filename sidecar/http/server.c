@@ -242,14 +242,14 @@ static struct MHD_Daemon *start_daemon(struct http_server *s, const char *cert, 
                                    {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)key},
                                    {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)CIPHERS},
                                    {MHD_OPTION_END, 0, NULL}};
-    struct MHD_OptionItem clear[] = {{MHD_OPTION_END, 0, NULL}};
+    struct MHD_OptionItem no_tls[] = {{MHD_OPTION_END, 0, NULL}};
 
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME | ONE_THREAD |
                                 (cert ? MHD_USE_TLS : 0),
                             0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)SLOTS,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_MEMORY, MHD_OPTION_NOTIFY_COMPLETED,
                             on_completed, s, MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_ARRAY,
-                            cert ? tls : clear, MHD_OPTION_END);
+                            cert ? tls : no_tls, MHD_OPTION_END);
 }
 
 static void resume_waiting(struct http_server *s)

@@ -7,7 +7,7 @@ static json_t *number(uint64_t value)
     return json_integer((json_int_t)value);
 }
 
-static json_t *milliseconds(uint64_t ns)
+static json_t *ms_json(uint64_t ns)
 {
     return number(ns / LEASE_NS_PER_MS);
 }
@@ -89,7 +89,7 @@ static void add_optional_fields(const struct view *v, json_t *o)
         json_object_set_new(o, "adoption",
                             json_pack("{s:b, s:s?, s:o}", "done", d->adoption.state == LEASE_ADOPTION_DONE,
                                       "refusal", d->adoption.refusal[0] ? d->adoption.refusal : NULL,
-                                      "watch_left_ms", milliseconds(d->adoption.watch_left_ns)));
+                                      "watch_left_ms", ms_json(d->adoption.watch_left_ns)));
     if (w->configured)
         json_object_set_new(o, "watchdog",
                             json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",
@@ -110,8 +110,8 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "reason", json_string(lease_reason_name(v->reason)));
     json_object_set_new(o, "why_not_leader", json_string(d->why_not));
     json_object_set_new(o, "epoch", number(v->epoch));
-    json_object_set_new(o, "time_left_ms", milliseconds(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
-    json_object_set_new(o, "hold_left_ms", milliseconds(v->hold_left_ns));
+    json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
+    json_object_set_new(o, "hold_left_ms", ms_json(v->hold_left_ns));
     json_object_set_new(o, "holder", json_string(held ? v->row.holder : ""));
     json_object_set_new(o, "guardian", json_boolean(v->guardian_up));
     json_object_set_new(o, "regression", json_boolean(v->regression));
@@ -147,7 +147,7 @@ json_t *view_json_at(const struct view *v, const struct view_now *now)
     json_object_set_new(o, "source", json_string("sidecar"));
     json_object_set_new(o, "age_s", json_integer(now->wall_s - v->details.written_s));
     json_object_set_new(o, "answers", json_boolean(!view_is_stale(v, now)));
-    json_object_set_new(o, "time_left_ms", milliseconds(sub_u64(v->deadline_fast_ns, now->clocks.fast_ns)));
+    json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, now->clocks.fast_ns)));
     json_object_set_new(o, "write_stall", view_json_write_stall(&stall, &v->row));
     return o;
 }

@@ -9,7 +9,7 @@
 #define POLLER_TEXT_MAX 1023
 
 struct poller_result {
-    bool good;
+    bool ok;
     uint64_t tag;                   /* set by the check: what it checked */
     char text[POLLER_TEXT_MAX + 1]; /* the reason for a failure, or the result */
     uint64_t took_ns;               /* filled in by the poller */

@@ -123,9 +123,9 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
     if (r == 0 && change && !login_ok(sink, account))
         r = schema_password_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role))
-        r = sink_format(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
+        r = sink_runf(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
     if (r == 0)
-        r = sink_format(sink, step, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
+        r = sink_runf(sink, step, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
     return r;
 }
 
@@ -143,7 +143,7 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
                 return SCHEMA_FOREIGN;
         } else if (!plan->change_logins &&
                    login_compare(sink->db, a->user, a->host, a->password) == LOGIN_OTHER) {
-            return SCHEMA_LOGIN;
+            return SCHEMA_OTHER_LOGIN;
         }
     }
     return 0;
@@ -167,7 +167,7 @@ int schema_accounts_check_role(struct sink *sink, const char *role)
     if (!count_is_positive(blocking_select(sink->db, sql, role, role)))
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
-    return SCHEMA_ROLES;
+    return SCHEMA_ROLE_DENIED;
 }
 
 int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan)
@@ -181,7 +181,7 @@ int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *pla
     return r;
 }
 
-int schema_accounts_run(struct sink *sink, const struct schema_plan *plan)
+int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
 {
     int r = 0;
 

@@ -15,7 +15,7 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     _cleanup_(table_freep) struct table *t = NULL;
 
     *ret_version = WORKER_SCHEMA_NONE;
-    int r = blocking_query(sink->db, false, SCHEMA_VERSION_READ, &t, sink->error);
+    int r = blocking_query(sink->db, false, SCHEMA_VERSION_SQL, &t, sink->error);
     if (r == BLOCKING_OK)
         table_u64(t, 0, 0, ret_version);
     else if (r == BLOCKING_FAILED && (answer_no_table(sink->error->error) || sink_denied(sink)))
@@ -38,7 +38,7 @@ static void read_progress(struct sink *sink, char ret[static 128])
 }
 
 /* Polls three times to detect an older init. If one is running, waits until it ends. */
-static void wait_for_older_init(struct sink *sink)
+static void wait_for_legacy_init(struct sink *sink)
 {
     char before[128], now[128];
     unsigned unchanged = 0, wanted = 3;
@@ -68,7 +68,7 @@ static int accept_cluster(struct sink *sink)
     if (cluster_is_accepted(sink->db))
         return 0;
     cluster_read_accepted(sink->db, accepted);
-    int r = sink_file(sink, SCHEMA_FILE_CLUSTER, true);
+    int r = sink_run_file(sink, SCHEMA_FILE_CLUSTER, true);
 
     /* An administrator who only manages accounts cannot create the table or row. They are optional. */
     bool optional = !accepted[0] && (sink_denied(sink) || sink->error->error == ER_NO_SUCH_TABLE);
@@ -79,13 +79,13 @@ static int accept_cluster(struct sink *sink)
 /* Optional: this part needs a privilege that not every administrator may grant. */
 static int install_log_less(struct schema_work *w)
 {
-    if (!w->needs_log_file)
+    if (!w->needs_log_less)
         return 0;
     int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
 
     if (r == 0)
         r = schema_work_record(w);
-    bool refused = answer_class(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED;
+    bool refused = answer_classify(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED;
 
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
@@ -122,7 +122,7 @@ static int install(struct schema_work *w)
     if (w->version != SCHEMA_VERSION) {
         r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
         if (r == 0)
-            wait_for_older_init(w->sink);
+            wait_for_legacy_init(w->sink);
         if (r == 0)
             r = read_version(w->sink, &w->version);
         if (r == 0)
@@ -138,9 +138,9 @@ static int install(struct schema_work *w)
     if (r == 0)
         r = create_pulse(w);
     if (r == 0)
-        r = sink_lease_row(w->sink, w->plan);
+        r = sink_insert_lease(w->sink, w->plan);
     if (r == 0)
-        r = schema_accounts_run(w->sink, w->plan);
+        r = schema_accounts_set_up(w->sink, w->plan);
     if (r == 0 && !w->skip_schema)
         r = schema_work_grant_triggers(w);
     return r == 0 ? install_log_less(w) : r; /* last: a refusal replaces the connection */
@@ -149,11 +149,11 @@ static int install(struct schema_work *w)
 static bool is_up_to_date(const struct schema_work *w)
 {
     bool unguarded = w->survey.unguarded && w->survey.unguarded->rows > 0;
-    bool schema = w->version == SCHEMA_VERSION &&
-                  (w->skip_schema || (!w->missing && !w->differing && !w->behind && !unguarded &&
-                                      schema_pulse_ready(w->sink, w->plan)));
+    bool schema_ok = w->version == SCHEMA_VERSION &&
+                     (w->skip_schema || (!w->missing && !w->differing && !w->behind && !unguarded &&
+                                         schema_pulse_ready(w->sink, w->plan)));
 
-    return schema && !w->needs_log_file && cluster_is_accepted(w->sink->db) &&
+    return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
            lease_ready(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
 }
 
@@ -162,7 +162,7 @@ static int try_lock(struct sink *sink, struct schema_lock *lock)
 {
     int r = schema_lock_try(lock, sink->error);
     if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_no_table(sink->error->error))) {
-        r = sink_file(sink, SCHEMA_FILE_LOCK, true);
+        r = sink_run_file(sink, SCHEMA_FILE_LOCK, true);
         if (r != 0)
             return r;
         r = schema_lock_try(lock, sink->error);
@@ -182,7 +182,7 @@ static int check_cluster(struct schema_work *w)
     if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->db, accepted))
         return 0;
     snprintf(w->sink->step, SCHEMA_STEP_SIZE, "%s", accepted);
-    return SCHEMA_CLUSTER;
+    return SCHEMA_WRONG_CLUSTER;
 }
 
 /* The nodes of a cluster without a uuid may have different data, and no option overrides this. */
@@ -191,7 +191,7 @@ static int check_uuid(const struct schema_work *w)
     struct blocking *db = w->sink->db;
     bool refused = !w->plan->standalone && cluster_lacks_uuid(blocking_facts(db)) && !cluster_is_accepted(db);
 
-    return refused ? SCHEMA_CLUSTER : 0;
+    return refused ? SCHEMA_WRONG_CLUSTER : 0;
 }
 
 /* Checks all reasons to refuse before anything is changed. */
@@ -200,7 +200,7 @@ static int check_preconditions(struct schema_work *w)
     int r = read_version(w->sink, &w->version);
 
     if (r == 0 && w->version > SCHEMA_VERSION)
-        r = SCHEMA_UNKNOWN;
+        r = SCHEMA_TOO_NEW;
     if (r == 0)
         r = check_cluster(w);
     if (r == 0)
@@ -257,7 +257,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
 
     /* Needed even if the schema exists: accounts must be created on every node. */
     if (r == 0)
-        r = sink_statement(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
+        r = sink_run(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)
         r = apply_missing(&work, &lock);
     if (r == 0)

@@ -56,7 +56,7 @@ static bool next_privilege(const char **at, const char *end, struct privilege *r
     return true;
 }
 
-static bool column_in(const char *column, size_t length, const struct privilege *r)
+static bool has_column(const char *column, size_t length, const struct privilege *r)
 {
     const char *at = r->columns, *end = r->columns + r->columns_length;
 
@@ -77,7 +77,7 @@ static bool covers(const struct privilege *given, const struct privilege *wanted
         return !given->columns;
     for (const char *at = wanted->columns; at < wanted->columns + wanted->columns_length;
          at += strcspn(at, ",)") + 2)
-        if (!column_in(at, strcspn(at, ",)"), given))
+        if (!has_column(at, strcspn(at, ",)"), given))
             return false;
     return true;
 }

@@ -39,17 +39,17 @@ static inline bool sink_lost_race(const struct sink *sink)
     return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
 }
 
-int sink_statement(struct sink *sink, const char *step, const char *sql);
-int sink_format(struct sink *sink, const char *step, const char *format, ...)
+int sink_run(struct sink *sink, const char *step, const char *sql);
+int sink_runf(struct sink *sink, const char *step, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-int sink_file(struct sink *sink, enum schema_file file, bool with_rows);
-int sink_lease_row(struct sink *sink, const struct schema_plan *plan);
+int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
+int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
 void sink_warn(const struct sink *sink, const char *text);
 void sink_pause(void); /* between two polls or attempts */
 
 /* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
 int schema_proof_replication(struct sink *sink, const struct schema_plan *plan);
-/* Returns 0, SCHEMA_GUARD or an error. After a failure the connection may be read-only. */
+/* Returns 0, SCHEMA_GUARD_BROKEN or an error. After a failure the connection may be read-only. */
 int schema_proof_guard(struct sink *sink);
 
 /* pulse.c */
@@ -67,8 +67,8 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);
-int schema_accounts_check_role(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLES */
+int schema_accounts_check_role(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLE_DENIED */
 int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
-int schema_accounts_run(struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan);

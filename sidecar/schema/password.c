@@ -52,22 +52,21 @@ int schema_password_print_begin(struct sink *sink, const struct schema_account *
         strbuf_add(&s, "SET @galera_lease_password = ");
         statement_quote(&s, account->password, ACCESS_PASSWORD_MAX);
     }
-    int r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, "", sql);
+    int r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, "", sql);
 
     explicit_bzero(sql, sizeof sql);
     if (r != 0)
         return r;
-    return sink_statement(
-        sink, "",
-        "-- Only the hash is replicated, unless a password plugin demands the password itself.\n"
-        "SET @galera_lease_hash = " PRINTED_HASH ";\n"
-        "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED ",\n"
-        "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
+    return sink_run(sink, "",
+                    "-- Only the hash is replicated, unless a password plugin demands the password itself.\n"
+                    "SET @galera_lease_hash = " PRINTED_HASH ";\n"
+                    "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED ",\n"
+                    "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
 }
 
 static int print_others(struct sink *sink, const struct schema_account *account)
 {
-    return sink_format(
+    return sink_runf(
         sink, "",
         "-- the sidecars' accounts for other hosts\n"
         "SET @galera_lease_others = (SELECT GROUP_CONCAT(QUOTE(g.User), '@', QUOTE(g.Host),\n"
@@ -113,9 +112,9 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     int r = 0;
 
     if (sink->file && account->password)
-        return sink_format(
-            sink, "", "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "')",
-            verb, account->user, account->host);
+        return sink_runf(sink, "",
+                         "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "')",
+                         verb, account->user, account->host);
     snprintf(step, sizeof step, "account %s", account->user);
     if (sink->step)
         strcpy(sink->step, step);
@@ -127,7 +126,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     else
         strbuf_add(&s, " IDENTIFIED VIA unix_socket");
     if (r == 0)
-        r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(sink, step, sql);
+        r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, step, sql);
     explicit_bzero(sql, sizeof sql);
     return r;
 }
@@ -140,7 +139,7 @@ static struct table *read_accounts(const struct sink *sink, const struct schema_
     return blocking_select(sink->db, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
 }
 
-enum other { OTHER_CURRENT, OTHER_OUTDATED, OTHER_NOT_OURS };
+enum other { OTHER_CURRENT, OTHER_OUTDATED, OTHER_UNMANAGED };
 
 /* An account with only unix_socket has no password. Another lease may rely on it. */
 static enum other classify(const struct table *accounts, size_t row, const char *password)
@@ -150,10 +149,10 @@ static enum other classify(const struct table *accounts, size_t row, const char 
     if (login_check(table_text(accounts, row, 2), password) == LOGIN_SAME ||
         strcmp(plugin, "unix_socket") == 0)
         return OTHER_CURRENT;
-    return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_NOT_OURS;
+    return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_UNMANAGED;
 }
 
-static bool changes_others(const struct schema_plan *plan)
+static bool must_change_others(const struct schema_plan *plan)
 {
     return plan->change_logins && plan->sidecar.user && plan->sidecar.password;
 }
@@ -161,7 +160,7 @@ static bool changes_others(const struct schema_plan *plan)
 bool schema_password_others_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t =
-        changes_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
+        must_change_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
 
     for (size_t i = 0; t && i < t->rows; i++)
         if (classify(t, i, plan->sidecar.password) == OTHER_OUTDATED)
@@ -171,7 +170,7 @@ bool schema_password_others_ready(const struct sink *sink, const struct schema_p
 
 int schema_password_others_change(struct sink *sink, const struct schema_plan *plan)
 {
-    if (!changes_others(plan))
+    if (!must_change_others(plan))
         return 0;
     if (sink->file)
         return print_others(sink, &plan->sidecar);
@@ -204,7 +203,7 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
     for (size_t i = 0; t && i < t->rows; i++) {
         enum other verdict = classify(t, i, plan->sidecar.password);
 
-        if (verdict == OTHER_CURRENT || (verdict == OTHER_NOT_OURS && !plan->change_logins))
+        if (verdict == OTHER_CURRENT || (verdict == OTHER_UNMANAGED && !plan->change_logins))
             continue;
         utf8_copy(host, sizeof host, table_text(t, i, 0));
         utf8_copy(plugin, sizeof plugin, table_text(t, i, 1));

@@ -34,12 +34,12 @@ static int print_file(FILE *file, enum schema_file index)
 static int print_lease_and_accounts(struct sink *sink, const struct schema_plan *plan)
 {
     fputs("-- the lease and the accounts\n", sink->file);
-    int r = sink_lease_row(sink, plan);
+    int r = sink_insert_lease(sink, plan);
 
     if (r == 0)
         r = schema_pulse_create(sink, plan);
     if (r == 0)
-        r = schema_accounts_run(sink, plan);
+        r = schema_accounts_set_up(sink, plan);
     fputs("\n", sink->file);
     return r;
 }

@@ -12,12 +12,12 @@
 #include "util/cleanup.h"
 
 /* Never the id of the lock row. Concurrent inits usually get different ids. */
-#define ID "2 + CONNECTION_ID() MOD 250"
+#define PROOF_ID "2 + CONNECTION_ID() MOD 250"
 #define PROOF                                                                                                \
-    REPLICATION_PROOF("INSERT INTO galera_lease.schema_lock (id) VALUES (" ID ")",                           \
-                      "DELETE FROM galera_lease.schema_lock WHERE id = " ID, "")
+    REPLICATION_PROOF("INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID ")",                     \
+                      "DELETE FROM galera_lease.schema_lock WHERE id = " PROOF_ID, "")
 
-#define OPTIONS                                                                                              \
+#define OPTIONS_SQL                                                                                          \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
     "AND table_name = 'schema_lock')"
 
@@ -38,7 +38,7 @@ static int run_proof(struct sink *sink, struct table **ret_table)
             return sink_result(r);
         if (answer_no_table(sink->error->error) && !created) {
             created = true;
-            r = sink_file(sink, SCHEMA_FILE_LOCK, false);
+            r = sink_run_file(sink, SCHEMA_FILE_LOCK, false);
             if (r != 0)
                 return r;
         } else if (!sink_lost_race(sink)) {
@@ -53,7 +53,7 @@ static int run_proof(struct sink *sink, struct table **ret_table)
 static int explain_not_replicated(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = blocking_query(sink->db, false, OPTIONS, &t, sink->error);
+    int r = blocking_query(sink->db, false, OPTIONS_SQL, &t, sink->error);
 
     if (r != BLOCKING_OK)
         return sink_result(r);
@@ -61,14 +61,14 @@ static int explain_not_replicated(struct sink *sink)
 
     snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", blocking_endpoint(sink->db));
     if (!table_equals(t, 0, 0, "1"))
-        strcpy(sink->error->text, REPLICATION_OFF);
+        strcpy(sink->error->text, REPLICATION_OFF_TEXT);
     else if (strcasecmp(engine, "InnoDB") != 0)
         snprintf(sink->error->text, sizeof sink->error->text,
                  "the table galera_lease.schema_lock has the engine %.32s, which Galera does not replicate: "
                  "ALTER TABLE galera_lease.schema_lock ENGINE = InnoDB",
                  engine);
     else
-        strcpy(sink->error->text, REPLICATION_FILTERED);
+        strcpy(sink->error->text, REPLICATION_FILTER_TEXT);
     return SCHEMA_NOT_REPLICATED;
 }
 
@@ -105,11 +105,11 @@ int schema_proof_guard(struct sink *sink)
         return 0;
     }
     if (r == BLOCKING_FAILED && !answer_disconnected(sink->error->error) && !sink->error->non_primary)
-        return SCHEMA_GUARD;
+        return SCHEMA_GUARD_BROKEN;
     if (r != BLOCKING_OK)
         return sink_result(r);
     if (table_equals(t, 0, 0, "1"))
         return 0;
     strcpy(sink->error->text, "it accepts an epoch that no lease has, so a stale controller can commit");
-    return SCHEMA_GUARD;
+    return SCHEMA_GUARD_BROKEN;
 }

@@ -38,9 +38,9 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
     if (schema_pulse_ready(sink, plan))
         return 0;
     for (size_t i = 0; r == 0 && i < ARRAY_SIZE(steps); i++)
-        r = sink_format(sink, "the pulse table",
-                        "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')",
-                        steps[i].before, plan->lease, steps[i].after);
+        r = sink_runf(sink, "the pulse table",
+                      "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')", steps[i].before,
+                      plan->lease, steps[i].after);
     /* An administrator who may only add a lease gets one that works without pulses. check reports that. */
     return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
 }

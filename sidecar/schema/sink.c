@@ -20,7 +20,7 @@ void sink_warn(const struct sink *sink, const char *text)
         sink->warn(text);
 }
 
-int sink_statement(struct sink *sink, const char *step, const char *sql)
+int sink_run(struct sink *sink, const char *step, const char *sql)
 {
     if (sink->file) {
         fprintf(sink->file, "%s;\n", sql);
@@ -40,7 +40,7 @@ int sink_statement(struct sink *sink, const char *step, const char *sql)
     }
 }
 
-int sink_format(struct sink *sink, const char *step, const char *format, ...)
+int sink_runf(struct sink *sink, const char *step, const char *format, ...)
 {
     char sql[WORKER_SQL_MAX];
     va_list args;
@@ -49,29 +49,29 @@ int sink_format(struct sink *sink, const char *step, const char *format, ...)
     int r = statement_vformat(sql, sizeof sql, format, args);
 
     va_end(args);
-    return r < 0 ? r : sink_statement(sink, step, sql);
+    return r < 0 ? r : sink_run(sink, step, sql);
 }
 
-int sink_file(struct sink *sink, enum schema_file file, bool with_rows)
+int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
 {
     int r = 0;
 
     for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
         if (part->file == file && (with_rows || part->kind != SCHEMA_PART_ROWS))
-            r = sink_statement(sink, part->step, part->sql);
+            r = sink_run(sink, part->step, part->sql);
     return r;
 }
 
 /* Not INSERT IGNORE: that would hide real errors. An existing row, held or not, is left alone. */
-int sink_lease_row(struct sink *sink, const struct schema_plan *plan)
+int sink_insert_lease(struct sink *sink, const struct schema_plan *plan)
 {
     char step[SCHEMA_STEP_SIZE];
 
     if (!plan->lease)
         return 0;
     snprintf(step, sizeof step, "lease row %s", plan->lease);
-    return sink_format(sink, step,
-                       "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
-                       " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
-                       plan->lease, plan->ttl_ms, plan->lease);
+    return sink_runf(sink, step,
+                     "INSERT INTO galera_lease.lease (name, ttl_ms) SELECT '%s', %" PRIu32
+                     " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM galera_lease.lease WHERE name = '%s')",
+                     plan->lease, plan->ttl_ms, plan->lease);
 }

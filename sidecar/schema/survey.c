@@ -12,7 +12,7 @@
  * Digests of the stored definitions, to detect manual edits. The server rewrites the text of a view, so we
  * cannot compute its digest in advance.
  */
-#define SHOWN                                                                                                \
+#define DIGESTS_SQL                                                                                          \
     "SELECT CONCAT('VIEW ', table_name) AS object, MD5(CONCAT_WS(' ', definer, security_type, "              \
     "view_definition)) AS shown FROM information_schema.views WHERE table_schema = 'galera_lease' UNION "    \
     "ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(CONCAT_WS(' ', definer, sql_mode, action_timing, "     \
@@ -23,7 +23,7 @@
 
 #define NO_PULSE " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
 
-#define ACCOUNTS                                                                                             \
+#define OTHER_OBJECTS_SQL                                                                                    \
     " UNION ALL SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', "         \
     "Host))), '' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%' UNION ALL SELECT "              \
     "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
@@ -31,20 +31,20 @@
     " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
     "information_schema.statistics WHERE table_schema = 'galera_lease'"
 
-#define COLUMNS                                                                                              \
+#define COLUMNS_SQL                                                                                          \
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
     "'galera_lease'" NO_PULSE
 
 /* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
-#define WRITERS "SELECT 1 FROM galera_lease.writer LIMIT 1" /* no writer: no protected table */
-#define UNGUARDED                                                                                            \
+#define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* no writer: no protected table */
+#define UNGUARDED_SQL                                                                                        \
     "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
     "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \
     "'galera_lease_owner@localhost' AND event_object_schema <> 'galera_lease') t WHERE NOT EXISTS (SELECT "  \
     "1 FROM mysql.tables_priv p WHERE p.User = 'galera_lease_owner' AND p.Host = 'localhost' AND p.Db = "    \
     "t.s AND p.Table_name = t.t AND FIND_IN_SET('Trigger', p.Table_priv)) LIMIT 1000"
 
-static const char *const accounts[SCHEMA_ACCOUNTS] = {"galera_lease_owner@localhost", "galera_lease_reader",
+static const char *const grantees[SCHEMA_GRANTEES] = {"galera_lease_owner@localhost", "galera_lease_reader",
                                                       "galera_lease_operator", "galera_lease_sidecar",
                                                       "galera_lease_controller"};
 
@@ -52,8 +52,8 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
 {
     char sql[96];
 
-    for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++) {
-        snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", accounts[i]);
+    for (size_t i = 0; i < SCHEMA_GRANTEES; i++) {
+        snprintf(sql, sizeof sql, "SHOW GRANTS FOR %s", grantees[i]);
         int r = blocking_query(db, false, sql, &ret->grants[i], error);
         if (r != BLOCKING_OK && (r != BLOCKING_FAILED || error->error != ER_NONEXISTING_GRANT))
             return r;
@@ -64,22 +64,22 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
 static int survey_unguarded(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     _cleanup_(table_freep) struct table *writers = NULL;
-    int r = blocking_query(db, false, WRITERS, &writers, error);
+    int r = blocking_query(db, false, WRITERS_SQL, &writers, error);
 
     if (r == BLOCKING_FAILED && answer_no_table(error->error))
         return BLOCKING_OK;
     return r == BLOCKING_OK && writers->rows > 0
-               ? blocking_query(db, false, UNGUARDED, &ret->unguarded, error)
+               ? blocking_query(db, false, UNGUARDED_SQL, &ret->unguarded, error)
                : r;
 }
 
 int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
-    int r = blocking_query(db, false, SHOWN ACCOUNTS, &ret->objects, error);
+    int r = blocking_query(db, false, DIGESTS_SQL OTHER_OBJECTS_SQL, &ret->objects, error);
 
     if (r == BLOCKING_OK)
-        r = blocking_query(db, false, COLUMNS, &ret->columns, error);
+        r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
                            &ret->code, error);
@@ -99,13 +99,13 @@ void schema_survey_deinit(struct schema_survey *s)
     table_free(s->columns);
     table_free(s->code);
     table_free(s->unguarded);
-    for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++)
+    for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
         table_free(s->grants[i]);
     *s = (struct schema_survey){0};
 }
 
 /* The row whose first column is @name, or the number of rows. */
-static size_t find(const struct table *t, const char *name)
+static size_t find_row(const struct table *t, const char *name)
 {
     size_t i = 0;
 
@@ -116,7 +116,7 @@ static size_t find(const struct table *t, const char *name)
 
 static bool has(const struct table *t, const char *name)
 {
-    return t && find(t, name) < t->rows;
+    return t && find_row(t, name) < t->rows;
 }
 
 bool schema_survey_has(const struct schema_survey *s, const char *object)
@@ -145,7 +145,7 @@ static bool has_all_columns(const struct schema_survey *s, const struct schema_p
 /* True if the object differs from our text, according to schema_code, and is not from a later revision. */
 static bool outdated(const struct table *code, const struct schema_part *part, const char *shown)
 {
-    size_t row = find(code, part->name);
+    size_t row = find_row(code, part->name);
     uint64_t revision;
 
     if (!table_u64(code, row, 1, &revision))
@@ -157,7 +157,7 @@ static bool outdated(const struct table *code, const struct schema_part *part, c
 enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part)
 {
     bool exists = has(s->objects, part->name);
-    const char *shown = table_text(s->objects, find(s->objects, part->name), 1);
+    const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
 
     switch (part->kind) {
     case SCHEMA_PART_TABLE: return exists && has_all_columns(s, part) ? SCHEMA_PRESENT : SCHEMA_MISSING;
@@ -168,7 +168,7 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
     case SCHEMA_PART_INDEX:
     case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
-        for (size_t i = 0; i < SCHEMA_ACCOUNTS; i++)
+        for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
             if (schema_grants_include(part->sql, s->grants[i]))
                 return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
@@ -184,7 +184,7 @@ uint64_t schema_survey_revision(const struct schema_survey *s)
 {
     uint64_t revision = 0;
 
-    table_u64(s->code, find(s->code, "SCHEMA"), 1, &revision);
+    table_u64(s->code, find_row(s->code, "SCHEMA"), 1, &revision);
     return revision;
 }
 
@@ -235,7 +235,7 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *co
             strbuf_add(&s, "\n UNION ALL SELECT '%s', %d, '%s'", schema_parts[i].name, SCHEMA_REVISION,
                        schema_parts[i].digest);
     strbuf_add(&s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
-               shown ? SHOWN : "SELECT '' AS object, '' AS shown");
+               shown ? DIGESTS_SQL : "SELECT '' AS object, '' AS shown");
     return statement_end(&s);
 }
 

@@ -4,14 +4,14 @@
 #include "schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128
-#define SCHEMA_ACCOUNTS  5 /* the owner, and the four roles */
+#define SCHEMA_GRANTEES  5 /* the owner, and the four roles */
 
 struct schema_survey {
     bool known;            /* false: the account may not read it */
     struct table *objects; /* name, digest of the stored definition */
     struct table *columns; /* "table.column" */
     struct table *code;    /* object, revision, source, shown: as init left it */
-    struct table *grants[SCHEMA_ACCOUNTS];
+    struct table *grants[SCHEMA_GRANTEES];
     struct table *unguarded; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 

@@ -22,7 +22,7 @@
 static void list_missing_privileges(const struct table *grants, const struct table *facts, char *buf,
                                     size_t size)
 {
-    bool old = table_equals(facts, 0, 0, "1"), logs = table_equals(facts, 0, 1, "1"),
+    bool old = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
          exists = table_equals(facts, 0, 2, "1");
     static const char ours[] = "galera_lease";
     const struct {
@@ -35,7 +35,7 @@ static void list_missing_privileges(const struct table *grants, const struct tab
         {"DELETE", ours, true},       {"DROP", ours, true},
         {"GRANT OPTION", ours, true}, {"INSERT", ours, true},
         {"SELECT", ours, true},       {"SET USER", NULL, !old || !schema_grants_allow("SUPER", NULL, grants)},
-        {"SUPER", NULL, logs},        {"TRIGGER", ours, true},
+        {"SUPER", NULL, needs_super}, {"TRIGGER", ours, true},
         {"UPDATE", "mysql", !exists}, /* for the default role of the account */
     };
 
@@ -58,7 +58,7 @@ int schema_work_survey(struct schema_work *w)
     } while (r == BLOCKING_FAILED && blocking_is_conflict(w->sink->error));
     if (r != BLOCKING_OK)
         return sink_result(r);
-    w->missing = w->differing = w->needs_log_file = false;
+    w->missing = w->differing = w->needs_log_less = false;
     w->role[0] = '\0';
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->behind = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
@@ -68,7 +68,7 @@ int schema_work_survey(struct schema_work *w)
         if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
             snprintf(w->role, sizeof w->role, "%.*s", (int)strcspn(part->name, " "), part->name);
         if (part->file == SCHEMA_FILE_LOG) {
-            w->needs_log_file |= need != SCHEMA_PRESENT && !w->skip_schema;
+            w->needs_log_less |= need != SCHEMA_PRESENT && !w->skip_schema;
         } else {
             w->missing |= need == SCHEMA_MISSING;
             w->differing |= need == SCHEMA_DIFFERS;
@@ -104,7 +104,7 @@ int schema_work_check_privileges(struct schema_work *w)
     if (!w->survey.known && w->skip_schema)
         report_once(w, "not checked: this account may not read ", "the database mysql");
     if (w->role[0] && !w->skip_schema && schema_accounts_check_role(w->sink, w->role) != 0)
-        return SCHEMA_ROLES;
+        return SCHEMA_ROLE_DENIED;
     if (w->skip_schema || (!w->missing && !w->differing && !w->behind) ||
         blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
         blocking_query(w->sink->db, false, SERVER_FACTS, &facts, &error) != BLOCKING_OK)
@@ -113,7 +113,7 @@ int schema_work_check_privileges(struct schema_work *w)
     if (!w->sink->step[0])
         return 0;
     if (w->missing)
-        return SCHEMA_PRIVILEGES;
+        return SCHEMA_NO_PRIVILEGE;
     w->skip_schema = true; /* the schema works without the update */
     report_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
@@ -127,8 +127,8 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
     for (const char *const *column = table->columns; *column; column++) {
         if (schema_survey_has_column(&w->survey, table, *column, name))
             continue;
-        int r = sink_format(w->sink, table->step, "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
-                            table->name + strlen("TABLE "), *column);
+        int r = sink_runf(w->sink, table->step, "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
+                          table->name + strlen("TABLE "), *column);
 
         if (r != 0)
             return r;
@@ -144,12 +144,12 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
     bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
 
     if (part->kind == SCHEMA_PART_SESSION || sets_version)
-        return sink_statement(w->sink, part->step, part->sql);
+        return sink_run(w->sink, part->step, part->sql);
     if (schema_survey_need(&w->survey, part) == SCHEMA_PRESENT)
         return 0;
     if (part->kind == SCHEMA_PART_TABLE && exists)
         return add_columns(w, part);
-    int r = sink_statement(w->sink, part->step, part->sql);
+    int r = sink_run(w->sink, part->step, part->sql);
 
     if (r != 0)
         return r;
@@ -166,13 +166,13 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
  * An older init would otherwise treat the new code as edited and restore its own. An init of this revision
  * sees the missing digest and replaces the code again.
  */
-static int claim(struct schema_work *w, enum schema_file file)
+static int claim_revision(struct schema_work *w, enum schema_file file)
 {
     struct schema_set code = schema_survey_pending_code(&w->survey, file, file);
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_claim_sql(sql, sizeof sql, &code);
 
-    return r > 0 ? sink_statement(w->sink, "the revision of what is replaced next", sql) : r;
+    return r > 0 ? sink_run(w->sink, "the revision of what is replaced next", sql) : r;
 }
 
 int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_file to)
@@ -180,7 +180,7 @@ int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_fi
     int r = 0;
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
-        r = claim(w, file);
+        r = claim_revision(w, file);
         for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
             if (part->file == file)
                 r = run_part(w, part);
@@ -188,7 +188,7 @@ int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_fi
     return r;
 }
 
-static void add_name(struct strbuf *s, const char *name)
+static void add_identifier(struct strbuf *s, const char *name)
 {
     strbuf_add(s, "`");
     for (; *name; name++)
@@ -206,33 +206,33 @@ int schema_work_grant_triggers(struct schema_work *w)
     for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
         strbuf_init(&s, sql, sizeof sql);
         strbuf_add(&s, "GRANT TRIGGER ON ");
-        add_name(&s, table_text(t, i, 0));
+        add_identifier(&s, table_text(t, i, 0));
         strbuf_add(&s, ".");
-        add_name(&s, table_text(t, i, 1));
+        add_identifier(&s, table_text(t, i, 1));
         strbuf_add(&s, " TO galera_lease_owner@localhost");
-        r = statement_end(&s) < 0 ? statement_end(&s) : sink_statement(w->sink, sql, sql);
+        r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(w->sink, sql, sql);
         if (r == 0)
             report_change(w, "granted ", sql + strlen("GRANT "));
     }
     return r;
 }
 
-static int record(struct schema_work *w, bool shown)
+static int write_record(struct schema_work *w, bool shown)
 {
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_record_sql(sql, sizeof sql, &w->replaced, shown);
 
-    return r < 0 ? r : sink_statement(w->sink, "the revision of the schema", sql);
+    return r < 0 ? r : sink_run(w->sink, "the revision of the schema", sql);
 }
 
 int schema_work_record(struct schema_work *w)
 {
     if (w->replaced.count == 0 && !w->behind)
         return 0;
-    int r = record(w, true);
+    int r = write_record(w, true);
 
     if (r == SCHEMA_FAILED && sink_denied(w->sink))
-        r = record(w, false);
+        r = write_record(w, false);
     w->replaced = (struct schema_set){0};
     w->behind = false;
     return r;

@@ -12,7 +12,7 @@ struct schema_work {
     bool missing;        /* a required part is not there */
     bool differing;      /* a required part has another text */
     bool behind;         /* the schema has an earlier revision */
-    bool needs_log_file; /* a part of the optional file is missing or differs */
+    bool needs_log_less; /* a part of the optional file is missing or differs */
     char role[64];       /* a role to grant to another role; empty: none */
     bool skip_schema;    /* this account may not read the schema, or not change it */
     bool skip_reported;
@@ -23,7 +23,7 @@ struct schema_work {
 /* Fills in all but the version. */
 int schema_work_survey(struct schema_work *work);
 
-/* Checks the account's privileges. SCHEMA_PRIVILEGES: it may not make a required change. */
+/* Checks the account's privileges. SCHEMA_NO_PRIVILEGE: it may not make a required change. */
 int schema_work_check_privileges(struct schema_work *work);
 
 /* Runs the needed statements of the files @from to @to. */

@@ -127,7 +127,7 @@ void statement_on_answer(struct world *w, unsigned id)
     if (!w->from_node[s.host][s.node] || w->drop_answers[s.host])
         return; /* the answer is lost */
     if (s.is_write && s.answer == LEASE_RESULT_OK)
-        s.answer = answer_written(true, s.replicated);
+        s.answer = answer_classify_ok(true, s.replicated);
     h->sidecar.stmt = -1;
     stats.answers[s.answer]++;
     if (s.answer == LEASE_RESULT_UNKNOWN || (s.answer == LEASE_RESULT_REFUSED && random_chance(w, 80)))

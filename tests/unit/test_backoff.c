@@ -104,7 +104,7 @@ static void test_lost_connection_allows_one_try(void **state)
 {
     (void)state;
     tries_within(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
-    backoff_connection_lost(&sidecar);
+    backoff_on_disconnect(&sidecar);
     assert_true(tries(&sidecar, CR_CONNECTION_ERROR)); /* the server is still down */
     assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
 }

@@ -30,25 +30,25 @@ static void test_versions_below_their_floor_are_old(void **state)
         enum version_result result;
         const char *wanted;
     } versions[] = {
-        {"5.5.68-MariaDB", VERSION_OLD, "10.5.28"},
-        {"10.3.39-MariaDB-0+deb10u2", VERSION_OLD, "10.5.28"},
-        {"10.5.27-MariaDB", VERSION_OLD, "10.5.28"},
+        {"5.5.68-MariaDB", VERSION_TOO_OLD, "10.5.28"},
+        {"10.3.39-MariaDB-0+deb10u2", VERSION_TOO_OLD, "10.5.28"},
+        {"10.5.27-MariaDB", VERSION_TOO_OLD, "10.5.28"},
         {"10.5.28-MariaDB", VERSION_OK},
         {"10.5.29-MariaDB-0+deb11u1", VERSION_OK},
-        {"10.6.20-MariaDB", VERSION_OLD, "10.6.21"},
+        {"10.6.20-MariaDB", VERSION_TOO_OLD, "10.6.21"},
         {"10.6.21-17-MariaDB-enterprise-log", VERSION_OK},
         {"10.6.22-MariaDB-0ubuntu0.22.04.1", VERSION_OK},
-        {"10.10.30-MariaDB", VERSION_OLD, "10.11.11"},
-        {"10.11.8-MariaDB-0ubuntu0.24.04.1", VERSION_OLD, "10.11.11"},
-        {"10.11.10-MariaDB-ubu2204-log", VERSION_OLD, "10.11.11"},
+        {"10.10.30-MariaDB", VERSION_TOO_OLD, "10.11.11"},
+        {"10.11.8-MariaDB-0ubuntu0.24.04.1", VERSION_TOO_OLD, "10.11.11"},
+        {"10.11.10-MariaDB-ubu2204-log", VERSION_TOO_OLD, "10.11.11"},
         {"10.11.11-MariaDB", VERSION_OK},
         {"10.11.19-MariaDB-deb12-log", VERSION_OK},
-        {"5.5.5-10.11.6-MariaDB", VERSION_OLD, "10.11.11"},
+        {"5.5.5-10.11.6-MariaDB", VERSION_TOO_OLD, "10.11.11"},
         {"5.5.5-10.11.14-MariaDB-log", VERSION_OK},
-        {"11.2.6-MariaDB", VERSION_OLD, "11.4.5"},
-        {"11.4.4-MariaDB", VERSION_OLD, "11.4.5"},
+        {"11.2.6-MariaDB", VERSION_TOO_OLD, "11.4.5"},
+        {"11.4.4-MariaDB", VERSION_TOO_OLD, "11.4.5"},
         {"11.4.5-MariaDB-ubu2404", VERSION_OK},
-        {"11.6.2-MariaDB", VERSION_OLD, "11.7.2"},
+        {"11.6.2-MariaDB", VERSION_TOO_OLD, "11.7.2"},
         {"11.7.2-MariaDB", VERSION_OK},
         {"11.8.3-MariaDB-0+deb13u1 from Debian", VERSION_OK},
         {"12.0.0-MariaDB", VERSION_OK},
@@ -143,10 +143,10 @@ static void test_uncertain_write_errors_are_unknown(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
-        assert_int_equal(answer_class(ANSWER_STAGE_WRITE, expected[i].error), expected[i].write);
-        assert_int_equal(answer_class(ANSWER_STAGE_READ, expected[i].error), LEASE_RESULT_REFUSED);
-        assert_int_equal(answer_class(ANSWER_STAGE_CONNECT, expected[i].error), LEASE_RESULT_REFUSED);
-        assert_int_equal(answer_closes(expected[i].error), expected[i].closes);
+        assert_int_equal(answer_classify(ANSWER_STAGE_WRITE, expected[i].error), expected[i].write);
+        assert_int_equal(answer_classify(ANSWER_STAGE_READ, expected[i].error), LEASE_RESULT_REFUSED);
+        assert_int_equal(answer_classify(ANSWER_STAGE_CONNECT, expected[i].error), LEASE_RESULT_REFUSED);
+        assert_int_equal(answer_must_close(expected[i].error), expected[i].closes);
         assert_int_equal(answer_non_primary(expected[i].error), expected[i].error == ER_UNKNOWN_COM_ERROR);
     }
 }
@@ -431,7 +431,7 @@ static void test_password_needs_a_private_text_file(void **state)
         assert_int_equal(password_case(saved[i].file, 0600, password), ACCESS_OK);
         assert_string_equal(password, saved[i].password);
     }
-    assert_int_equal(access_password_read("/nonexistent/x", password), ACCESS_MISSING);
+    assert_int_equal(access_password_read("/nonexistent/x", password), ACCESS_UNREADABLE);
     assert_int_equal(access_password_read("/tmp", password), ACCESS_EXPOSED);
 }
 

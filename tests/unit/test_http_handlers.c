@@ -329,17 +329,17 @@ static void test_metrics_show_the_counters(void **state)
     counters_write_sent(c, LEASE_WRITE_RENEW, 4 * S);
     counters_write_timed_out(c);
     counters_write_answered(c, LEASE_RESULT_OK, 9 * S); /* after its timeout */
-    counters_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
-    counters_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
-    counters_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
-    counters_note(c, LEASE_NOTE_LOST, LEASE_FOLLOWER, false); /* for a reason that is no alarm */
+    counters_on_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
+    counters_on_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
+    counters_on_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
+    counters_on_note(c, LEASE_NOTE_LOST, LEASE_FOLLOWER, false); /* for a reason that is no alarm */
     counters_hook_started(c, COUNTERS_PROMOTE, S);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, S + 30 * LEASE_NS_PER_MS);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, 9 * S); /* it had ended */
-    counters_fencing(c, true, S);
-    counters_fencing(c, true, 2 * S);
-    counters_fencing(c, false, 3 * S);
-    counters_fencing(c, true, 4 * S);
+    counters_set_fencing(c, true, S);
+    counters_set_fencing(c, true, 2 * S);
+    counters_set_fencing(c, false, 3 * S);
+    counters_set_fencing(c, true, 4 * S);
     c->guardian_starts = 3;
     view.details.database.endpoint_count = 1;
     strcpy(view.details.database.endpoints[0].text, "unix:/a\"b\\c\nd");

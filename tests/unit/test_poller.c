@@ -25,7 +25,7 @@ static void check(void *userdata, struct poller_result *ret)
     (void)userdata;
     while (atomic_load(&hang))
         poll(NULL, 0, 5);
-    ret->good = n % 2 == 0;
+    ret->ok = n % 2 == 0;
     snprintf(ret->text, sizeof ret->text, "answer %u", n);
 }
 
@@ -60,7 +60,7 @@ static void test_check_runs_at_once_and_repeats(void **state)
         assert_true(poller_take(w, &result));
         snprintf(text, sizeof text, "answer %u", i);
         assert_string_equal(result.text, text);
-        assert_int_equal(result.good, i % 2 == 0);
+        assert_int_equal(result.ok, i % 2 == 0);
         assert_false(poller_take(w, &result)); /* each once */
     }
     assert_true(clocks_boot_ns() - start >= 500 * MS);

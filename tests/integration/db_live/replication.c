@@ -80,15 +80,15 @@ static void test_write_with_wsrep_off_does_not_count(void **state)
         enum lease_result answer;
         const char *reason;
     } steps[] = {
-        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
-        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
+        {WORKER_LEASE_WRITE, ADD_ONE, LEASE_RESULT_OK, ""},
+        {WORKER_LEASE_WRITE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
-        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_OK, ""},
+        {WORKER_LEASE_WRITE, ADD_ONE, LEASE_RESULT_OK, ""},
         {WORKER_WRITE, ADD_ONE, LEASE_RESULT_OK, ""}, /* proves nothing for the next write */
-        {WORKER_LEASE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
+        {WORKER_LEASE_WRITE, "SET STATEMENT wsrep_on = OFF FOR " ADD_ONE, LEASE_RESULT_UNKNOWN,
          "this node does not confirm"},
         {WORKER_WRITE, "SET SESSION wsrep_on = OFF", LEASE_RESULT_MISMATCH, ""},
-        {WORKER_LEASE, ADD_ONE, LEASE_RESULT_REFUSED, "wsrep_on is OFF"},
+        {WORKER_LEASE_WRITE, ADD_ONE, LEASE_RESULT_REFUSED, "wsrep_on is OFF"},
     };
     struct worker_config config = {.endpoint = root_endpoint,
                                    .user = "root",
@@ -268,7 +268,7 @@ static void run_init(struct blocking *root)
 
     cluster_read_accepted(root, accepted);
     if (strcmp(accepted, OTHER_CLUSTER) == 0) { /* only an operator knows if that cluster still runs */
-        assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_CLUSTER);
+        assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_WRONG_CLUSTER);
         assert_string_equal(step, OTHER_CLUSTER);
         assert_false(cluster_is_accepted(root));
         plan.accept_cluster = true;

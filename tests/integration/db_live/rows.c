@@ -75,12 +75,12 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
     assert_true(query_true(op, "SELECT role = 'ended' FROM galera_lease.member"));
-    assert_int_equal(blocking_request(op,
-                                      &(struct blocking_request_args){
-                                          .action = ACTION_STEP_DOWN, .lease = "cmon", .reason = "it's time"},
-                                      &request, &error),
+    assert_int_equal(blocking_submit(op,
+                                     &(struct blocking_request_args){
+                                         .action = ACTION_STEP_DOWN, .lease = "cmon", .reason = "it's time"},
+                                     &request, &error),
                      BLOCKING_OK);
-    assert_int_equal(client_requests(client), 0);
+    assert_int_equal(client_read_requests(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request &&
                 answers.request.epoch == 43);
@@ -91,7 +91,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_claim(client, request), 0); /* never twice */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_unfinished(client), 0);
+    assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request);
     assert_int_equal(client_finish(client, request, "done"), 0);
@@ -100,11 +100,11 @@ static void test_write_applies_only_to_the_expected_version(void **state)
                      0); /* the outcome has arrived after all */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_unfinished(client), 0);
+    assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.answer == LEASE_RESULT_OK && answers.last.request_count == 0);
     char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
-    assert_int_equal(blocking_request_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
+    assert_int_equal(blocking_read_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
                      BLOCKING_OK);
     assert_string_equal(claimed, "n1");
     assert_string_equal(outcome, "done");
@@ -115,7 +115,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_event(client, &acquired), 0); /* as after a lost answer: it is stored once */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
-    assert_int_equal(client_members(client, false), 0);
+    assert_int_equal(client_read_members(client, false), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.member_count == 1 && answers.member.heartbeat == 1 && !answers.member.drifted);
 
@@ -225,7 +225,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
                 0);
     exec_expect(db, "UPDATE galera_lease.event SET acked_at = at WHERE alarm AND acked_at IS NULL LIMIT 1",
                 0);
-    assert_int_equal(client_prune(client, 7), 0);
+    assert_int_equal(client_prune_events(client, 7), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.kind == CLIENT_PRUNE && answers.last.answer == LEASE_RESULT_OK);
     struct table *table = NULL;

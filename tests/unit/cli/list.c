@@ -207,7 +207,7 @@ static void test_starting_leader_keeps_its_json_fields(void **state)
     FILE *f = open_memstream(&text, &size);
 
     (void)state;
-    strcpy(leader.why_not, ROWS_LEADER_STARTS);
+    strcpy(leader.why_not, ROWS_STARTING_TEXT);
     assert_non_null(strstr(table(&l, true), "Acting as leader. Its controller is starting.\n"));
     assert_true(listing_has_leader(&l));
     assert_int_equal(listing_print_json(&l, f), 0);
