@@ -12,21 +12,21 @@ static char password[ACCESS_PASSWORD_MAX + 1];
 
 static bool prompt_password(const struct blocking_error *e, const char *user)
 {
-    struct termios shown, hidden;
+    struct termios saved, no_echo;
 
     if ((e->error != ER_ACCESS_DENIED_ERROR && e->error != ER_ACCESS_DENIED_NO_PASSWORD_ERROR) ||
-        tcgetattr(STDIN_FILENO, &shown) < 0)
+        tcgetattr(STDIN_FILENO, &saved) < 0)
         return false;
-    hidden = shown;
-    hidden.c_lflag &= ~(tcflag_t)ECHO;
+    no_echo = saved;
+    no_echo.c_lflag &= ~(tcflag_t)ECHO;
     fprintf(stderr, "Password of %s at %s: ", user, e->endpoint);
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
-    bool read = fgets(password, sizeof password, stdin) != NULL;
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &no_echo);
+    bool got_line = fgets(password, sizeof password, stdin) != NULL;
 
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &saved);
     fprintf(stderr, "\n");
     password[strcspn(password, "\n")] = '\0';
-    return read && password[0] != '\0';
+    return got_line && password[0] != '\0';
 }
 
 int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
@@ -58,7 +58,7 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         k.password = password;
         r = blocking_open(&k, ret, &error);
     }
-    return r == 0 ? CLI_OK : session_connect_failed(r, &error);
+    return r == 0 ? CLI_OK : session_report_connect(r, &error);
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)

@@ -41,7 +41,7 @@ static bool print_outcome(const json_t *status, const char *name)
 }
 
 /* False: the sidecar does not wait for R4. */
-static bool print_watch(const json_t *status)
+static bool print_watch_notice(const json_t *status)
 {
     long long ms = json_integer_value(json_object_get(json_object_get(status, "adoption"), "watch_left_ms"));
 
@@ -62,12 +62,12 @@ static void await_outcome(const struct config *c, const char *name)
 
     while (clocks_boot_ns() < until) {
         poll(NULL, 0, POLL_MS);
-        json_auto_t *status = service_status(c);
+        json_auto_t *status = service_fresh_status(c);
 
         if (status) {
             if (print_outcome(status, name))
                 return;
-            watch_printed = watch_printed || print_watch(status);
+            watch_printed = watch_printed || print_watch_notice(status);
         } else if (!service_read(c).running) {
             break;
         }
@@ -75,7 +75,7 @@ static void await_outcome(const struct config *c, const char *name)
     printf("%s is not controlled by the lease yet: galera-lease status says why\n", name);
 }
 
-static int start(const char *service)
+static int enable_service(const char *service)
 {
     char line[CONFIG_PATH_MAX + 32];
 
@@ -86,7 +86,7 @@ static int start(const char *service)
 int adopt_and_start(const struct config *c, const char *service, const char *controller_name)
 {
     if (sidecar_runs(c))
-        return start(service);
+        return enable_service(service);
     int r = adoption_request(c->run_dir);
 
     if (r < 0)
@@ -94,7 +94,7 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
                            "cannot write to %s: %s. The sidecar is not started, and %s runs without a lease. "
                            "Fix run_dir, then enable again",
                            c->run_dir, strerror(-r), controller_name);
-    r = start(service);
+    r = enable_service(service);
     if (r == CLI_OK)
         await_outcome(c, controller_name);
     else

@@ -117,15 +117,15 @@ static const struct flag {
 
 void arguments_print_help(const struct cli_verb *v)
 {
-    char left[64];
+    char synopsis[64];
 
     printf("usage: galera-lease %s OPTION...%s%s\n\n%s\n\n", v->name, v->argument ? " " : "",
            v->argument ? v->argument : "", v->help);
     for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++) {
         if (!(v->flags & f->id))
             continue;
-        snprintf(left, sizeof left, "--%s %s", f->name, f->argument ? f->argument : "");
-        printf("  %-22s %s", left, f->help);
+        snprintf(synopsis, sizeof synopsis, "--%s %s", f->name, f->argument ? f->argument : "");
+        printf("  %-22s %s", synopsis, f->help);
         if (f->id == FLAG_TIMEOUT)
             printf(" (%us if not given%s)", v->timeout_s, v->stops ? ", and stop_timeout" : "");
         putchar('\n');
@@ -139,8 +139,8 @@ static int refuse(const struct cli_verb *v, const struct flag *f, const char *te
                             f ? f->name : "", f ? " " : "", text, problem, v->name);
 }
 
-static int store_config(const struct cli_verb *v, const char *format, const char *text,
-                        char path[CONFIG_PATH_MAX])
+static int store_config_path(const struct cli_verb *v, const char *format, const char *text,
+                             char path[CONFIG_PATH_MAX])
 {
     if (path[0])
         return refuse(v, NULL, text, "is a second configuration: give one --config or --lease");
@@ -185,11 +185,11 @@ static int store(const struct cli_verb *v, const struct flag *f, const char *tex
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
     case STORE_TIME: return store_time(v, f, text, field);
     case STORE_UNIT: return store_unit(v, text, field);
-    case STORE_CONFIG: return store_config(v, "%s", text, field);
+    case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:
         if (!parse_name_valid(text))
             return refuse(v, f, text, "is not a valid lease name");
-        return store_config(v, SERVICE_CONFIG_DIR "%s.conf", text, field);
+        return store_config_path(v, SERVICE_CONFIG_DIR "%s.conf", text, field);
     case STORE_MEMBER:
         if (!parse_name_valid(text))
             return refuse(v, f, text, "is not a valid member name");
@@ -207,7 +207,7 @@ static int store(const struct cli_verb *v, const struct flag *f, const char *tex
 static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct cli_options *o)
 {
     enum { FIRST_FLAG = 256 }; /* above the characters that getopt returns */
-    struct option known[ARRAY_SIZE(flags) + 2] = {{"help", no_argument, NULL, 'h'}}, *next = known + 1;
+    struct option opts[ARRAY_SIZE(flags) + 2] = {{"help", no_argument, NULL, 'h'}}, *next = opts + 1;
     char name[64], *verb = argv[0];
     int r = CLI_OK;
 
@@ -219,11 +219,11 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
     /* cppcheck-suppress autoVariables ; it is set back before the return */
     argv[0] = name; /* the name in getopt's messages */
     optind = 0;
-    for (int found; r == CLI_OK && (found = getopt_long(argc, argv, "h", known, NULL)) != -1;)
-        if (found >= FIRST_FLAG)
-            r = store(v, &flags[found - FIRST_FLAG], optarg, o);
+    for (int option_id; r == CLI_OK && (option_id = getopt_long(argc, argv, "h", opts, NULL)) != -1;)
+        if (option_id >= FIRST_FLAG)
+            r = store(v, &flags[option_id - FIRST_FLAG], optarg, o);
         else
-            r = found == 'h' ? ARGUMENTS_HELP : CLI_USAGE; /* getopt has printed the error */
+            r = option_id == 'h' ? ARGUMENTS_HELP : CLI_USAGE; /* getopt has printed the error */
     argv[0] = verb;
     return r;
 }

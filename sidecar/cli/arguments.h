@@ -48,7 +48,7 @@ struct cli_verb {
     const char *help;
     const char *argument; /* NULL: it takes none */
     const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
-    int usage;            /* exit code for a wrong command line; 0: CLI_USAGE */
+    int usage_exit;       /* exit code for a wrong command line; 0: CLI_USAGE */
     bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
     enum action action;   /* for verb_request() */
 };

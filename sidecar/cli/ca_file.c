@@ -14,12 +14,12 @@
 
 static bool copy_certificates(FILE *from, FILE *to)
 {
-    bool any = false;
+    bool copied = false;
 
-    for (X509 *one; (one = PEM_read_X509_AUX(from, NULL, NULL, (void *)"")); X509_free(one))
-        any = PEM_write_X509(to, one) || any;
+    for (X509 *cert; (cert = PEM_read_X509_AUX(from, NULL, NULL, (void *)"")); X509_free(cert))
+        copied = PEM_write_X509(to, cert) || copied;
     ERR_clear_error(); /* the end of the file counts as an error */
-    return any;
+    return copied;
 }
 
 /* Returns the text of the copy, or NULL and the reason. The server may name any path, also a device. */

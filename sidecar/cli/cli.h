@@ -50,12 +50,12 @@ int verb_replay(const struct cli_options *options);
 void session_find_config(struct cli_options *options);
 
 /*
- * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE. session_load() also
- * returns @errors, which shows what is still usable.
+ * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE.
+ * session_load_with_errors() also returns @errors, which shows what is still usable.
  */
-int session_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
-int session_load(const struct cli_options *options, bool verify_hooks, struct config *ret,
-                 struct config_errors *errors);
+int session_load_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
+int session_load_with_errors(const struct cli_options *options, bool verify_hooks, struct config *ret,
+                             struct config_errors *errors);
 
 /* Connects as the sidecar would; @writes: if it can, to a node that takes writes. CLI_OK, or an exit code
  * after a line on stderr. */
@@ -74,22 +74,22 @@ int session_require_fresh(struct blocking *db, const struct config *config, cons
 
 /* The row of the lease; @causal as in blocking_query(). CLI_OK, or an exit code after a line on stderr
  * (CLI_NO_LEADER: there is no such lease). */
-int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
+int session_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
 
-/* session_open(), and then session_lease(). */
+/* session_open(), and then session_read_lease(). */
 int session_open_lease(const struct cli_options *options, const struct config *config, bool writes,
                        bool causal, struct blocking **ret_db, struct lease_row *ret_row);
 
 /* These return CLI_OK, or an exit code after a line on stderr. @what begins that line. */
-int session_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
-                    size_t *ret_count);
+int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
+                         size_t *ret_count);
 __attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
                                                         struct table **ret, const char *format, ...);
 
 /* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */
-int session_password(const struct cli_options *options, const struct config *config, const char **ret);
+int session_read_password(const struct cli_options *options, const struct config *config, const char **ret);
 
 /* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
-int session_failed(const char *what, int result, const struct blocking_error *error);
+int session_report(const char *what, int result, const struct blocking_error *error);
 /* The same for an endpoint that is unreachable, or that answers but is unusable. */
-int session_connect_failed(int result, const struct blocking_error *error);
+int session_report_connect(int result, const struct blocking_error *error);

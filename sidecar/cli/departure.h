@@ -11,17 +11,17 @@ struct departure_facts {
     bool detached; /* an earlier disable has retired the lease, and did not finish */
     bool leads;    /* the local sidecar holds the lease */
     bool may_lead; /* its priority is not 0, and the units are installed */
-    bool answered; /* the database; else @lease is zero */
+    bool db_read;  /* the database; else @lease is zero */
     struct membership lease;
     enum liveness successors;
 };
 
 enum departure {
-    DEPARTURE_WATCH, /* undecided: watch the successors, and decide again */
-    DEPARTURE_NONE,  /* the lease does not control the units: leave them as they are */
-    DEPARTURE_LAST,  /* retire the lease, and keep the units running */
+    DEPARTURE_UNDECIDED, /* undecided: watch the successors, and decide again */
+    DEPARTURE_NONE,      /* the lease does not control the units: leave them as they are */
+    DEPARTURE_LAST,      /* retire the lease, and keep the units running */
     /* The others stop and block the units. */
-    DEPARTURE_BLOCKED, /* already */
+    DEPARTURE_ALREADY_BLOCKED, /* already */
     DEPARTURE_SUCCESSOR,
     DEPARTURE_STOPPED,
     DEPARTURE_RETIRED,     /* by another member */

@@ -34,13 +34,13 @@ int enable_options_check(const struct cli_options *o)
     return problem ? CLI_USAGE : CLI_OK;
 }
 
-static int refuse_given(const struct config *c, const char *key, const char *has, const char *option,
-                        const char *given)
+static int refuse_mismatch(const struct config *c, const char *key, const char *configured,
+                           const char *option, const char *given)
 {
     fprintf(stderr,
             "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
             "Nothing was changed\n",
-            c->file, key, has, given, option);
+            c->file, key, configured, given, option);
     return CLI_USAGE;
 }
 
@@ -71,13 +71,13 @@ static bool has_endpoint(const struct config *c, const char *text)
 int enable_options_compare(const struct cli_options *o, const struct config *c, const struct units *units)
 {
     if (o->command && strcmp(o->command, c->controller_command) != 0)
-        return refuse_given(c, "command", c->controller_command, "command", o->command);
+        return refuse_mismatch(c, "command", c->controller_command, "command", o->command);
     WORDLIST_FOREACH (unit, o->units)
         if (!unit_set_find(&units->set, unit.word))
-            return refuse_given(c, "unit", c->controller_unit, "unit", unit.word);
+            return refuse_mismatch(c, "unit", c->controller_unit, "unit", unit.word);
     WORDLIST_FOREACH (unit, o->excluded)
         if (!unit_name_is_listed(c->controller_exclude, unit.word))
-            return refuse_given(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
+            return refuse_mismatch(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
     if (o->accept_risk && !c->controller_accept_risk)
         return refuse_setting(c, "accept-risk", "set controller_accept_risk = true");
     if (o->endpoint && !has_endpoint(c, o->endpoint))

@@ -19,26 +19,26 @@
 struct hook_check {
     const struct config *config;
     struct config_errors *errors;
-    char last[512]; /* the last line of output: the error */
+    char last_line[512]; /* the last line of output: the error */
 };
 
 static bool supports_check(const char *path)
 {
-    char begin[MARK_SEARCH_SIZE + 1] = "";
+    char head[MARK_SEARCH_SIZE + 1] = "";
     FILE *f = fopen(path, "re");
 
     if (!f)
         return false;
-    begin[fread(begin, 1, MARK_SEARCH_SIZE, f)] = '\0';
+    head[fread(head, 1, MARK_SEARCH_SIZE, f)] = '\0';
     fclose(f);
-    return strstr(begin, MARK) != NULL;
+    return strstr(head, MARK) != NULL;
 }
 
-static void keep_line(void *userdata, const char *line)
+static void keep_last_line(void *userdata, const char *line)
 {
-    struct hook_check *a = userdata;
+    struct hook_check *check = userdata;
 
-    snprintf(a->last, sizeof a->last, "%s", line);
+    snprintf(check->last_line, sizeof check->last_line, "%s", line);
 }
 
 static void add_problem(struct config_errors *e, const char *text)
@@ -50,9 +50,9 @@ static void add_problem(struct config_errors *e, const char *text)
                       text);
 }
 
-static void run_hook(struct hook_check *a, const char *path)
+static void run_hook(struct hook_check *check, const char *path)
 {
-    const struct config *c = a->config;
+    const struct config *c = check->config;
     char launcher[CONFIG_PATH_MAX + 32];
     struct hook_facts facts = config_hook_facts(c);
     struct hook_spec spec = {
@@ -61,14 +61,14 @@ static void run_hook(struct hook_check *a, const char *path)
     facts.reason = "check-config";
     facts.command = c->controller_command;
     snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
-    a->last[0] = '\0';
-    if (access(launcher, X_OK) == 0 && hook_run_blocking(&spec, &facts, keep_line, a) == HOOK_FAILED &&
-        a->last[0])
-        add_problem(a->errors, a->last);
+    check->last_line[0] = '\0';
+    if (access(launcher, X_OK) == 0 &&
+        hook_run_blocking(&spec, &facts, keep_last_line, check) == HOOK_FAILED && check->last_line[0])
+        add_problem(check->errors, check->last_line);
 }
 
 /* A hook, or a directory of them. */
-static void check_path(struct hook_check *a, const char *path)
+static void check_path(struct hook_check *check, const char *path)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
     struct stat st;
@@ -81,7 +81,7 @@ static void check_path(struct hook_check *a, const char *path)
         for (size_t i = 0; i < parts.gl_pathc; i++)
             if (!backup_parse_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
                 supports_check(parts.gl_pathv[i]))
-                run_hook(a, parts.gl_pathv[i]);
+                run_hook(check, parts.gl_pathv[i]);
     globfree(&parts);
 }
 
@@ -93,7 +93,7 @@ static const char *hook_path(const struct config *c, size_t row)
 
 void hook_conf_check(const struct config *c, struct config_errors *errors)
 {
-    struct hook_check a = {.config = c, .errors = errors};
+    struct hook_check check = {.config = c, .errors = errors};
 
     for (size_t i = 0; i < option_row_count; i++) {
         const char *path = hook_path(c, i);
@@ -102,6 +102,6 @@ void hook_conf_check(const struct config *c, struct config_errors *errors)
         for (size_t j = 0; j < i; j++)
             seen = seen || strcmp(path, hook_path(c, j)) == 0;
         if (!seen)
-            check_path(&a, path);
+            check_path(&check, path);
     }
 }

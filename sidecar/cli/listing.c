@@ -79,7 +79,7 @@ void listing_format_age(uint64_t ms, char *buf, size_t size)
 /* The sign shares its column with the version: one space between those two, two everywhere else. A port
  * has room for five digits, so that the table keeps its shape (a width given to the library is only a wish).
  */
-enum { SIGN_VERSION, NAME, ADDRESS, PORT, EPOCH, SEEN, COMMENT, COLUMNS };
+enum { STATE_VERSION, NAME, ADDRESS, PORT, EPOCH, SEEN, COMMENT, COLUMNS };
 
 static const struct {
     const char *title;
@@ -103,7 +103,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
 
     if (!line)
         return -ENOMEM;
-    snprintf(cell[SIGN_VERSION], CELL_MAX, "%c %s", listing_state_char(l, m),
+    snprintf(cell[STATE_VERSION], CELL_MAX, "%c %s", listing_state_char(l, m),
              m->version[0] ? m->version : "-");
     snprintf(cell[NAME], CELL_MAX, "%s", m->member.name);
     snprintf(cell[ADDRESS], CELL_MAX, "%s", m->address[0] ? m->address : "-");
@@ -172,7 +172,7 @@ static void copy_row(const struct table *t, size_t row, char ret[NOTICE_COLUMNS]
         utf8_copy(ret[c], CELL_MAX, table_text(t, row, c));
 }
 
-static size_t shown_alarms(const struct listing *l)
+static size_t shown_alarm_count(const struct listing *l)
 {
     return l->alarms->rows < LISTING_ALARMS ? l->alarms->rows : LISTING_ALARMS;
 }
@@ -220,12 +220,12 @@ void listing_print_notices(const struct listing *l, FILE *f)
         copy_row(l->hold, 0, text);
         fprintf(f, "Held until %s (UTC), %s\n", text[0], text[1]);
     }
-    for (size_t i = 0; i < shown_alarms(l); i++) {
+    for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
-        bool adds = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
+        bool has_reason = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
 
-        fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], adds ? ", " : "",
-                adds ? text[3] : "", text[4]);
+        fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], has_reason ? ", " : "",
+                has_reason ? text[3] : "", text[4]);
     }
     if (l->alarms->rows > LISTING_ALARMS)
         fprintf(f, "... and more alarms: SELECT * FROM galera_lease.alarms\n");
@@ -280,7 +280,7 @@ static json_t *alarms_json(const struct listing *l)
     json_t *list = json_array();
     uint64_t epoch = 0;
 
-    for (size_t i = 0; i < shown_alarms(l); i++) {
+    for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
         table_u64(l->alarms, i, 4, &epoch);
         json_array_append_new(list,

@@ -12,7 +12,7 @@
 #define WATCH_STEP_MS   250
 #define COMMIT_LIMIT_NS (2 * LEASE_NS_PER_S)
 #define CONFLICT_TRIES  5
-#define ALIVE_ANYWAY    "The members count as alive"
+#define ASSUMED_ALIVE   "The members count as alive"
 
 #define READ_LEASE(columns)                                                                                  \
     "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
@@ -41,7 +41,7 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     if (r == BLOCKING_FAILED && error.error == ER_NO_SUCH_TABLE)
         return CLI_OK;
     if (r != BLOCKING_OK)
-        return session_failed("cannot read the lease", r, &error);
+        return session_report("cannot read the lease", r, &error);
     if (t->rows == 0)
         return CLI_OK;
     *m = (struct membership){.exists = true,
@@ -79,7 +79,7 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
     int r = read_lease(db, c, ret);
 
     if (r == CLI_OK && ret->exists)
-        r = session_members(db, true, c->name, &members, &count);
+        r = session_read_members(db, true, c->name, &members, &count);
     for (size_t i = 0; r == CLI_OK && i < count; i++)
         if (has_own_name(c, &members[i]))
             ret->unelectable = members[i].member.priority == 0;
@@ -121,14 +121,14 @@ static size_t count_changed(const struct config *c, member_filter filter,
 }
 
 /* Silence counts only while writes commit. */
-static enum liveness watch(struct blocking *db, const struct cli_options *o, const struct config *c,
-                           member_filter filter, struct membership_silent_list *silent)
+static enum liveness watch_members(struct blocking *db, const struct cli_options *o, const struct config *c,
+                                   member_filter filter, struct membership_silent_list *silent)
 {
     _cleanup_(membership_silent_list_deinit) struct membership_silent_list first = {0};
     uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
     struct blocking_error error = {0};
 
-    if (session_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
+    if (session_read_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
         return LIVENESS_UNKNOWN;
     if (count_changed(c, filter, &first, silent) == 0)
         return LIVENESS_NONE;
@@ -138,8 +138,8 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
         poll(NULL, 0, WATCH_STEP_MS);
         last = clocks_boot_ns() >= until;
         blocking_set_timeout(db, o->timeout_ns);
-        if (session_require_fresh(db, c, ALIVE_ANYWAY) != CLI_OK ||
-            session_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
+        if (session_require_fresh(db, c, ASSUMED_ALIVE) != CLI_OK ||
+            session_read_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
             return LIVENESS_UNKNOWN;
         if (count_changed(c, filter, &now, &first) > 0)
             return LIVENESS_ALIVE;
@@ -149,7 +149,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
     int r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
 
     if (r != BLOCKING_OK) {
-        session_failed("a test write failed. " ALIVE_ANYWAY, r, &error);
+        session_report("a test write failed. " ASSUMED_ALIVE, r, &error);
         return LIVENESS_UNKNOWN;
     }
     membership_silent_list_deinit(silent);
@@ -161,7 +161,7 @@ static enum liveness watch(struct blocking *db, const struct cli_options *o, con
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
                                           const struct config *c, struct membership_silent_list *silent)
 {
-    return watch(db, o, c, is_candidate, silent);
+    return watch_members(db, o, c, is_candidate, silent);
 }
 
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
@@ -169,7 +169,7 @@ enum liveness membership_watch_own_name(struct blocking *db, const struct cli_op
 {
     _cleanup_(membership_silent_list_deinit) struct membership_silent_list silent = {0};
 
-    return watch(db, o, c, has_own_name, &silent);
+    return watch_members(db, o, c, has_own_name, &silent);
 }
 
 int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
@@ -188,7 +188,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
     /* Galera also answers OK to a write that it does not replicate (R3). */
     if (*ret_retired)
         r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
-    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot retire the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report("cannot retire the lease", r, &error);
 }
 
 int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
@@ -207,5 +207,5 @@ int membership_revive(const struct cli_options *o, const struct config *c, bool 
     do /* a renewal through another node may conflict */
         r = blocking_exec(db, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
-    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot revive the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report("cannot revive the lease", r, &error);
 }

@@ -9,11 +9,11 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define POLL_MS      50
-#define HISTORY_NS   LEASE_NS_PER_S        /* the history may show a new leader this late */
-#define QUERY_SHARE  3                     /* one query gets a third of the time left */
-#define QUERY_MIN_NS LEASE_NS_PER_S        /* minimum for one query */
-#define QUERY_MAX_NS (10 * LEASE_NS_PER_S) /* maximum for one query */
+#define POLL_MS        50
+#define HISTORY_LAG_NS LEASE_NS_PER_S        /* the history may show a new leader this late */
+#define QUERY_DIVISOR  3                     /* one query gets a third of the time left */
+#define QUERY_MIN_NS   LEASE_NS_PER_S        /* minimum for one query */
+#define QUERY_MAX_NS   (10 * LEASE_NS_PER_S) /* maximum for one query */
 
 /* The request table has no code for success: the leader begins the outcome with this word. */
 static bool is_done(const char *outcome)
@@ -58,15 +58,15 @@ static void move_endpoint_last(struct config *c, const char *used)
 /* The node is gone or silent. Connects to another node, which has the same data. */
 static bool reconnect(const struct outcome_wait *w, const char *used)
 {
-    struct cli_options rest = *w->options;
+    struct cli_options options = *w->options;
     uint64_t now = clocks_boot_ns();
 
     if (now >= w->until_ns)
         return false;
-    rest.timeout_ns = min_u64(rest.timeout_ns, w->until_ns - now);
+    options.timeout_ns = min_u64(options.timeout_ns, w->until_ns - now);
     *w->db = blocking_close(*w->db);
     move_endpoint_last(w->config, used);
-    if (session_open(&rest, w->config, false, w->db) != CLI_OK)
+    if (session_open(&options, w->config, false, w->db) != CLI_OK)
         return false;
     blocking_set_timeout(*w->db, w->until_ns - now);
     return true;
@@ -75,7 +75,7 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
 /* A silent node must leave time to query another. */
 static uint64_t query_limit_ns(const struct outcome_wait *w)
 {
-    uint64_t share_ns = sub_u64(w->until_ns, clocks_boot_ns()) / QUERY_SHARE;
+    uint64_t share_ns = sub_u64(w->until_ns, clocks_boot_ns()) / QUERY_DIVISOR;
 
     return max_u64(QUERY_MIN_NS, min_u64(share_ns, QUERY_MAX_NS));
 }
@@ -90,7 +90,7 @@ static void progress_show(struct progress *p, const struct outcome_wait *w, cons
 {
     uint64_t now = clocks_boot_ns();
 
-    if (!w->successor || !member[0] || now < p->next_ns || !isatty(STDERR_FILENO))
+    if (!w->hands_over || !member[0] || now < p->next_ns || !isatty(STDERR_FILENO))
         return;
     if (p->started_ns == 0)
         p->started_ns = now;
@@ -121,14 +121,15 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
         if (r != 0 && !reconnect(w, error.endpoint))
             return false;
         if (leads && history_until == UINT64_MAX)
-            history_until = now + HISTORY_NS;
+            history_until = now + HISTORY_LAG_NS;
         if (now >= w->until_ns || (leads && (ret->in_history || now >= history_until)))
             return true;
         poll(NULL, 0, POLL_MS);
     }
 }
 
-static void report_successor(const struct outcome_wait *w, const char *before, struct blocking_successor *ret)
+static void report_successor(const struct outcome_wait *w, const char *previous,
+                             struct blocking_successor *ret)
 {
     const char *to = w->options->to;
 
@@ -144,7 +145,7 @@ static void report_successor(const struct outcome_wait *w, const char *before, s
     /* A gap longer than the time since the request means that the hosts' clocks differ too much. */
     ret->gap_known = ret->gap_known && ret->gap_ms <= (clocks_boot_ns() - w->requested_ns) / LEASE_NS_PER_MS;
     if (!w->options->json)
-        successor_print(ret, before);
+        successor_print(ret, previous);
     if (to && strcmp(ret->member, to) != 0)
         output_error("%s leads, not %s: galera-lease history shows what happened", ret->member, to);
 }
@@ -159,10 +160,10 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
         printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome);
         fflush(stdout); /* the rest may take a while */
     }
-    if (done && w->successor)
+    if (done && w->hands_over)
         report_successor(w, claimed_by, &successor);
     if (w->options->json)
-        r = print_json(w->request, claimed_by, outcome, done && w->successor ? &successor : NULL);
+        r = print_json(w->request, claimed_by, outcome, done && w->hands_over ? &successor : NULL);
     return done ? r : CLI_FAILED;
 }
 
@@ -186,7 +187,7 @@ int outcome_await(const struct outcome_wait *w)
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
             if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : reconnect(w, error.endpoint))
                 continue;
-            session_failed("the request is written and stays; galera-lease history will show its outcome. "
+            session_report("the request is written and stays; galera-lease history will show its outcome. "
                            "Cannot read the outcome now",
                            r, &error);
             return CLI_TIMEOUT; /* not a failure: it may happen yet */

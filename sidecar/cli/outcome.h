@@ -11,7 +11,7 @@ struct outcome_wait {
     struct blocking **db;
     uint64_t request;
     uint64_t requested_ns, until_ns; /* CLOCK_BOOTTIME */
-    bool successor;                  /* step-down or switchover: also wait for a new leader */
+    bool hands_over;                 /* step-down or switchover: also wait for a new leader */
 };
 
 /* The exit code. */

@@ -114,17 +114,17 @@ static bool has_our_header(const char *path)
     return f && fgets(head, sizeof head, f) && strcmp(head, PLAN_FILE_HEADER) == 0;
 }
 
-static bool has_text(const char *path, const char *text)
+static bool has_content(const char *path, const char *text)
 {
     size_t size = strlen(text) + 1;
-    _cleanup_(freep) char *found = malloc(size);
+    _cleanup_(freep) char *content = malloc(size);
 
-    return found && fsio_read(path, found, size, NULL) == 0 && strcmp(found, text) == 0;
+    return content && fsio_read(path, content, size, NULL) == 0 && strcmp(content, text) == 0;
 }
 
 bool plan_write(struct plan *plan, const char *path, const char *text)
 {
-    if (has_text(path, text))
+    if (has_content(path, text))
         return false;
     if (!is_absent(path) && !has_our_header(path)) {
         output_error("%s exists, and galera-lease did not write it. Give it another name, then try again. "
@@ -196,7 +196,7 @@ int plan_command_now(const char *line)
     return output_fail(CLI_FAILED, "%s has failed. The earlier steps stay; a second run does the rest", line);
 }
 
-static int apply(const struct plan_step *step)
+static int run_step(const struct plan_step *step)
 {
     switch (step->kind) {
     case STEP_COMMAND: return plan_command_now(step->line);
@@ -217,7 +217,7 @@ int plan_run(const struct plan *plan, bool dry_run)
             puts(plan->steps[i].line);
         fflush(stdout); /* before the output of the step */
         if (!dry_run)
-            r = apply(&plan->steps[i]);
+            r = run_step(&plan->steps[i]);
     }
     return r;
 }

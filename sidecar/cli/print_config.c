@@ -10,19 +10,19 @@
 #include "util/format.h"
 #include "util/wordlist.h"
 
-#define FORMULA_MAX 192
-#define COLUMN      52 /* where the origins begin */
+#define FORMULA_MAX   192
+#define ORIGIN_COLUMN 52 /* where the origins begin */
 
 /* ---- values: both outputs take them as JSON ---- */
 
-static const void *field(const void *base, const struct option_row *o)
+static const void *field_of(const void *base, const struct option_row *o)
 {
     return (const char *)base + o->offset;
 }
 
-static uint64_t number(const void *base, const struct option_row *o)
+static uint64_t number_of(const void *base, const struct option_row *o)
 {
-    return *(const uint64_t *)field(base, o);
+    return *(const uint64_t *)field_of(base, o);
 }
 
 static json_t *duration_json(uint64_t ns)
@@ -87,16 +87,16 @@ static json_t *webhooks_json(const struct config_webhooks *all)
 
 static json_t *value_json(const void *base, const struct option_row *o)
 {
-    const void *value = field(base, o);
+    const void *value = field_of(base, o);
 
     switch (o->type) {
     case OPTION_NAME:
     case OPTION_TEXT:
     case OPTION_URL:
     case OPTION_PATH: return json_string(value);
-    case OPTION_DURATION: return duration_json(number(base, o));
+    case OPTION_DURATION: return duration_json(number_of(base, o));
     case OPTION_SWITCH: return json_boolean(*(const bool *)value);
-    case OPTION_COUNT: return json_integer((json_int_t)number(base, o));
+    case OPTION_COUNT: return json_integer((json_int_t)number_of(base, o));
     case OPTION_UNITS: return units_json(value);
     case OPTION_ENDPOINTS: return texts_json(value, ((const struct config *)base)->endpoint_count);
     case OPTION_PATHS:
@@ -149,7 +149,7 @@ static void put_option(FILE *out, const struct config *c, size_t i)
     int width = fprintf(out, "%s%s = ", origin->line ? "" : "# ", o->name);
 
     width += put_value(out, value);
-    fprintf(out, "%-*s # ", width < COLUMN ? COLUMN - width : 0, ";");
+    fprintf(out, "%-*s # ", width < ORIGIN_COLUMN ? ORIGIN_COLUMN - width : 0, ";");
     if (origin->line)
         fprintf(out, "%s:%u\n", origin->file, origin->line);
     else
@@ -158,33 +158,33 @@ static void put_option(FILE *out, const struct config *c, size_t i)
 
 static void put_times(FILE *out, const struct lease_timing *t)
 {
-    char with[FORMULA_MAX], value[32];
+    char expanded[FORMULA_MAX], value[32];
 
     fprintf(out, "\n# Derived times:\n");
     for (size_t i = 0; i < times_row_count; i++) {
         const struct times_row *row = &times_rows[i];
 
-        times_substitute(row->formula, t, with, sizeof with);
+        times_substitute(row->formula, t, expanded, sizeof expanded);
         format_duration(row->value_ns(t), value, sizeof value);
-        fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, with, value,
+        fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, expanded, value,
                 row->description);
     }
 }
 
 static void put_rules(FILE *out, const struct lease_timing *t)
 {
-    bool sums = times_are_summable(t);
-    char with[FORMULA_MAX];
+    bool summable = times_are_summable(t);
+    char expanded[FORMULA_MAX];
 
     fprintf(out, "\n# Rules for the times:\n");
     for (size_t i = 0; i < times_rule_count; i++) {
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_violates(t, rule->problem);
 
-        times_substitute(rule->formula, t, with, sizeof with);
+        times_substitute(rule->formula, t, expanded, sizeof expanded);
         fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", rule->formula);
-        if (sums && strcmp(with, rule->formula) != 0)
-            fprintf(out, ": %s", with);
+        if (summable && strcmp(expanded, rule->formula) != 0)
+            fprintf(out, ": %s", expanded);
         fprintf(out, broken ? " (%s)\n" : "\n", lease_timing_problem_text(rule->problem));
     }
 }
@@ -209,7 +209,7 @@ static json_t *option_json(const struct config *c, size_t i)
     json_t *j = json_pack("{s:s, s:o}", "name", o->name, "value", value_json(c, o));
 
     if (o->type == OPTION_DURATION)
-        json_object_set_new(j, "ns", json_integer((json_int_t)number(c, o)));
+        json_object_set_new(j, "ns", json_integer((json_int_t)number_of(c, o)));
     json_object_set_new(j, "default", json_boolean(origin->line == 0));
     json_object_set_new(j, "file", origin->line ? json_string(origin->file) : json_null());
     json_object_set_new(j, "line", origin->line ? json_integer(origin->line) : json_null());
@@ -222,22 +222,22 @@ static json_t *option_json(const struct config *c, size_t i)
 static json_t *time_json(const struct lease_timing *t, const struct times_row *row)
 {
     uint64_t ns = row->value_ns(t);
-    char with[FORMULA_MAX];
+    char expanded[FORMULA_MAX];
 
-    times_substitute(row->formula, t, with, sizeof with);
+    times_substitute(row->formula, t, expanded, sizeof expanded);
     return json_pack("{s:o, s:I, s:s, s:s, s:s, s:s}", "value", duration_json(ns), "ns", (json_int_t)ns,
-                     "name", row->name, "formula", row->formula, "with_values", with, "means",
+                     "name", row->name, "formula", row->formula, "with_values", expanded, "means",
                      row->description);
 }
 
 static json_t *rule_json(const struct lease_timing *t, const struct times_rule *rule)
 {
     bool broken = lease_timing_violates(t, rule->problem);
-    char with[FORMULA_MAX];
+    char expanded[FORMULA_MAX];
 
-    times_substitute(rule->formula, t, with, sizeof with);
+    times_substitute(rule->formula, t, expanded, sizeof expanded);
     return json_pack("{s:s, s:s, s:b, s:s}", "formula", rule->formula, "with_values",
-                     times_are_summable(t) ? with : "", "holds", !broken, "why",
+                     times_are_summable(t) ? expanded : "", "holds", !broken, "why",
                      broken ? lease_timing_problem_text(rule->problem) : "");
 }
 

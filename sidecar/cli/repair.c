@@ -41,7 +41,7 @@ static int read_malformed(struct blocking *db, const char *lease, struct lease_r
                                        "version that cannot repair it. No request was written\n"
                                        "      do: galera-lease init, then repeat this");
     if (r != BLOCKING_OK)
-        return session_failed("cannot read the lease", r, &error);
+        return session_report("cannot read the lease", r, &error);
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
     if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
         return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
@@ -63,6 +63,6 @@ int repair_read_lease(struct blocking *db, bool causal, const char *lease, struc
     if (r == BLOCKING_MALFORMED)
         return read_malformed(db, lease, ret);
     if (r != BLOCKING_OK)
-        return session_failed("cannot read the lease", r, &error);
-    return found ? CLI_OK : session_lease(db, false, lease, ret); /* for its message */
+        return session_report("cannot read the lease", r, &error);
+    return found ? CLI_OK : session_read_lease(db, false, lease, ret); /* for its message */
 }

@@ -3,8 +3,8 @@
 #include "db/blocking.h"
 
 /*
- * Like session_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is the
- * member whose row shows that it leads, if there is one. @ret_malformed may be NULL.
+ * Like session_read_lease(). A malformed row is returned as held, with its epoch and counter. Its holder is
+ * the member whose row shows that it leads, if there is one. @ret_malformed may be NULL.
  */
 int repair_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
                       bool *ret_malformed);

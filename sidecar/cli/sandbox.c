@@ -7,7 +7,7 @@
 #include "config/sandbox.h"
 #include "util/fsio.h"
 
-#define READ_ONLY "ProtectSystem=full\n"
+#define PROTECT_SYSTEM "ProtectSystem=full\n"
 
 /*
  * Left out on purpose:
@@ -47,7 +47,7 @@ bool sandbox_text(const struct config *c, char *buf, size_t size)
 {
     if (sandbox_custom_program(c))
         return false;
-    int length = snprintf(buf, size, "%s%s", settings, sandbox_writes_system(c) ? "" : READ_ONLY);
+    int length = snprintf(buf, size, "%s%s", settings, sandbox_needs_system_write(c) ? "" : PROTECT_SYSTEM);
 
     return length > 0 && (size_t)length < size;
 }
@@ -59,5 +59,5 @@ bool sandbox_is_outdated(const struct config *c)
     snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
     if (fsio_read(path, text, sizeof text, NULL) < 0 || !strstr(text, SANDBOX_VARIABLE))
         return false;
-    return sandbox_custom_program(c) || (sandbox_writes_system(c) && strstr(text, READ_ONLY));
+    return sandbox_custom_program(c) || (sandbox_needs_system_write(c) && strstr(text, PROTECT_SYSTEM));
 }

@@ -18,7 +18,7 @@
 #include "util/wordlist.h"
 
 #define NEEDRESTART        "/etc/needrestart"
-#define EXEMPTION          NEEDRESTART "/conf.d/galera-lease-%s.conf"
+#define EXEMPTION_PATH     NEEDRESTART "/conf.d/galera-lease-%s.conf"
 #define LOCAL_UNITS        "/usr/local/lib/systemd/system"
 #define TEMPLATE           "/galera-lease@.service"
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
@@ -33,10 +33,10 @@ int service_require_root(const struct cli_options *o)
     return CLI_OK;
 }
 
-int service_config(const struct cli_options *o, bool verify, struct config *ret)
+int service_load_config(const struct cli_options *o, bool verify, struct config *ret)
 {
     char path[CONFIG_PATH_MAX];
-    int r = session_config(o, verify, ret);
+    int r = session_load_config(o, verify, ret);
 
     if (r != CLI_OK)
         return r;
@@ -63,16 +63,16 @@ struct service service_read(const struct config *c)
     return s;
 }
 
-static json_t *read_status(const struct config *c, bool only_recent)
+static json_t *read_status(const struct config *c, bool only_fresh)
 {
     long long age_s;
-    bool recent = false;
-    json_auto_t *status = status_file_read(c, &age_s, &recent);
+    bool fresh = false;
+    json_auto_t *status = status_file_read(c, &age_s, &fresh);
 
-    return recent || !only_recent ? steal_ptr(status) : NULL;
+    return fresh || !only_fresh ? steal_ptr(status) : NULL;
 }
 
-json_t *service_status(const struct config *c)
+json_t *service_fresh_status(const struct config *c)
 {
     return read_status(c, true);
 }
@@ -86,7 +86,7 @@ json_t *service_last_status(const struct config *c)
 int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";
-    json_auto_t *status = service_status(c);
+    json_auto_t *status = service_fresh_status(c);
     long long pid = json_integer_value(json_object_get(status, "pid"));
 
     if (!status)
@@ -119,7 +119,7 @@ static void plan_exemption(struct plan *plan, const struct config *c, const char
 {
     char path[PATH_MAX], text[4 * CONFIG_UNITS_SIZE], name[2 * CONFIG_PATH_MAX];
 
-    snprintf(path, sizeof path, EXEMPTION, c->name);
+    snprintf(path, sizeof path, EXEMPTION_PATH, c->name);
     quote_perl(c->name, name, sizeof name);
     int n =
         snprintf(text, sizeof text,
@@ -199,7 +199,7 @@ bool service_plan_remove_files(struct plan *plan, const struct config *c)
 {
     char path[PATH_MAX];
 
-    snprintf(path, sizeof path, EXEMPTION, c->name);
+    snprintf(path, sizeof path, EXEMPTION_PATH, c->name);
     if (plan_remove(plan, path))
         plan_call_quietly(plan, remove_empty_needrestart, NULL);
     snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
@@ -208,7 +208,7 @@ bool service_plan_remove_files(struct plan *plan, const struct config *c)
 
 const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 {
-    json_auto_t *status = service_status(c);
+    json_auto_t *status = service_fresh_status(c);
 
     snprintf(ret, ROWS_WORD_MAX + 1, "%s", status_file_text(status, "role"));
     return ret;

@@ -18,7 +18,7 @@ struct service {
 int service_require_root(const struct cli_options *options);
 
 /* Loads the configuration that the service reads. CLI_OK, or an exit code after a line on stderr. */
-int service_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
+int service_load_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
 
 /* If systemd does not answer, the service counts as disabled and stopped. */
 struct service service_read(const struct config *config);
@@ -37,7 +37,7 @@ bool service_plan_remove_files(struct plan *plan, const struct config *config);
 int service_await_start(const struct config *config);
 
 /* The status of the local sidecar, or NULL if none runs. The first one also requires that it is recent. */
-json_t *service_status(const struct config *config);
+json_t *service_fresh_status(const struct config *config);
 json_t *service_last_status(const struct config *config);
 
 /* The role in the status of the local sidecar; "": none answers. */

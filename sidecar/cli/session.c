@@ -22,8 +22,8 @@ void session_find_config(struct cli_options *o)
     globfree(&found);
 }
 
-int session_load(const struct cli_options *o, bool verify_hooks, struct config *ret,
-                 struct config_errors *errors)
+int session_load_with_errors(const struct cli_options *o, bool verify_hooks, struct config *ret,
+                             struct config_errors *errors)
 {
     if (o->config_path[0] == '\0') {
         errors->timing_invalid = true;
@@ -41,14 +41,14 @@ int session_load(const struct cli_options *o, bool verify_hooks, struct config *
     return r == 0 ? CLI_OK : CLI_USAGE;
 }
 
-int session_config(const struct cli_options *o, bool verify_hooks, struct config *ret)
+int session_load_config(const struct cli_options *o, bool verify_hooks, struct config *ret)
 {
     static struct config_errors errors;
 
-    return session_load(o, verify_hooks, ret, &errors);
+    return session_load_with_errors(o, verify_hooks, ret, &errors);
 }
 
-int session_password(const struct cli_options *o, const struct config *c, const char **ret)
+int session_read_password(const struct cli_options *o, const struct config *c, const char **ret)
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
     int r = c->password_file[0] ? access_password_read(c->password_file, password) : ACCESS_OK;
@@ -61,14 +61,14 @@ int session_password(const struct cli_options *o, const struct config *c, const 
 }
 
 /* @only: the index of the one endpoint to try; NULL: all. */
-static int open_database(const struct cli_options *o, const struct config *c, bool writes, const size_t *only,
-                         struct blocking **ret)
+static int open_database(const struct cli_options *o, const struct config *c, bool writes,
+                         const size_t *only_index, struct blocking **ret)
 {
     static struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
     static struct access_tls tls;
     static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
-    struct blocking_config k = {.endpoints = only ? &endpoints[*only] : endpoints,
-                                .endpoint_count = only ? 1 : c->endpoint_count,
+    struct blocking_config k = {.endpoints = only_index ? &endpoints[*only_index] : endpoints,
+                                .endpoint_count = only_index ? 1 : c->endpoint_count,
                                 .user = c->user,
                                 .lease = c->name,
                                 .member = c->member,
@@ -88,18 +88,18 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
             return CLI_USAGE;
         }
     }
-    if (session_password(o, c, &k.password) != CLI_OK)
+    if (session_read_password(o, c, &k.password) != CLI_OK)
         return CLI_USAGE;
     k.local = access_first_socket(endpoints, c->endpoint_count);
     config_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 
-    if (only)
+    if (only_index)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
-        return r == 0 ? CLI_OK : session_connect_failed(r, &error);
+        return r == 0 ? CLI_OK : session_report_connect(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        session_connect_failed(r, &errors[i]);
+        session_report_connect(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
 
@@ -134,14 +134,14 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
                        freshness_describe(&freshness, &row, text, sizeof text), consequence);
 }
 
-int session_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)
+int session_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret)
 {
     struct blocking_error error = {0};
     bool found = false;
     int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
     if (r != 0)
-        return session_failed("cannot read the lease", r, &error);
+        return session_report("cannot read the lease", r, &error);
     if (found)
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
@@ -156,16 +156,16 @@ int session_open_lease(const struct cli_options *o, const struct config *c, bool
 {
     int r = session_open(o, c, writes, ret_db);
 
-    return r == CLI_OK ? session_lease(*ret_db, causal, c->name, ret_row) : r;
+    return r == CLI_OK ? session_read_lease(*ret_db, causal, c->name, ret_row) : r;
 }
 
-int session_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
-                    size_t *ret_count)
+int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
+                         size_t *ret_count)
 {
     struct blocking_error error = {0};
     int r = blocking_read_members(db, causal, lease, ret, ret_count, &error);
 
-    return r == BLOCKING_OK ? CLI_OK : session_failed("cannot read the members", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report("cannot read the members", r, &error);
 }
 
 int session_query(struct blocking *db, const char *what, struct table **ret, const char *format, ...)
@@ -180,7 +180,7 @@ int session_query(struct blocking *db, const char *what, struct table **ret, con
     va_end(arguments);
     int r = fits ? blocking_query(db, false, sql, ret, &error) : -E2BIG;
 
-    return r == BLOCKING_OK ? CLI_OK : session_failed(what, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report(what, r, &error);
 }
 
 static const char *result_text(int result)
@@ -204,7 +204,7 @@ static const char *schema_hint(const struct blocking_error *e)
     }
 }
 
-int session_failed(const char *what, int result, const struct blocking_error *e)
+int session_report(const char *what, int result, const struct blocking_error *e)
 {
     if (result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
@@ -222,9 +222,9 @@ int session_failed(const char *what, int result, const struct blocking_error *e)
 }
 
 /* The connector's own codes mean that no server answered. */
-int session_connect_failed(int result, const struct blocking_error *e)
+int session_report_connect(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);
 
-    return session_failed(silent ? "cannot reach the database" : "cannot use the database", result, e);
+    return session_report(silent ? "cannot reach the database" : "cannot use the database", result, e);
 }

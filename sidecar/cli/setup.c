@@ -17,13 +17,13 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-#define TEXT_MAX         32768
-#define TRY_NS           (5 * LEASE_NS_PER_S)
-#define APPLIED_TRIES    25
-#define APPLIED_PAUSE_MS 200
-#define INIT_NS          (60 * LEASE_NS_PER_S)
+#define TEXT_MAX       32768
+#define PROBE_NS       (5 * LEASE_NS_PER_S)
+#define LOGIN_TRIES    25
+#define LOGIN_PAUSE_MS 200
+#define INIT_NS        (60 * LEASE_NS_PER_S)
 
-void setup_program(const char *command, char *buf, size_t size)
+void setup_program_of(const char *command, char *buf, size_t size)
 {
     size_t length = strcspn(command, " ");
 
@@ -41,14 +41,14 @@ void setup_lease_name(const struct cli_options *o, char *buf, size_t size)
     if (o->units[0])
         snprintf(program, sizeof program, "%.*s", (int)strcspn(o->units, " "), o->units);
     else
-        setup_program(o->command, program, sizeof program);
-    const char *directory = strrchr(program, '/');
+        setup_program_of(o->command, program, sizeof program);
+    const char *slash = strrchr(program, '/');
 
-    snprintf(buf, size, "%s", directory ? directory + 1 : program);
-    char *type = o->units[0] ? strrchr(buf, '.') : NULL;
+    snprintf(buf, size, "%s", slash ? slash + 1 : program);
+    char *suffix = o->units[0] ? strrchr(buf, '.') : NULL;
 
-    if (type)
-        *type = '\0';
+    if (suffix)
+        *suffix = '\0';
     for (char *c = buf; *c; c++)
         if (!isalnum((unsigned char)*c) && !strchr("._-", *c))
             *c = '-';
@@ -104,17 +104,17 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
 {
     int r;
 
-    for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < APPLIED_TRIES;
+    for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < LOGIN_TRIES;
          tries++) {
         if (error->error >= CR_MIN_ERROR) /* a connection error */
             break;
-        poll(NULL, 0, APPLIED_PAUSE_MS);
+        poll(NULL, 0, LOGIN_PAUSE_MS);
     }
     return r;
 }
 
 /* True if the node answers, has a valid certificate, and is in the same cluster. */
-static bool is_usable_node(const struct config *c, const char *text, const char *cluster)
+static bool probe_node(const struct config *c, const char *text, const char *cluster)
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -126,7 +126,7 @@ static bool is_usable_node(const struct config *c, const char *text, const char 
                                 .tls = &tls,
                                 .user = c->user,
                                 .password = password,
-                                .limit_ns = TRY_NS,
+                                .limit_ns = PROBE_NS,
                                 .lease_rules = true};
 
     config_tls(c, &tls);
@@ -145,12 +145,12 @@ static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const
 {
     static struct config config;
     size_t count = 0;
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
     for (size_t i = 0; i < s->endpoint_count; i++)
-        if (starts_with(s->endpoints[i], "unix:") || is_usable_node(&config, s->endpoints[i], cluster))
+        if (starts_with(s->endpoints[i], "unix:") || probe_node(&config, s->endpoints[i], cluster))
             memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
     s->endpoint_count = count;
     if (count == 0)
@@ -169,9 +169,9 @@ static void warn_about_single_node(const struct setup *s)
 }
 
 /* Two hosts were enabled at the same time, and the other one has made the account. */
-static int yield_to_other_host(const struct first_host *f)
+static int handle_init_failure(const struct first_host *f)
 {
-    blocking_set_timeout(f->db, TRY_NS);
+    blocking_set_timeout(f->db, PROBE_NS);
     struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD);
 
     if (logins.other == 0)
@@ -197,7 +197,7 @@ static int run_init(void *context)
     if (r == CLI_OK)
         r = verb_init(&init);
     if (r == CLI_FAILED)
-        r = yield_to_other_host(f);
+        r = handle_init_failure(f);
     if (r == CLI_OK)
         r = keep_usable_nodes(&f->setup, &init, f->cluster);
     unlink(init.config_path);
@@ -210,11 +210,11 @@ static int install_config(void *context)
     int r = write_config(&f->setup, f->options->config_path);
 
     warn_about_single_node(&f->setup);
-    return r == CLI_OK ? service_config(f->options, true, f->config) : r;
+    return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
 }
 
 /* The rest of the plan depends on the configuration, which is not written yet. */
-static int load_planned(const struct first_host *f, const char *text)
+static int load_planned_config(const struct first_host *f, const char *text)
 {
     static struct config_errors errors;
     _cleanup_(closep) int fd = memfd_create("configuration", MFD_CLOEXEC);
@@ -264,5 +264,5 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
         plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
     else
         plan_call(plan, install_config, f, "write %s", o->config_path);
-    return load_planned(f, text);
+    return load_planned_config(f, text);
 }

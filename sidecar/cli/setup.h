@@ -13,7 +13,7 @@
 #define SETUP_PASSWORD "/etc/galera-lease/password"
 
 /* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
-void setup_program(const char *command, char *buf, size_t size);
+void setup_program_of(const char *command, char *buf, size_t size);
 
 /* The default lease name for --unit or --command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
 void setup_lease_name(const struct cli_options *options, char *buf, size_t size);
@@ -70,4 +70,4 @@ int setup_refuse_second_host(struct blocking *db);
 const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
 
 /* Does it belong to root or to the server's user? Otherwise its owner would get the administrator's login. */
-bool setup_trusts_socket(const char *path);
+bool setup_socket_is_trusted(const char *path);

@@ -18,7 +18,7 @@
 #define TTL_MIN_S     4 /* measured on tuned clusters */
 #define TTL_DEFAULT_S 20
 
-bool setup_trusts_socket(const char *path)
+bool setup_socket_is_trusted(const char *path)
 {
     const struct passwd *server = getpwnam("mysql");
     struct stat st;
@@ -40,7 +40,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
         if (access(sockets[i], F_OK) < 0)
             continue;
         snprintf(buf, size, "unix:%s", sockets[i]);
-        if (!starts_with(sockets[i], "/tmp/") || setup_trusts_socket(sockets[i]))
+        if (!starts_with(sockets[i], "/tmp/") || setup_socket_is_trusted(sockets[i]))
             return true;
         output_error("%s belongs neither to root nor to mysql, and any user can create it. If it is your "
                      "server's, add --socket %s",
@@ -66,22 +66,22 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     _cleanup_(table_freep) struct table *t = NULL;
     char password[ACCESS_PASSWORD_MAX + 1], sql[256];
     struct blocking_error error;
-    struct setup_logins found = {0};
+    struct setup_logins logins = {0};
 
     snprintf(sql, sizeof sql, "SELECT Host FROM mysql.global_priv WHERE User = '%s'", user);
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
-        return found; /* init reports the error */
-    found.all = t->rows;
+        return logins; /* init reports the error */
+    logins.all = t->rows;
     if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
-        return found;
+        return logins;
     for (size_t i = 0; i < t->rows; i++) {
         enum login login = login_compare(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
 
-        found.same += login == LOGIN_SAME;
-        found.other += login == LOGIN_OTHER;
+        logins.same += login == LOGIN_SAME;
+        logins.other += login == LOGIN_OTHER;
     }
     explicit_bzero(password, sizeof password);
-    return found;
+    return logins;
 }
 
 /* Every member can write its address, and root pastes the command. */
@@ -176,8 +176,8 @@ static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, 
     return query_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
 }
 
-static int find_nodes(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
-                      size_t size)
+static int find_endpoints(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
+                          size_t size)
 {
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
     int r =
@@ -197,16 +197,16 @@ static int find_nodes(const struct cli_options *o, struct blocking *db, struct s
                            "a fake server. Nothing was changed\n"
                            "      do: give the database servers certificates, or leave out --no-tls");
     s->unencrypted = o->no_tls;
-    for (char *rest = addresses, *one; (one = strsep(&rest, ", "));) {
-        char *end = strrchr(one, ':');
+    for (char *rest = addresses, *address; (address = strsep(&rest, ", "));) {
+        char *end = strrchr(address, ':');
 
         /* With wsrep_node_incoming_address = AUTO the port is unknown. */
         if (end && strcmp(end, ":0") == 0) {
-            snprintf(text, sizeof text, "%.*s:%s", (int)(end - one), one, port);
-            one = text;
+            snprintf(text, sizeof text, "%.*s:%s", (int)(end - address), address, port);
+            address = text;
         }
-        if (one[0] && strcmp(one, "AUTO") != 0)
-            add_endpoint(s, one);
+        if (address[0] && strcmp(address, "AUTO") != 0)
+            add_endpoint(s, address);
     }
     find_network(s);
     return CLI_OK;
@@ -255,6 +255,6 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
     if (r == CLI_OK)
         r = check_is_first_host(o, db);
     if (r == CLI_OK)
-        r = find_nodes(o, db, s, ca, size);
+        r = find_endpoints(o, db, s, ca, size);
     return r == CLI_OK ? find_ttl(db, s) : r;
 }

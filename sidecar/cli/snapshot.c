@@ -44,7 +44,7 @@ static bool leads_here(const struct config *c, const struct lease_row *row)
 int snapshot_read(const struct cli_options *o, const struct config *c, struct snapshot *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
-    struct cli_options share = *o;
+    struct cli_options opts = *o;
     struct blocking_error error = {0};
     int r = session_open_lease(o, c, false, false, &s->db, &s->row);
 
@@ -52,12 +52,12 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
         return r;
     r = read_members(c, s, &error);
     if (r != BLOCKING_OK)
-        return session_failed("cannot read the members", r, &error);
+        return session_report("cannot read the members", r, &error);
 
-    share.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
+    opts.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
     for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)
         if (strcmp(c->endpoints[i], blocking_endpoint(s->db)) != 0)
-            try_endpoint(&share, c, i, s);
+            try_endpoint(&opts, c, i, s);
     blocking_set_timeout(s->db, sub_u64(end_ns, clocks_boot_ns()));
     if (freshness_leader_unknown(&s->freshness) && leads_here(c, &s->row))
         s->freshness.evidence = EVIDENCE_LOCAL;

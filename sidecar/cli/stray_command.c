@@ -32,7 +32,7 @@ int stray_command_refuse(const char *command)
     char program[CONFIG_TEXT_MAX];
     _cleanup_(closedirp) DIR *processes = opendir("/proc");
 
-    setup_program(command, program, sizeof program);
+    setup_program_of(command, program, sizeof program);
     for (const struct dirent *e; processes && (e = readdir(processes));) {
         if (!isdigit((unsigned char)e->d_name[0]) || !process_runs_program(e->d_name, program))
             continue;

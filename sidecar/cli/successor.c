@@ -14,9 +14,9 @@
 #define POLL_MS      50
 #define HEARTBEAT_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
-void successor_print(const struct blocking_successor *s, const char *before)
+void successor_print(const struct blocking_successor *s, const char *previous)
 {
-    printf("%s leads %s with epoch %" PRIu64, s->member, strcmp(s->member, before) == 0 ? "again" : "now",
+    printf("%s leads %s with epoch %" PRIu64, s->member, strcmp(s->member, previous) == 0 ? "again" : "now",
            s->epoch);
     /* Round to tenths of a second: the clocks of two hosts are not more exact. */
     uint64_t tenths = (s->gap_ms + TENTH_MS / 2) / TENTH_MS;
@@ -27,7 +27,7 @@ void successor_print(const struct blocking_successor *s, const char *before)
     putchar('\n');
 }
 
-static json_t *number(bool known, uint64_t value)
+static json_t *number_or_null(bool known, uint64_t value)
 {
     return known ? json_integer((json_int_t)value) : json_null();
 }
@@ -37,8 +37,8 @@ int successor_add_json(const struct blocking_successor *s, json_t *object)
     bool leads = s->member[0];
 
     return json_object_set_new(object, "leader", leads ? json_string(s->member) : json_null()) |
-           json_object_set_new(object, "epoch", number(leads, s->epoch)) |
-           json_object_set_new(object, "gap_ms", number(s->gap_known, s->gap_ms));
+           json_object_set_new(object, "epoch", number_or_null(leads, s->epoch)) |
+           json_object_set_new(object, "gap_ms", number_or_null(s->gap_known, s->gap_ms));
 }
 
 /* One line for each live member but @except. */
@@ -88,8 +88,8 @@ static void warn_about_no_candidate(const struct listing *l)
     print_reasons(l, l->row->holder);
 }
 
-void successor_check(struct blocking *db, const struct config *c, const struct lease_row *row,
-                     const struct cli_options *o)
+void successor_await_candidate(struct blocking *db, const struct config *c, const struct lease_row *row,
+                               const struct cli_options *o)
 {
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_NS;
     uint64_t until_ns = clocks_boot_ns() + min_u64(wait_ns, o->timeout_ns / 4);
@@ -122,7 +122,7 @@ void successor_explain_none(struct blocking *db, const struct config *c)
 
     output_error(
         "the old controller is stopped, but nobody leads yet: galera-lease list will show the new leader");
-    if (session_lease(db, false, c->name, &row) != CLI_OK ||
+    if (session_read_lease(db, false, c->name, &row) != CLI_OK ||
         blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
         return;
     const struct listing listing = {.lease = c->name,

@@ -9,11 +9,11 @@
  * Before the request. Gives the previous leader a moment to become electable again. Without --to, warns if no
  * other member can lead. That is no refusal: a step-down is also a way to restart the controller.
  */
-void successor_check(struct blocking *db, const struct config *config, const struct lease_row *row,
-                     const struct cli_options *options);
+void successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
+                               const struct cli_options *options);
 
 /* One line on stdout. @before: who led until then. */
-void successor_print(const struct blocking_successor *successor, const char *before);
+void successor_print(const struct blocking_successor *successor, const char *previous);
 
 /* Adds leader, epoch and gap_ms, null where they are not known. 0 or -1. */
 int successor_add_json(const struct blocking_successor *successor, json_t *object);

@@ -9,48 +9,48 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define ABSURD_NS   (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
-#define ELECTION_NS (300 * LEASE_NS_PER_MS)        /* the turns of two other members, plus a statement */
+#define SUMMABLE_MAX_NS (LEASE_NS_PER_S * 3600 * 1000) /* sums of a few of these still fit */
+#define ELECTION_NS     (300 * LEASE_NS_PER_MS)        /* the turns of two other members, plus a statement */
 
-static uint64_t deadline(const struct lease_timing *t)
+static uint64_t deadline_ns(const struct lease_timing *t)
 {
     return lease_timing_valid_ns(t->ttl_ns);
 }
 
-static uint64_t fence_at(const struct lease_timing *t)
+static uint64_t fence_at_ns(const struct lease_timing *t)
 {
-    return sub_u64(deadline(t), lease_timing_fence_lead_ns(t));
+    return sub_u64(deadline_ns(t), lease_timing_fence_lead_ns(t));
 }
 
-static uint64_t demote_at(const struct lease_timing *t)
+static uint64_t demote_at_ns(const struct lease_timing *t)
 {
-    return sub_u64(deadline(t), lease_timing_demote_lead_ns(t));
+    return sub_u64(deadline_ns(t), lease_timing_demote_lead_ns(t));
 }
 
-static uint64_t watch(const struct lease_timing *t)
+static uint64_t watch_ns(const struct lease_timing *t)
 {
     return lease_timing_watch_ns(t->ttl_ns);
 }
 
-static uint64_t takeover(const struct lease_timing *t)
+static uint64_t takeover_ns(const struct lease_timing *t)
 {
-    return watch(t) + t->poll_ns + ELECTION_NS;
+    return watch_ns(t) + t->poll_ns + ELECTION_NS;
 }
 
 const struct times_row times_rows[] = {
-    {"deadline", "ttl - ttl/100", deadline,
+    {"deadline", "ttl - ttl/100", deadline_ns,
      "how long a leader trusts a renewal, counted on its own clock from before it was sent"},
-    {"demote_at", "deadline - (demote_budget + kill_budget + margin)", demote_at,
+    {"demote_at", "deadline - (demote_budget + kill_budget + margin)", demote_at_ns,
      "the demote hook runs at this time if there is no new renewal"},
-    {"fence_at", "deadline - (kill_budget + margin)", fence_at,
+    {"fence_at", "deadline - (kill_budget + margin)", fence_at_ns,
      "the guardian runs the fence hook at this time, even if the sidecar is dead"},
     {"silence", "deadline - (demote_budget + kill_budget + margin) - renew", lease_timing_silent_ns,
      "how long the database may be silent before the controller is stopped"},
     {"endpoint_limit", "min(ttl*2/5, max(silence/2, silence - ttl*9/100))", lease_timing_endpoint_limit_ns,
      "the longest wait for a silent endpoint before the next one is used"},
-    {"watch", "ttl + ttl/100", watch,
+    {"watch", "ttl + ttl/100", watch_ns,
      "how long the lease must stay unchanged before another member takes it"},
-    {"takeover", "watch + poll + 300ms", takeover,
+    {"takeover", "watch + poll + 300ms", takeover_ns,
      "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
 };
 const size_t times_row_count = ARRAY_SIZE(times_rows);
@@ -69,7 +69,7 @@ const size_t times_rule_count = ARRAY_SIZE(times_rules);
 bool times_are_summable(const struct lease_timing *t)
 {
     for (size_t i = 0; i < option_row_count; i++)
-        if ((option_rows[i].flags & OPTION_TIMING) && *option_time(t, &option_rows[i]) > ABSURD_NS)
+        if ((option_rows[i].flags & OPTION_TIMING) && *option_time(t, &option_rows[i]) > SUMMABLE_MAX_NS)
             return false;
     return true;
 }

@@ -126,8 +126,8 @@ int units_verify(const struct config *c, struct units *units, bool quiet)
     return r;
 }
 
-const struct unit_info *units_find_config(const struct units *units, const char *except,
-                                          char ret_path[CONFIG_PATH_MAX])
+const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
+                                              char ret_path[CONFIG_PATH_MAX])
 {
     static struct config c;
     static struct config_errors errors;

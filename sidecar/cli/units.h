@@ -29,8 +29,8 @@ int units_choose(const struct cli_options *options, struct units *units);
 int units_verify(const struct config *config, struct units *units, bool quiet);
 
 /* Finds a configuration, other than the file @except, that has one of the units. */
-const struct unit_info *units_find_config(const struct units *units, const char *except,
-                                          char ret_path[CONFIG_PATH_MAX]);
+const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
+                                              char ret_path[CONFIG_PATH_MAX]);
 
 /* Does any member run? */
 bool units_any_active(const struct units *units);
@@ -40,7 +40,7 @@ bool units_all_running(const struct units *units);
 bool units_all_loaded(const struct units *units);
 
 /* The drop-ins (units_drop_in.c). Each unit has one: the gate of enable, or the block of disable. */
-bool units_gated(const struct config *config, const struct units *units);
+bool units_any_gated(const struct config *config, const struct units *units);
 bool units_blocked(const struct config *config, const struct units *units);
 
 /* The one drop-in whose removal lifts the block for all units. Returns @ret. */
@@ -59,7 +59,7 @@ bool units_plan_remove_drop_ins(struct plan *plan, const struct config *config, 
 /* Starts and stops without the sidecar (units_control.c). */
 
 /* Enables the units, so that they start at boot. */
-void units_plan_boot(struct plan *plan, const struct units *units);
+void units_plan_enable(struct plan *plan, const struct units *units);
 void units_plan_start(struct plan *plan, const struct units *units);
 
 /* @may_start: a sidecar may still start them before this step. */

@@ -6,7 +6,7 @@
 #include "util/wordlist.h"
 
 /* A job starts by its timer, and a static unit by another member. */
-void units_plan_boot(struct plan *plan, const struct units *units)
+void units_plan_enable(struct plan *plan, const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set) {
         enum unit_role role = unit_set_role(&units->set, u);

@@ -29,7 +29,7 @@ const char *units_block_path(const struct units *units, char ret[PATH_MAX])
     return ret;
 }
 
-bool units_gated(const struct config *c, const struct units *units)
+bool units_any_gated(const struct config *c, const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
         if (drop_in_file(u->id, c->name) == DROP_IN_FILE_GATE)
@@ -74,7 +74,7 @@ static int open_gate_for_adoption(void *context)
     return CLI_OK;
 }
 
-static bool runs_without_gate(const struct units *units)
+static bool any_runs_ungated(const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
         if (unit_info_active(u) && takes_drop_in(u) && drop_in_state(u) == DROP_IN_NONE)
@@ -128,13 +128,13 @@ static void report_former_members(const struct config *c, const struct unit_set 
 }
 
 /* True: the drop-in of 0.1.0 must stay for now. */
-static bool keeps_old_drop_in(const struct config *c, const struct units *units, bool old_sidecar)
+static bool keeps_legacy_drop_in(const struct config *c, const struct units *units, bool legacy_sidecar)
 {
     if (units->legacy_accepted && units->set.count == 1) {
         printf("the drop-in of the earlier version stays until these warnings are fixed\n");
         return true;
     }
-    if (old_sidecar && drop_in_any_old(&units->set)) {
+    if (legacy_sidecar && drop_in_any_old(&units->set)) {
         printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade: "
                "systemctl restart galera-lease@%s, then enable again\n",
                c->name);
@@ -146,20 +146,20 @@ static bool keeps_old_drop_in(const struct config *c, const struct units *units,
 void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
 {
     json_auto_t *status = service_last_status(c);
-    const char *controlled = json_string_value(json_object_get(status, "units"));
-    bool writes = !keeps_old_drop_in(c, units, status && !controlled);
+    const char *sidecar_units = json_string_value(json_object_get(status, "units"));
+    bool write_gates = !keeps_legacy_drop_in(c, units, status && !sidecar_units);
 
     units->config = c;
-    if (writes && runs_without_gate(units))
+    if (write_gates && any_runs_ungated(units))
         plan_call_quietly(plan, open_gate_for_adoption, units);
-    if ((writes && plan_gate_files(plan, c, units)) || reload)
+    if ((write_gates && plan_gate_files(plan, c, units)) || reload)
         plan_systemctl(plan, "daemon-reload");
-    if (!writes)
+    if (!write_gates)
         return;
-    if (controlled)
+    if (sidecar_units)
         plan_call_with_path(plan, unit_gate_resume, c->run_dir);
     report_former_members(c, &units->set);
-    if (status && (!controlled || strcmp(controlled, c->controller_unit) != 0))
+    if (status && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
         printf(
             "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
             c->name);

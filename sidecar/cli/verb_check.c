@@ -41,14 +41,14 @@ static const char *result_name(int code)
 /* Programs may compare the JSON's summary, so it keeps its first wording. */
 static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
 {
-    const struct finding *first = findings_first_worst(f);
+    const struct finding *worst = findings_first_worst(f);
 
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->counts[FINDING_FAIL],
              f->counts[FINDING_WARN] + f->counts[FINDING_NOTICE], f->counts[FINDING_OK],
              json ? "well" : "passed", f->counts[FINDING_SKIP], json ? "not looked at" : "skipped");
-    if (first)
-        strbuf_append(buf, size, ": %s%s%s: %s", first->topic, first->where[0] ? " " : "", first->where,
-                      first->text);
+    if (worst)
+        strbuf_append(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "", worst->where,
+                      worst->text);
 }
 
 static void print_text(const char *lease, const struct findings *f, int code)
@@ -61,12 +61,12 @@ static void print_text(const char *lease, const struct findings *f, int code)
         *bar = '/';
     printf("LEASE %s - %s: %s\n", result_name(code), lease, text);
     for (size_t i = 0; i < f->count; i++) {
-        const struct finding *one = &f->list[i];
+        const struct finding *finding = &f->list[i];
 
-        printf("%-4s  %s%s%s: %s\n", finding_level_name(one->level), one->topic, one->where[0] ? " " : "",
-               one->where, one->text);
-        if (one->fix[0])
-            printf("      do: %s\n", one->fix);
+        printf("%-4s  %s%s%s: %s\n", finding_level_name(finding->level), finding->topic,
+               finding->where[0] ? " " : "", finding->where, finding->text);
+        if (finding->fix[0])
+            printf("      do: %s\n", finding->fix);
     }
 }
 
@@ -141,9 +141,9 @@ static void check_hooks(const struct config *c, struct findings *f)
 static void check_files(const struct cli_options *o, const struct config *c, struct findings *f)
 {
     static struct config_errors errors;
-    static struct config again;
+    static struct config verified;
 
-    if (config_load(o->config_path, hook_verify, &again, &errors) == 0 && errors.nonfatal_count == 0)
+    if (config_load(o->config_path, hook_verify, &verified, &errors) == 0 && errors.nonfatal_count == 0)
         findings_add(f, FINDING_OK, "config", c->file, NULL,
                      "no mistakes; hooks, password file and certificates can be used");
     check_hooks(c, f);

@@ -25,8 +25,8 @@ struct disable {
     struct departure_facts facts;
     enum departure departure;
     struct membership_silent_list silent;
-    bool sidecar_detaches; /* it is new enough to leave the units alone */
-    bool unelectable;      /* the sidecar reported that before its end */
+    bool sidecar_can_detach; /* it is new enough to leave the units alone */
+    bool unelectable;        /* the sidecar reported that before its end */
     bool retire_failed;
 };
 
@@ -42,12 +42,12 @@ static int read_host(struct disable *d)
     if (r != CLI_OK)
         return r;
     d->service = service_read(c);
-    d->sidecar_detaches = !status || json_object_get(status, "units");
+    d->sidecar_can_detach = !status || json_object_get(status, "units");
     d->facts = (struct departure_facts){
         .member = c->member,
         .has_units = d->units.set.count > 0,
         .enabled = d->service.enabled || d->service.running,
-        .gated = units_gated(c, &d->units),
+        .gated = units_any_gated(c, &d->units),
         .blocked = units_blocked(c, &d->units),
         .detached = unit_is_detached(c->run_dir),
         .leads = wordlist_has("promoting leader demoting", service_role(c, role)),
@@ -64,14 +64,14 @@ static int decide(struct disable *d)
 
     if (r != CLI_OK)
         return r;
-    f->answered = f->has_units && !f->blocked && session_open(d->options, &d->config, true, &db) == CLI_OK &&
-                  session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
-                  membership_read(db, &d->config, &f->lease) == CLI_OK;
-    if (!f->answered)
+    f->db_read = f->has_units && !f->blocked && session_open(d->options, &d->config, true, &db) == CLI_OK &&
+                 session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
+                 membership_read(db, &d->config, &f->lease) == CLI_OK;
+    if (!f->db_read)
         f->lease = (struct membership){0};
     d->unelectable = d->unelectable || (f->lease.unelectable && d->service.running && !f->leads);
     f->lease.unelectable = d->unelectable; /* the row of a sidecar that has crashed is out of date */
-    if (departure_decide(f) == DEPARTURE_WATCH)
+    if (departure_decide(f) == DEPARTURE_UNDECIDED)
         f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent);
     d->departure = departure_decide(f);
     if (d->departure == DEPARTURE_LAST && d->retire_failed)
@@ -128,7 +128,7 @@ static int detach(void *context)
 }
 
 /* Hosts that are disabled at the same time have seen each other alive. One of them must be the last. */
-static int decide_again(void *context)
+static int replan_if_last(void *context)
 {
     struct disable *d = context;
     int r = decide(d);
@@ -137,7 +137,7 @@ static int decide_again(void *context)
 }
 
 /* The sidecar of an earlier version stops the units, and so may a demote hook of the user. */
-static int require_running(void *context)
+static int replan_if_stopped(void *context)
 {
     const struct disable *d = context;
     _cleanup_(units_free) struct units now = {0};
@@ -157,18 +157,18 @@ static void plan_last_member(struct plan *plan, struct disable *d)
 {
     const struct membership *lease = &d->facts.lease;
 
-    if (d->facts.answered && !lease->can_retire)
+    if (d->facts.db_read && !lease->can_retire)
         plan_call(plan, upgrade_schema, d, "upgrade the schema");
     if (lease->retired)
         plan_call_quietly(plan, retire, d); /* undoes an enable that did not finish */
-    else if (d->facts.answered)
+    else if (d->facts.db_read)
         plan_call(plan, retire, d, "retire the lease %s: no other member can lead", d->config.name);
-    if (d->sidecar_detaches)
+    if (d->sidecar_can_detach)
         plan_call_quietly(plan, detach, d);
     plan_sidecar_off(plan, d);
     plan_call_quietly(plan, detach, d);
-    plan_call_quietly(plan, require_running, d);
-    units_plan_boot(plan, &d->units);
+    plan_call_quietly(plan, replan_if_stopped, d);
+    units_plan_enable(plan, &d->units);
     bool reload = service_plan_remove_files(plan, &d->config);
 
     if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
@@ -184,7 +184,7 @@ static void plan_leave(struct plan *plan, struct disable *d)
     plan_call_with_path(plan, unit_attach, d->config.run_dir);
     plan_sidecar_off(plan, d);
     if (blocks && d->facts.enabled)
-        plan_call_quietly(plan, decide_again, d);
+        plan_call_quietly(plan, replan_if_last, d);
     bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
 
     if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
@@ -204,10 +204,10 @@ static const char *departure_text(enum departure departure)
     case DEPARTURE_CANNOT_LEAD:
         return " This host could not lead: galera-lease list shows whether another does.";
     case DEPARTURE_UNKNOWN: return " It is not known whether another member runs it: see galera-lease list.";
-    case DEPARTURE_WATCH:
+    case DEPARTURE_UNDECIDED:
     case DEPARTURE_NONE:
     case DEPARTURE_LAST:
-    case DEPARTURE_BLOCKED: break;
+    case DEPARTURE_ALREADY_BLOCKED: break;
     }
     return "";
 }
@@ -235,7 +235,7 @@ static void print_result(const struct disable *d, bool changed)
 }
 
 /* The administrator is needed only for an old schema. An error in these options is refused in any case. */
-static int check_administrator(const struct cli_options *o, const struct config *c)
+static int check_admin_login(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     int r = o->socket || o->user || o->password_file ? admin_open(o, c, &db) : CLI_OK;
@@ -252,10 +252,10 @@ int verb_disable(const struct cli_options *o)
     bool changed = false;
 
     d = (struct disable){.options = o};
-    int r = service_config(o, false, &d.config);
+    int r = service_load_config(o, false, &d.config);
 
     if (r == CLI_OK)
-        r = check_administrator(o, &d.config);
+        r = check_admin_login(o, &d.config);
     /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
     while (r == CLI_OK && (r = decide(&d)) == CLI_OK) {
         _cleanup_(plan_free) struct plan plan = {0};

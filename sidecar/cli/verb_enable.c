@@ -29,13 +29,13 @@ struct enable {
     struct first_host first_host;
     struct service service;
     struct membership lease;
-    bool first; /* there is no configuration yet */
+    bool is_first; /* there is no configuration yet */
 };
 
 static int check_other_leases(const struct cli_options *o, const struct units *units)
 {
     char other[CONFIG_PATH_MAX];
-    const struct unit_info *unit = units_find_config(units, o->config_path, other);
+    const struct unit_info *unit = units_find_in_configs(units, o->config_path, other);
 
     if (unit)
         fprintf(stderr,
@@ -56,13 +56,13 @@ static int choose_config(struct enable *e)
         r = units_read(o, o->units, &e->chosen);
     if (r != CLI_OK)
         return r;
-    if (o->config_path[0] == '\0' && !units_find_config(&e->chosen, "", o->config_path)) {
+    if (o->config_path[0] == '\0' && !units_find_in_configs(&e->chosen, "", o->config_path)) {
         setup_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
-    e->first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
-               starts_with(o->config_path, SERVICE_CONFIG_DIR);
-    if (e->first && o->units[0])
+    e->is_first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
+                  starts_with(o->config_path, SERVICE_CONFIG_DIR);
+    if (e->is_first && o->units[0])
         r = units_choose(o, &e->chosen);
     return r == CLI_OK ? check_other_leases(o, &e->chosen) : r;
 }
@@ -74,12 +74,12 @@ static int read_host(struct enable *e)
     int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
 
     e->service = service_read(c);
-    if (r == CLI_OK && !e->first)
+    if (r == CLI_OK && !e->is_first)
         r = enable_options_compare(o, c, &e->units);
     if (r == CLI_OK)
         r = check_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])
-        r = units_verify(c, &e->units, e->first);
+        r = units_verify(c, &e->units, e->is_first);
     if (r == CLI_OK)
         r = service_refuse_other_sidecar(c, &e->service);
     if (r == CLI_OK && c->controller_command[0] && !e->service.running)
@@ -105,7 +105,7 @@ static int check_retirement(const struct enable *e)
 }
 
 /* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
-static int check_name(const struct enable *e, struct blocking *db)
+static int check_duplicate_name(const struct enable *e, struct blocking *db)
 {
     const struct config *c = &e->config;
 
@@ -121,19 +121,19 @@ static int check_name(const struct enable *e, struct blocking *db)
 /* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
 static int read_lease(struct enable *e, struct plan *plan)
 {
-    _cleanup_(blocking_closep) struct blocking *own = NULL;
+    _cleanup_(blocking_closep) struct blocking *own_db = NULL;
     struct lease_row row;
-    int r = e->first ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own);
+    int r = e->is_first ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own_db);
 
-    if (r == CLI_OK && !e->first && !own)
-        r = session_open_lease(&e->options, &e->config, false, true, &own, &row);
-    struct blocking *db = e->first ? e->first_host.db : own;
+    if (r == CLI_OK && !e->is_first && !own_db)
+        r = session_open_lease(&e->options, &e->config, false, true, &own_db, &row);
+    struct blocking *db = e->is_first ? e->first_host.db : own_db;
 
     if (r == CLI_OK)
         r = membership_read(db, &e->config, &e->lease);
     if (r == CLI_OK)
         r = check_retirement(e);
-    return r == CLI_OK ? check_name(e, db) : r;
+    return r == CLI_OK ? check_duplicate_name(e, db) : r;
 }
 
 /* After init: the administrator could read the lease, but the sidecar must. */
@@ -305,7 +305,8 @@ static int enable(struct enable *e)
 {
     _cleanup_(plan_free) struct plan plan = {0};
     const struct cli_options *o = &e->options;
-    int r = e->first ? setup_plan(&plan, &e->first_host, &e->chosen) : service_config(o, true, &e->config);
+    int r = e->is_first ? setup_plan(&plan, &e->first_host, &e->chosen)
+                        : service_load_config(o, true, &e->config);
 
     if (r == CLI_OK)
         r = read_host(e);
@@ -317,12 +318,12 @@ static int enable(struct enable *e)
     if (!plan.refused)
         warn_about_side_effects(e);
     r = plan_run(&plan, o->dry_run);
-    if (r == CLI_OK && !(e->first && o->dry_run))
+    if (r == CLI_OK && !(e->is_first && o->dry_run))
         warn_about_stalls(&e->config);
     if (r == CLI_OK && !plan_has_changes(&plan))
         printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
     else if (r == CLI_OK && !o->dry_run)
-        print_next_steps(&e->config, e->first);
+        print_next_steps(&e->config, e->is_first);
     return r;
 }
 

@@ -14,7 +14,7 @@ static int report_refusal(const struct cli_options *o, int r, const struct block
         return output_verb_fail(CLI_TIMEOUT, "forget",
                                 "%s: %s: galera-lease list shows whether %s is still there", error->endpoint,
                                 error->text, o->member);
-    return session_failed("nothing was changed", r, error);
+    return session_report("nothing was changed", r, error);
 }
 
 int verb_forget(const struct cli_options *o)
@@ -25,7 +25,7 @@ int verb_forget(const struct cli_options *o)
 
     if (!o->member)
         return output_verb_fail(CLI_USAGE, "forget", "give --member NAME: galera-lease list shows them");
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK)
         r = session_open(o, &config, true, &db);

@@ -52,7 +52,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
 }
 
 /* Database text is untrusted: no control character may reach the terminal. */
-static const char *cell(const struct table *t, size_t row, size_t column, char *buf, size_t size)
+static const char *copy_cell(const struct table *t, size_t row, size_t column, char *buf, size_t size)
 {
     utf8_copy(buf, size, table_text(t, row, column));
     return buf;
@@ -63,7 +63,7 @@ static const char *explanation(const struct table *t, size_t row)
     return reason_explain_row(table_text(t, row, REASON), table_text(t, row, WHO));
 }
 
-static size_t first_shown(const struct table *t)
+static size_t first_shown_row(const struct table *t)
 {
     return t->rows > SHOWN_MAX ? t->rows - SHOWN_MAX : 0;
 }
@@ -76,12 +76,12 @@ static int print_table(const struct table *t)
 
     for (size_t c = 0; r == 0 && c < COLUMNS; c++)
         r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
-    for (size_t i = first_shown(t); r == 0 && i < t->rows; i++) {
+    for (size_t i = first_shown_row(t); r == 0 && i < t->rows; i++) {
         struct libscols_line *line = scols_table_new_line(out, NULL);
 
         r = line ? 0 : -1;
         for (size_t c = 0; r == 0 && c < COLUMNS; c++) {
-            cell(t, i, c, text, sizeof text);
+            copy_cell(t, i, c, text, sizeof text);
             if (c == REASON && explanation(t, i)[0])
                 strbuf_append(text, sizeof text, " (%s)", explanation(t, i));
             r = scols_line_set_data(line, c, text);
@@ -98,16 +98,16 @@ static int print_json(const struct table *t)
     json_t *list = json_array();
     char text[CELL_MAX];
 
-    for (size_t i = first_shown(t); i < t->rows; i++) {
+    for (size_t i = first_shown_row(t); i < t->rows; i++) {
         json_t *event = json_object();
 
         for (size_t c = 0; c < COLUMNS; c++) {
             uint64_t epoch = 0;
-            bool number = c == EPOCH && table_u64(t, i, c, &epoch);
+            bool is_number = c == EPOCH && table_u64(t, i, c, &epoch);
 
             json_object_set_new(event, columns[c].key,
-                                number ? json_integer((json_int_t)epoch)
-                                       : json_string(cell(t, i, c, text, sizeof text)));
+                                is_number ? json_integer((json_int_t)epoch)
+                                          : json_string(copy_cell(t, i, c, text, sizeof text)));
         }
         json_object_set_new(event, "explanation", json_string(explanation(t, i)));
         json_array_append_new(list, event);
@@ -116,10 +116,10 @@ static int print_json(const struct table *t)
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
-static int open_current(const struct cli_options *o, const struct config *c, struct snapshot *s)
+static int read_current(const struct cli_options *o, const struct config *c, struct snapshot *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
-    struct cli_options rest = *o;
+    struct cli_options options = *o;
     struct blocking_error error;
     bool found;
     int r = snapshot_read(o, c, s);
@@ -127,15 +127,15 @@ static int open_current(const struct cli_options *o, const struct config *c, str
 
     if (r != CLI_OK || s->freshness.stale_ms > 0 || now_ns >= end_ns)
         return r;
-    rest.timeout_ns = (end_ns - now_ns) / 2;
-    blocking_set_timeout(s->db, rest.timeout_ns);
+    options.timeout_ns = (end_ns - now_ns) / 2;
+    blocking_set_timeout(s->db, options.timeout_ns);
     if (blocking_read_lease(s->db, true, c->name, &s->row, &found, &error) == BLOCKING_OK) {
-        blocking_set_timeout(s->db, rest.timeout_ns);
+        blocking_set_timeout(s->db, options.timeout_ns);
         return CLI_OK;
     }
     output_error("%s did not catch up in time", error.endpoint);
     snapshot_deinit(s);
-    return snapshot_read(&rest, c, s);
+    return snapshot_read(&options, c, s);
 }
 
 int verb_history(const struct cli_options *o)
@@ -144,10 +144,10 @@ int verb_history(const struct cli_options *o)
     _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     _cleanup_(table_freep) struct table *table = NULL;
     char text[FRESHNESS_TEXT_SIZE];
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = open_current(o, &config, &snapshot);
+        r = read_current(o, &config, &snapshot);
     if (r == CLI_OK)
         r = read_history(snapshot.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
     if (r != CLI_OK || !table)
@@ -158,7 +158,7 @@ int verb_history(const struct cli_options *o)
     if (snapshot.freshness.stale_ms > 0)
         output_error("%s. Newer events appear when writes arrive again",
                      freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
-    if (first_shown(table) > 0)
+    if (first_shown_row(table) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",
                      SHOWN_MAX);

@@ -13,7 +13,7 @@
 #include "util/macro.h"
 
 /* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
-static void account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+static void set_account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
 {
     size_t sockets = 0;
 
@@ -134,17 +134,17 @@ static int report_guard_failure(const struct blocking_error *error)
                        error->text);
 }
 
-static int apply(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
+static int apply_schema(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
 {
     json_auto_t *repairs = o->json ? json_array() : NULL;
-    char before[WORKER_CLUSTER_SIZE], now[WORKER_CLUSTER_SIZE], step[128] = "";
+    char old_cluster[WORKER_CLUSTER_SIZE], new_cluster[WORKER_CLUSTER_SIZE], step[128] = "";
     struct blocking_error error = {0};
 
     plan->on_change = report_repair;
     plan->context = repairs;
     plan->warn = print_warning;
-    cluster_read_accepted(db, before);
-    memcpy(now, blocking_facts(db)->cluster, sizeof now);
+    cluster_read_accepted(db, old_cluster);
+    memcpy(new_cluster, blocking_facts(db)->cluster, sizeof new_cluster);
     int r = schema_apply(db, plan, step, &error);
     /* A connection that was given up on has no endpoint any more. */
     bool timed_out = r == SCHEMA_FAILED && blocking_endpoint(db)[0] == '\0';
@@ -155,10 +155,10 @@ static int apply(const struct cli_options *o, struct schema_plan *plan, struct b
         return report_guard_failure(&error);
     if (r != SCHEMA_OK)
         return report_failure(o, r, timed_out, plan->sidecar.password != NULL, step, &error);
-    if (before[0] && now[0] && strcmp(before, now) != 0)
+    if (old_cluster[0] && new_cluster[0] && strcmp(old_cluster, new_cluster) != 0)
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
-            before, now);
+            old_cluster, new_cluster);
     return print_result(o, plan);
 }
 
@@ -170,7 +170,7 @@ int verb_init(const struct cli_options *o)
 
     if (o->json && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
@@ -181,13 +181,13 @@ int verb_init(const struct cli_options *o)
                                .accept_cluster = o->accept_cluster,
                                .standalone = config.standalone};
 
-    if (session_password(o, &config, &plan.sidecar.password) != CLI_OK)
+    if (session_read_password(o, &config, &plan.sidecar.password) != CLI_OK)
         return CLI_USAGE;
     if (o->account_host && !plan.sidecar.password)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--account-host: there is no password_file: the account belongs to an OS "
                                 "user and works on unix sockets only");
-    account_hosts(o, &config, &plan);
+    set_account_hosts(o, &config, &plan);
     if (o->print_sql) {
         r = schema_print(&plan, true, stdout);
         return r == 0 ? CLI_OK
@@ -196,5 +196,5 @@ int verb_init(const struct cli_options *o)
     r = admin_open(o, &config, &db);
     if (r == CLI_OK)
         r = check_server(&config, db);
-    return r == CLI_OK ? apply(o, &plan, db) : r;
+    return r == CLI_OK ? apply_schema(o, &plan, db) : r;
 }

@@ -39,7 +39,7 @@ static int read_notices(const struct snapshot *s, const char *lease, struct tabl
 static void read_local_reason(const struct config *config, struct listing *listing)
 {
     static char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
-    json_auto_t *status = service_status(config);
+    json_auto_t *status = service_fresh_status(config);
 
     if (!status)
         return;
@@ -64,8 +64,8 @@ static int print_list(const struct cli_options *o, const struct config *config)
         return r;
 
     struct listing listing = snapshot_listing(&snapshot, config);
-    bool unknown = freshness_leader_unknown(&listing.freshness);
-    int code = listing_has_leader(&listing) ? CLI_OK : unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
+    bool leader_unknown = freshness_leader_unknown(&listing.freshness);
+    int code = listing_has_leader(&listing) ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
     listing.hold = hold;
     listing.bar = bar;
@@ -74,7 +74,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
                                  crash_loop_window(&config->timing, config->restart_window_ns),
                                  &listing.crash_loop, &error);
     if (r != 0)
-        return session_failed("cannot read the history", r, &error);
+        return session_report("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
     if (code == CLI_NO_LEADER && blocking_check_replication(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {
@@ -100,7 +100,7 @@ static void print_header(const struct config *config)
 }
 
 /* Reconnects for each update. So it moves on from a lost endpoint, and retries after a failure. */
-static int watch(const struct cli_options *o, const struct config *config)
+static int watch_list(const struct cli_options *o, const struct config *config)
 {
     uint64_t interval_ns = o->interval_ns ? o->interval_ns : LEASE_NS_PER_S;
 
@@ -122,9 +122,9 @@ int verb_list(const struct cli_options *o)
 
     if (o->interval_ns && !o->watch)
         return output_verb_fail(CLI_USAGE, "list", "--interval is for --watch");
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
-    return o->watch ? watch(o, &config) : print_list(o, &config);
+    return o->watch ? watch_list(o, &config) : print_list(o, &config);
 }

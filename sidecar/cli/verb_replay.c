@@ -25,7 +25,7 @@ struct trace_reader {
     size_t scenario_size;
 };
 
-static enum outcome report_damage(struct trace_reader *r, const char *what)
+static enum outcome set_damaged(struct trace_reader *r, const char *what)
 {
     r->error = (struct replay_error){.what = what};
     return DAMAGED;
@@ -81,10 +81,10 @@ static enum outcome outcome_of(enum replay_result result)
 static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t length)
 {
     if (line[length - 1] != '\n')
-        return report_damage(r, "the trace is cut off in this line");
+        return set_damaged(r, "the trace is cut off in this line");
     line[length - 1] = '\0';
     if (strlen(line) != length - 1)
-        return report_damage(r, "this line contains a zero byte");
+        return set_damaged(r, "this line contains a zero byte");
     enum outcome outcome = outcome_of(replay_line(&r->replay, line, &r->error));
 
     if (outcome == AS_RECORDED && r->as_scenario)
@@ -92,7 +92,7 @@ static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t l
     return outcome;
 }
 
-static enum outcome read_file(struct trace_reader *r, FILE *f)
+static enum outcome replay_file(struct trace_reader *r, FILE *f)
 {
     static char line[TRACE_STATE_MAX];
     enum outcome outcome = AS_RECORDED;
@@ -110,17 +110,17 @@ static enum outcome read_file(struct trace_reader *r, FILE *f)
             break;
         r->line++;
         if (length == sizeof line && line[length - 1] != '\n')
-            return report_damage(r, "this line is too long for a trace");
+            return set_damaged(r, "this line is too long for a trace");
         outcome = replay_one_line(r, line, length);
     }
     if (outcome != AS_RECORDED || !ferror(f))
         return outcome;
     r->line = 0;
-    return report_damage(r, strerror(errno));
+    return set_damaged(r, strerror(errno));
 }
 
 /* FILE.1 came before FILE. */
-static enum outcome read_files(struct trace_reader *r, const char *path)
+static enum outcome replay_files(struct trace_reader *r, const char *path)
 {
     static const char *const formats[] = {"%s.1", "%s"};
     enum outcome outcome = AS_RECORDED;
@@ -128,12 +128,12 @@ static enum outcome read_files(struct trace_reader *r, const char *path)
     for (unsigned i = 0; i < 2 && outcome == AS_RECORDED; i++) {
         r->line = 0;
         if (snprintf(r->path, sizeof r->path, formats[i], path) >= (int)sizeof r->path)
-            return report_damage(r, "the path is too long");
+            return set_damaged(r, "the path is too long");
         _cleanup_(fclosep) FILE *f = fopen(r->path, "re");
 
         if (!f && i == 0 && errno == ENOENT)
             continue;
-        outcome = f ? read_file(r, f) : report_damage(r, strerror(errno));
+        outcome = f ? replay_file(r, f) : set_damaged(r, strerror(errno));
     }
     if (outcome == AS_RECORDED)
         outcome = outcome_of(replay_end(&r->replay, &r->error));
@@ -177,9 +177,9 @@ static void print_location(const struct trace_reader *r)
 }
 
 /* Untrusted: a damaged file may hold anything. */
-static void print_text(const char *before, const char *text)
+static void print_untrusted(const char *label, const char *text)
 {
-    fprintf(stderr, "  %s ", before);
+    fprintf(stderr, "  %s ", label);
     for (const char *p = text[0] ? text : "(nothing)"; *p; p++)
         fputc(*p >= ' ' && *p <= '~' ? *p : '?', stderr);
     fputc('\n', stderr);
@@ -194,8 +194,8 @@ static void print_outcome(const struct trace_reader *r, enum outcome outcome, co
     case DIFFERS:
         print_location(r);
         fprintf(stderr, "%s (step %" PRIu64 ")\n", r->error.what, p->steps);
-        print_text("recorded:", r->error.recorded);
-        print_text("now:     ", r->error.now);
+        print_untrusted("recorded:", r->error.recorded);
+        print_untrusted("now:     ", r->error.now);
         break;
     case DAMAGED:
         print_location(r);
@@ -216,7 +216,7 @@ static void print_outcome(const struct trace_reader *r, enum outcome outcome, co
     }
 }
 
-static json_t *edges(const struct replay *p)
+static json_t *edges_json(const struct replay *p)
 {
     json_t *list = json_array();
 
@@ -229,7 +229,7 @@ static json_t *edges(const struct replay *p)
     return list;
 }
 
-static json_t *reasons(const struct replay *p)
+static json_t *reasons_json(const struct replay *p)
 {
     json_t *counts = json_object();
 
@@ -248,7 +248,7 @@ static void print_json(const struct trace_reader *r, enum outcome outcome)
                   (json_int_t)p->steps, "segments", (json_int_t)p->segments, "gaps", (json_int_t)p->gaps,
                   "steps_missing", (json_int_t)p->dropped, "runs", (json_int_t)p->starts, "runs_cut_short",
                   (json_int_t)p->cut_short, "segments_by_another_core", (json_int_t)p->other_core, "edges",
-                  edges(p), "reasons", reasons(p));
+                  edges_json(p), "reasons", reasons_json(p));
 
     if (outcome == DIFFERS || outcome == DAMAGED) {
         json_object_set_new(o, "file", json_string(r->path));
@@ -280,7 +280,7 @@ int verb_replay(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "replay", "--scenario cannot be used with --json");
     reader.as_scenario = o->scenario;
     replay_init(&reader.replay);
-    enum outcome outcome = read_files(&reader, o->file);
+    enum outcome outcome = replay_files(&reader, o->file);
 
     if (o->json)
         print_json(&reader, outcome);

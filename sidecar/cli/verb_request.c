@@ -19,7 +19,7 @@
 #define RELEASE_SLACK_NS (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
 
 /* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
-static int watch_row(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
+static int refuse_if_renewed(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
 
@@ -44,7 +44,7 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     size_t count = 0;
-    int r = session_members(db, true, request->lease, &members, &count);
+    int r = session_read_members(db, true, request->lease, &members, &count);
 
     if (r != CLI_OK)
         return r;
@@ -53,11 +53,11 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
                                     .ttl_ms = timing->ttl_ns / LEASE_NS_PER_MS,
                                     .members = members,
                                     .count = count};
-    bool stops = false;
+    bool stopping = false;
 
     request->epoch = row->version.epoch;
     for (size_t i = 0; i < count; i++) {
-        stops = stops || listing_is_stopping(&listing, &members[i]);
+        stopping = stopping || listing_is_stopping(&listing, &members[i]);
         if (listing_is_active(&listing, &members[i]))
             return output_fail(CLI_FAILED,
                                "%s holds the lease and its sidecar is alive: %s, and the sidecar stops the "
@@ -66,8 +66,9 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
                                malformed ? "end that sidecar first" : "use step-down");
     }
     /* A holder that cannot stop its controller keeps renewing. `release` exists for this case. */
-    return stops || row->state == LEASE_ROW_FREE ? CLI_OK
-                                                 : watch_row(db, request->lease, row, timing->renew_ns);
+    return stopping || row->state == LEASE_ROW_FREE
+               ? CLI_OK
+               : refuse_if_renewed(db, request->lease, row, timing->renew_ns);
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
@@ -76,7 +77,7 @@ static int read_lease(struct blocking *db, struct blocking_request_args *request
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
     int r = release ? repair_read_lease(db, true, request->lease, row, &malformed)
-                    : session_lease(db, false, request->lease, row);
+                    : session_read_lease(db, false, request->lease, row);
 
     if (r == CLI_OK && release)
         r = check_release(db, request, row, timing, malformed);
@@ -117,7 +118,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);
     if (action_specs[request->action].hands_over)
-        successor_check(db, config, &row, o);
+        successor_await_candidate(db, config, &row, o);
     r = blocking_submit(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
@@ -126,7 +127,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
                            "%s: %s: it is unknown whether the request was written: check galera-lease "
                            "history before you ask again",
                            error.endpoint, error.text);
-    int code = session_failed("the request was refused", r, &error);
+    int code = session_report("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
     return r == BLOCKING_FAILED && error.error == ER_SIGNAL_EXCEPTION && strstr(error.text, "nobody holds")
@@ -137,14 +138,14 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
 static int check_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
 {
-    uint64_t least_ns = RELEASE_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
+    uint64_t min_ns = RELEASE_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
 
-    if (o->timeout_ns >= least_ns)
+    if (o->timeout_ns >= min_ns)
         return CLI_OK;
     return output_verb_fail(
         CLI_USAGE, "release",
         "give --timeout %llums or more: the lease is watched for the time of %d renewals first",
-        (unsigned long long)(least_ns / LEASE_NS_PER_MS), RELEASE_RENEWALS);
+        (unsigned long long)(min_ns / LEASE_NS_PER_MS), RELEASE_RENEWALS);
 }
 
 static int run_request(const struct cli_options *o, enum action action)
@@ -158,8 +159,8 @@ static int run_request(const struct cli_options *o, enum action action)
                                 .requested_ns = now,
                                 /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
-                                .successor = action_specs[action].hands_over};
-    int r = session_config(o, false, &config);
+                                .hands_over = action_specs[action].hands_over};
+    int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK && action == ACTION_RELEASE)
         r = check_release_timeout(o, &config.timing);
@@ -176,7 +177,7 @@ static int run_request(const struct cli_options *o, enum action action)
     r = send_request(db, &request, &config, o, &wait.request);
     if (r != CLI_OK)
         return r;
-    if (wait.successor && !o->timeout_given) { /* the controller may take its own time to end */
+    if (wait.hands_over && !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
         blocking_set_timeout(db, o->timeout_ns + config.stop_timeout_ns);
     }

@@ -67,7 +67,7 @@ static int check_config(const struct cli_options *o)
     static struct config_errors errors;
     static struct config config;
     const struct config *c = &config;
-    int r = session_load(o, true, &config, &errors);
+    int r = session_load_with_errors(o, true, &config, &errors);
 
     if (r == CLI_OK)
         check_host(c, &errors);
@@ -89,7 +89,7 @@ static int print_config(const struct cli_options *o)
 {
     static struct config_errors errors;
     static struct config config;
-    int r = session_load(o, false, &config, &errors);
+    int r = session_load_with_errors(o, false, &config, &errors);
 
     if (r != CLI_OK && errors.timing_invalid)
         return r;
@@ -123,7 +123,7 @@ int verb_run(const struct cli_options *o)
         return print_config(o);
     if (o->check_config)
         return check_config(o);
-    int r = session_config(o, true, &config);
+    int r = session_load_config(o, true, &config);
 
     if (r != CLI_OK)
         return r;

@@ -23,11 +23,11 @@ static long long number_of(const json_t *o, const char *key)
     return json_integer_value(json_object_get(o, key));
 }
 
-static const char *text_or(const json_t *o, const char *key, const char *otherwise)
+static const char *text_or(const json_t *o, const char *key, const char *fallback)
 {
     const char *text = status_file_text(o, key);
 
-    return text[0] ? text : otherwise;
+    return text[0] ? text : fallback;
 }
 
 /* Prints one line, unless its text is empty. Sanitises the text before it reaches a terminal. */
@@ -44,9 +44,9 @@ __attribute__((format(printf, 2, 3))) static void print_line(const char *title, 
         printf("%-12s%s\n", title, text);
 }
 
-static void print_field(const char *title, const json_t *o, const char *key, const char *otherwise)
+static void print_field(const char *title, const json_t *o, const char *key, const char *fallback)
 {
-    print_line(title, "%s", text_or(o, key, otherwise));
+    print_line(title, "%s", text_or(o, key, fallback));
 }
 
 static void print_endpoint(const json_t *e)
@@ -115,12 +115,12 @@ static void print_last_error(const json_t *s)
 }
 
 /* An old status file is no evidence that a member keeps leading. */
-static void print_stall(const json_t *stall, bool current)
+static void print_stall(const json_t *stall, bool fresh)
 {
     char age[32];
 
     listing_format_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
-    if (current && json_is_object(stall))
+    if (fresh && json_is_object(stall))
         print_line("database:", "%s (last write %s ago)", status_file_text(stall, "text"), age);
 }
 
@@ -173,7 +173,7 @@ static void print_status(const json_t *s)
     print_reload(json_object_get(s, "reload"));
 }
 
-static int show(const struct cli_options *o, const json_t *s)
+static int show_status(const struct cli_options *o, const json_t *s)
 {
     if (!o->json) {
         print_status(s);
@@ -199,15 +199,15 @@ static void explain_stale_status(const struct config *c, const json_t *s, long l
                      age_s, number_of(s, "pid"));
 }
 
-static int local_status(const struct cli_options *o, const struct config *c, json_t *s, long long age_s,
-                        bool answers)
+static int show_local_status(const struct cli_options *o, const struct config *c, json_t *s, long long age_s,
+                             bool fresh)
 {
     json_object_set_new(s, "source", json_string("sidecar"));
     json_object_set_new(s, "age_s", json_integer(age_s));
-    json_object_set_new(s, "answers", json_boolean(answers));
-    if (!answers)
+    json_object_set_new(s, "answers", json_boolean(fresh));
+    if (!fresh)
         explain_stale_status(c, s, age_s);
-    return show(o, s) < 0 || !answers ? CLI_FAILED : CLI_OK;
+    return show_status(o, s) < 0 || !fresh ? CLI_FAILED : CLI_OK;
 }
 
 static const struct rows_member *find_member(const struct listing *l, const char *name)
@@ -231,10 +231,10 @@ static int show_member(const struct cli_options *o, const char *member, const st
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
                                comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
 
-    return s && show(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
+    return s && show_status(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
-static int database_status(const struct cli_options *o, const struct config *c)
+static int show_database_status(const struct cli_options *o, const struct config *c)
 {
     _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     int r = snapshot_read(o, c, &snapshot);
@@ -250,15 +250,15 @@ int verb_status(const struct cli_options *o)
 {
     static struct config config;
     long long age_s = 0;
-    bool answers = false;
-    int r = session_config(o, false, &config);
+    bool fresh = false;
+    int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
         return r;
-    json_auto_t *s = status_file_read(&config, &age_s, &answers);
+    json_auto_t *s = status_file_read(&config, &age_s, &fresh);
 
     if (s)
-        return local_status(o, &config, s, age_s, answers);
+        return show_local_status(o, &config, s, age_s, fresh);
     output_error("no sidecar of lease %s runs on this host; asking the database", config.name);
-    return database_status(o, &config);
+    return show_database_status(o, &config);
 }

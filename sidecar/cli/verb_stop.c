@@ -21,14 +21,14 @@ struct job {
     const struct config *config;
     uint64_t until_ns; /* CLOCK_BOOTTIME */
     bool changed;      /* by this call */
-    bool known;        /* @seen was read after the call */
-    struct snapshot seen;
+    bool valid;        /* @seen was read after the call */
+    struct snapshot latest;
     unsigned failures; /* of reads: each moves us to the next endpoint */
 };
 
 static void job_deinit(struct job *job)
 {
-    snapshot_deinit(&job->seen);
+    snapshot_deinit(&job->latest);
 }
 
 static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
@@ -41,7 +41,7 @@ static int report_refusal(const struct job *job, int r, const struct blocking_er
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
                                 error->text);
-    return session_failed("nothing was changed", r, error);
+    return session_report("nothing was changed", r, error);
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
@@ -51,7 +51,7 @@ static int call_procedure(struct job *job, const char *reason)
     struct strbuf s;
     char sql[1024];
     uint64_t changed = 0;
-    int r = session_open_lease(job->options, job->config, true, false, &job->seen.db, &job->seen.row);
+    int r = session_open_lease(job->options, job->config, true, false, &job->latest.db, &job->latest.row);
 
     if (r != CLI_OK)
         return r;
@@ -63,7 +63,7 @@ static int call_procedure(struct job *job, const char *reason)
     }
     strbuf_add(&s, ")");
     do /* renewals write the same row */
-        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->seen.db, sql, &changed, &error);
+        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->latest.db, sql, &changed, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error));
     job->changed = changed != 0;
     return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
@@ -72,24 +72,24 @@ static int call_procedure(struct job *job, const char *reason)
 /* Reads causally: a lagging node may show a free row that is held by now. */
 static void read_state(struct job *job)
 {
-    struct snapshot *s = &job->seen;
-    struct cli_options share = *job->options;
+    struct snapshot *s = &job->latest;
+    struct cli_options opts = *job->options;
     struct blocking_error error = {0};
     uint64_t left_ns = max_u64(sub_u64(job->until_ns, clocks_boot_ns()), LEASE_NS_PER_S);
     bool found = false;
 
-    share.timeout_ns = min_u64(left_ns, READ_MAX_NS);
+    opts.timeout_ns = min_u64(left_ns, READ_MAX_NS);
     for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
-        session_open_endpoint(&share, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
+        session_open_endpoint(&opts, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
     free(s->members);
     s->members = NULL;
     s->count = 0;
     if (s->db)
-        blocking_set_timeout(s->db, share.timeout_ns);
-    job->known = s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
+        blocking_set_timeout(s->db, opts.timeout_ns);
+    job->valid = s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
                  found &&
                  blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
-    if (!job->known) {
+    if (!job->valid) {
         s->db = blocking_close(s->db);
         job->failures++;
     }
@@ -105,21 +105,21 @@ static bool poll_state(struct job *job)
     return true;
 }
 
-static bool leads(const struct job *job)
+static bool has_leader(const struct job *job)
 {
-    const struct listing listing = snapshot_listing(&job->seen, job->config);
+    const struct listing listing = snapshot_listing(&job->latest, job->config);
 
-    return job->known && job->seen.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
+    return job->valid && job->latest.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
 }
 
 /* @code: the exit code if the output can be written. */
 static int print_json(const struct job *job, bool done, int code)
 {
-    const struct lease_row *row = &job->seen.row;
+    const struct lease_row *row = &job->latest.row;
     json_t *j =
         json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
                   job->changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
-                  "leader", leads(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
+                  "leader", has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                   "retired_by", row->retired ? row->retired_by : NULL);
 
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
@@ -137,11 +137,11 @@ static int report_unreadable(const struct job *job)
 /* Waits for the release (R6). False: the holder has not renewed for a whole ttl. */
 static bool await_release(struct job *job)
 {
-    const struct lease_row *row = &job->seen.row;
+    const struct lease_row *row = &job->latest.row;
     uint64_t counter = row->version.counter, since_ns = clocks_boot_ns();
 
-    while (!job->known || (row->stopped && row->state != LEASE_ROW_FREE)) {
-        if (!job->known || row->version.counter != counter) {
+    while (!job->valid || (row->stopped && row->state != LEASE_ROW_FREE)) {
+        if (!job->valid || row->version.counter != counter) {
             counter = row->version.counter;
             since_ns = clocks_boot_ns();
         }
@@ -155,10 +155,10 @@ static bool await_release(struct job *job)
 
 static int check_stopped(const struct job *job, bool holder_alive)
 {
-    const struct lease_row *row = &job->seen.row;
+    const struct lease_row *row = &job->latest.row;
     char text[BAR_TEXT_SIZE];
 
-    if (!job->known)
+    if (!job->valid)
         return report_unreadable(job);
     if (!row->stopped)
         return output_verb_fail(CLI_FAILED, "stop",
@@ -182,9 +182,9 @@ static int check_stopped(const struct job *job, bool holder_alive)
 }
 
 /* They repeat their rejected claim, and that cuts off the check for a rogue controller (R13). */
-static void warn_about_old_members(const struct job *job)
+static void warn_about_legacy_members(const struct job *job)
 {
-    const struct listing listing = snapshot_listing(&job->seen, job->config);
+    const struct listing listing = snapshot_listing(&job->latest, job->config);
 
     for (size_t i = 0; i < listing.count; i++) {
         const struct rows_member *m = &listing.members[i];
@@ -206,7 +206,7 @@ int verb_stop(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "stop",
                                 "give --reason TEXT: the controller stops on all hosts, and galera-lease "
                                 "list shows why. To move it to another host, use step-down");
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     job.until_ns = clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : config.stop_timeout_ns);
     if (r == CLI_OK)
@@ -219,10 +219,10 @@ int verb_stop(const struct cli_options *o)
         fflush(stdout); /* the rest may take a while */
     }
     read_state(&job);
-    warn_about_old_members(&job);
-    if (o->wait || (job.known && job.seen.row.retired))
+    warn_about_legacy_members(&job);
+    if (o->wait || (job.valid && job.latest.row.retired))
         r = check_stopped(&job, !o->wait || await_release(&job));
-    bool done = r == CLI_OK && job.known && job.seen.row.stopped && job.seen.row.state == LEASE_ROW_FREE;
+    bool done = r == CLI_OK && job.valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
 
     if (o->json)
         return print_json(&job, done, r);
@@ -237,23 +237,23 @@ int verb_stop(const struct cli_options *o)
 
 static bool stays_barred(const struct job *job)
 {
-    const struct lease_row *row = &job->seen.row;
+    const struct lease_row *row = &job->latest.row;
 
-    return job->known && (row->stopped || (row->retired && !row->reviving));
+    return job->valid && (row->stopped || (row->retired && !row->reviving));
 }
 
 static int check_started(const struct job *job)
 {
-    const struct listing listing = snapshot_listing(&job->seen, job->config);
+    const struct listing listing = snapshot_listing(&job->latest, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], advice[BAR_TEXT_SIZE];
 
-    if (!job->known)
+    if (!job->valid)
         return report_unreadable(job);
     if (listing.row->stopped)
         return output_verb_fail(
             CLI_FAILED, "start",
             "the lease was stopped again meanwhile: galera-lease list shows who did that");
-    if (leads(job))
+    if (has_leader(job))
         return CLI_OK;
     if (listing.row->retired)
         return output_verb_fail(CLI_NO_LEADER, "start", "nobody leads, because %s\n      do: %s",
@@ -272,7 +272,7 @@ int verb_start(const struct cli_options *o)
     static struct config config;
     _cleanup_(job_deinit) struct job job = {
         .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
-    int r = session_config(o, false, &config);
+    int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK)
         r = call_procedure(&job, NULL);
@@ -283,13 +283,13 @@ int verb_start(const struct cli_options *o)
         fflush(stdout);
     }
     read_state(&job);
-    while (o->wait && !leads(&job) && !stays_barred(&job) && poll_state(&job)) {
+    while (o->wait && !has_leader(&job) && !stays_barred(&job) && poll_state(&job)) {
     }
     if (o->wait || stays_barred(&job))
         r = check_started(&job);
     if (o->json)
-        return print_json(&job, r == CLI_OK && leads(&job), r);
-    if (r == CLI_OK && leads(&job))
-        printf("%s leads with epoch %" PRIu64 "\n", job.seen.row.holder, job.seen.row.version.epoch);
+        return print_json(&job, r == CLI_OK && has_leader(&job), r);
+    if (r == CLI_OK && has_leader(&job))
+        printf("%s leads with epoch %" PRIu64 "\n", job.latest.row.holder, job.latest.row.version.epoch);
     return r;
 }

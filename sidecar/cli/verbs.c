@@ -28,7 +28,8 @@ static const struct cli_verb verbs[] = {
     {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
     {"check", QUERY_FLAGS | FLAG_HOOKS, 10, verb_check,
      "find current and future problems, and show how to fix them",
-     .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run", .usage = CHECK_UNKNOWN},
+     .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
+     .usage_exit = CHECK_UNKNOWN},
     {"history", QUERY_FLAGS | FLAG_SINCE, 10, verb_history,
      "what happened to the lease, who asked for it and why"},
     {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_request,
@@ -145,12 +146,12 @@ static size_t edit_distance(const char *a, const char *b)
 
         row[0] = i;
         for (size_t j = 1; j <= length; j++) {
-            size_t change = diagonal + (a[i - 1] != b[j - 1]);
+            size_t substitution = diagonal + (a[i - 1] != b[j - 1]);
 
             diagonal = row[j];
             row[j] = row[j] < row[j - 1] ? row[j] + 1 : row[j - 1] + 1;
-            if (change < row[j])
-                row[j] = change;
+            if (substitution < row[j])
+                row[j] = substitution;
         }
     }
     return row[length];
@@ -160,7 +161,7 @@ static size_t edit_distance(const char *a, const char *b)
 static const char *suggest_verb(const char *word)
 {
     const char *found = NULL;
-    size_t least = strlen(word) < 5 ? 2 : 3; /* the distance must be below this */
+    size_t min_edits = strlen(word) < 5 ? 2 : 3; /* the distance must be below this */
 
     for (size_t i = 0; i < ARRAY_SIZE(aliases); i++)
         if (strcmp(word, aliases[i].word) == 0)
@@ -169,8 +170,8 @@ static const char *suggest_verb(const char *word)
         size_t edits =
             strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : edit_distance(word, verbs[i].name);
 
-        if (edits < least) {
-            least = edits;
+        if (edits < min_edits) {
+            min_edits = edits;
             found = verbs[i].name;
         }
     }
@@ -233,7 +234,7 @@ int cli_main(int argc, char *argv[])
     if (r == ARGUMENTS_HELP)
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
-        return v->usage ? v->usage : r;
+        return v->usage_exit ? v->usage_exit : r;
     if (o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command)
         session_find_config(&o);
     return flush_output(v->run(&o));

@@ -51,7 +51,7 @@ static void check_hook(struct config_reader *r, const struct option_row *o, cons
 
 void config_check_path(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
 {
-    const unsigned files = OPTION_HOOK | OPTION_READ | OPTION_SECRET;
+    const unsigned files = OPTION_HOOK | OPTION_PEM | OPTION_SECRET;
     const char *path = config_field(r->base, o);
 
     /* A path that was already refused is empty. */
@@ -59,7 +59,7 @@ void config_check_path(struct config_reader *r, const struct option_row *o, cons
         return;
     if (o->flags & OPTION_HOOK)
         check_hook(r, o, given);
-    if (o->flags & OPTION_READ)
+    if (o->flags & OPTION_PEM)
         check_pem(r, o, given);
     if (o->flags & OPTION_SECRET)
         check_secret(r, o, given);
@@ -104,7 +104,7 @@ void config_check_sockets(struct config_reader *r)
 }
 
 /* A valid certificate and a valid key may not match, for example if only one was renewed. */
-void config_check_key(struct config_reader *r, const char *name, const char *cert, const char *key)
+void config_check_key_pair(struct config_reader *r, const char *name, const char *cert, const char *key)
 {
     if (r->verify && cert[0] && key[0] && !pem_key_matches(cert, key))
         config_error_nonfatal(r, config_given(r, name), name, "%s is not the key of %s", key, cert);

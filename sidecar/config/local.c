@@ -16,13 +16,13 @@ static bool has_server(const char *socket)
 }
 
 /* Spreads the hosts without a local server over the nodes. */
-static size_t first_endpoint_index(const char *member, size_t count)
+static size_t spread_index(const char *member, size_t count)
 {
-    size_t sum = 0;
+    size_t hash = 0;
 
     for (; *member; member++)
-        sum = sum * 31 + (unsigned char)*member;
-    return sum % count;
+        hash = hash * 31 + (unsigned char)*member;
+    return hash % count;
 }
 
 /* Puts the local node first, only once, and by its socket if it has one. The other nodes follow in turn. */
@@ -45,7 +45,7 @@ static void own_node_first(struct config *c)
         strcpy(nodes[node_count++], listed[i]);
     }
     bool has_socket = c->endpoint_count > 0, has_node = own < node_count;
-    size_t first = has_node ? own : node_count > 0 ? first_endpoint_index(c->member, node_count) : 0;
+    size_t first = has_node ? own : node_count > 0 ? spread_index(c->member, node_count) : 0;
 
     for (size_t i = 0; i < node_count; i++) {
         const char *text = nodes[(first + i) % node_count];

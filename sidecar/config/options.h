@@ -20,13 +20,13 @@ enum option_type {
 };
 
 enum {
-    OPTION_REQUIRED = 1, /* must be given, and not empty */
-    OPTION_TIMING = 2,   /* part of struct lease_timing: checked as a whole by lease_timing_check() */
-    OPTION_HOOK = 4,     /* verified as a hook before the sidecar runs */
-    OPTION_ADVISED = 8,  /* optional, but not commented out in the sample */
-    OPTION_READ = 16,    /* a file that must be readable before the sidecar runs */
-    OPTION_SECRET = 64,  /* a file with a secret: private, as the password file */
-    OPTION_RELOAD = 32,  /* may change while the sidecar runs, also while it leads: SIGHUP */
+    OPTION_REQUIRED = 1,  /* must be given, and not empty */
+    OPTION_TIMING = 2,    /* part of struct lease_timing: checked as a whole by lease_timing_check() */
+    OPTION_HOOK = 4,      /* verified as a hook before the sidecar runs */
+    OPTION_SUGGESTED = 8, /* optional, but not commented out in the sample */
+    OPTION_PEM = 16,      /* a file that must be readable before the sidecar runs */
+    OPTION_SECRET = 64,   /* a file with a secret: private, as the password file */
+    OPTION_RELOAD = 32,   /* may change while the sidecar runs, also while it leads: SIGHUP */
 };
 
 struct option_row {

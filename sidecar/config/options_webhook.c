@@ -12,7 +12,7 @@ const struct option_row option_webhook_rows[] = {
      "the key that signs notices, in a private file; empty: not signed"},
     {"events", OPTION_EVENTS, 0, FIELD(events), NULL, 0, 0,
      "the events to send: \"role\", \"alarm\" (any), or events by name", "(\"role\", \"alarm\")"},
-    {"ca_file", OPTION_PATH, OPTION_READ, FIELD(ca_file), "", 0, 0,
+    {"ca_file", OPTION_PATH, OPTION_PEM, FIELD(ca_file), "", 0, 0,
      "CA certificates for it, as PEM; empty: the system's CAs"},
     {"timeout", OPTION_DURATION, 0, FIELD(timeout_ns), "10s", 100, 60000, "time for one delivery"},
     {"tries", OPTION_COUNT, 0, FIELD(tries), "5", 1, 20,

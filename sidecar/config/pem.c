@@ -74,27 +74,27 @@ static bool is_utf16(BIO *file)
 }
 
 /* Is the block at offset @at complete? Checks only the length of a certificate: parsing a bundle is slow. */
-static bool is_complete(BIO *file, long at)
+static bool block_is_complete(BIO *file, long at)
 {
     char *name = NULL, *header = NULL;
     unsigned char *data = NULL;
-    long length = 0, inner, back = BIO_tell(file);
+    long length = 0, der_length, saved_offset = BIO_tell(file);
     int tag, class;
     bool complete = BIO_seek(file, at) >= 0 && PEM_read_bio(file, &name, &header, &data, &length) == 1;
     const unsigned char *der = data;
 
     if (complete && strcmp(name, PEM_STRING_X509) == 0)
-        complete = ASN1_get_object(&der, &inner, &tag, &class, length) == V_ASN1_CONSTRUCTED;
+        complete = ASN1_get_object(&der, &der_length, &tag, &class, length) == V_ASN1_CONSTRUCTED;
     OPENSSL_free(name);
     OPENSSL_free(header);
     OPENSSL_clear_free(data, (size_t)length);
-    return BIO_seek(file, back) >= 0 && complete;
+    return BIO_seek(file, saved_offset) >= 0 && complete;
 }
 
 /* OpenSSL skips a byte-order mark only where it begins to read: at the top, and right behind a block. */
-static bool begins_block(const char *line, bool first)
+static bool begins_block(const char *line, bool may_have_bom)
 {
-    const char *begin = line + (first && starts_with(line, BOM) ? strlen(BOM) : 0);
+    const char *begin = line + (may_have_bom && starts_with(line, BOM) ? strlen(BOM) : 0);
     const char *end = starts_with(begin, BEGIN) ? strstr(begin + strlen(BEGIN), "-----") : NULL;
 
     return end && end[strspn(end, "- \t\r\n")] == '\0';
@@ -105,7 +105,7 @@ static const char *find_damage(BIO *file, unsigned *ret_line)
 {
     char line[1024];
     const char *problem = NULL;
-    bool first = true;
+    bool may_have_bom = true;
 
     BIO_reset(file);
     *ret_line = 1;
@@ -113,14 +113,14 @@ static const char *find_damage(BIO *file, unsigned *ret_line)
         if (line[0] != '#' && strstr(line, BEGIN))
             problem = !COMPAT_PEM_SKIPS_MARK && strstr(line, BOM)
                           ? "this OpenSSL cannot read a byte-order mark: save the file without one"
-                      : !begins_block(line, first)
+                      : !begins_block(line, may_have_bom)
                           ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"
-                      : !is_complete(file, at)
+                      : !block_is_complete(file, at)
                           ? "the block is incomplete, or its -----END ...----- is not alone on its line"
                           : NULL;
         if (problem)
             break;
-        first = starts_with(line, "-----END ");
+        may_have_bom = starts_with(line, "-----END ");
         *ret_line += strchr(line, '\n') != NULL;
     }
     explicit_bzero(line, sizeof line);
@@ -144,7 +144,7 @@ static bool has_key(BIO *file, bool *ret_encrypted)
 }
 
 /* NULL: it is fine. "%s" is for the path. */
-static const char *check_content(BIO *file, bool key)
+static const char *content_problem(BIO *file, bool key)
 {
     bool encrypted = false;
 
@@ -173,7 +173,7 @@ static const char *check_content(BIO *file, bool key)
 int pem_check(const char *path, bool key, char *reason, size_t size)
 {
     BIO *file = BIO_new_file(path, "rb");
-    const char *problem = file ? check_content(file, key) : NULL;
+    const char *problem = file ? content_problem(file, key) : NULL;
     unsigned line = 0;
     const char *damage = file ? find_damage(file, &line) : NULL;
 
@@ -194,12 +194,12 @@ bool pem_key_matches(const char *cert_path, const char *key_path)
     bool encrypted;
     X509 *cert = cert_file ? read_cert(cert_file) : NULL;
     EVP_PKEY *key = key_file ? read_key(key_file, &encrypted) : NULL;
-    bool fit = !cert || !key || X509_check_private_key(cert, key) == 1;
+    bool matches = !cert || !key || X509_check_private_key(cert, key) == 1;
 
     X509_free(cert);
     EVP_PKEY_free(key);
     BIO_free(cert_file);
     BIO_free(key_file);
     ERR_clear_error();
-    return fit;
+    return matches;
 }

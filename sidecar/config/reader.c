@@ -33,12 +33,12 @@ void config_report(struct config_reader *r, enum config_severity severity, struc
                    const char *format, ...)
 {
     char text[400], number[16] = "";
-    int begin = snprintf(text, sizeof text, "%s%s", severity == CONFIG_WARNING ? "warning: " : "",
-                         r->within ? r->within : "");
+    int prefix_length = snprintf(text, sizeof text, "%s%s", severity == CONFIG_WARNING ? "warning: " : "",
+                                 r->prefix ? r->prefix : "");
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text + begin, sizeof text - (size_t)begin, format, args);
+    vsnprintf(text + prefix_length, sizeof text - (size_t)prefix_length, format, args);
     va_end(args);
     utf8_sanitise(text);
     if (at.line > 0)

@@ -11,7 +11,7 @@ struct config_reader {
     const char *path;
     struct config *config;
     void *base;         /* where values are stored: config, or the group that is being read */
-    const char *within; /* message prefix inside a group: "webhooks: "; NULL: none */
+    const char *prefix; /* message prefix inside a group: "webhooks: "; NULL: none */
     struct config_errors *errors;
     config_verify_fn verify;
     struct config_text text;
@@ -82,7 +82,7 @@ void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct
 void config_check_path(struct config_reader *r, const struct option_row *o, const config_setting_t *given);
 void config_check_compared_files(struct config_reader *r);
 void config_check_sockets(struct config_reader *r);
-void config_check_key(struct config_reader *r, const char *name, const char *cert, const char *key);
+void config_check_key_pair(struct config_reader *r, const char *name, const char *cert, const char *key);
 
 /* local.c: adapts a configuration that all hosts share to this host. */
 void config_adapt_to_host(struct config *config);

@@ -52,7 +52,7 @@ static bool is_in_system(const char *directory)
     return false;
 }
 
-bool sandbox_writes_system(const struct config *c)
+bool sandbox_needs_system_write(const struct config *c)
 {
     return is_in_system(c->run_dir) || is_in_system(c->state_dir);
 }

@@ -16,4 +16,4 @@ const char *sandbox_custom_driver(const struct config *config);
 const char *sandbox_custom_program(const struct config *config);
 
 /* Is run_dir or state_dir in /usr, /etc or /boot? Then the sandbox must leave those writable. */
-bool sandbox_writes_system(const struct config *config);
+bool sandbox_needs_system_write(const struct config *config);

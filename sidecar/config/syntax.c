@@ -16,13 +16,13 @@
 
 struct parser {
     struct config_reader *r;
-    struct token token, sign; /* the current token, and the last "=" */
+    struct token token, assignment; /* the current token, and the last "=" */
     int line;
     unsigned depth;
     bool done; /* the error is reported, or a limit is reached */
 };
 
-static void next(struct parser *p)
+static void advance(struct parser *p)
 {
     p->token = token_next(p->token.at + p->token.length);
 }
@@ -110,7 +110,7 @@ static void check_word(struct parser *p, const char *name)
     struct token following = token_next(t->at + t->length);
 
     if (is_name(t) && (token_is(&following, '=') || token_is(&following, ':'))) { /* the next option */
-        p->token = p->sign;
+        p->token = p->assignment;
         report(p, "%s: its value is missing", name);
     } else if (quote > 0)
         report(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
@@ -138,9 +138,9 @@ static void check_list(struct parser *p, const char *name, char end)
         else if (!token_is(&p->token, ','))
             report(p, "%s: a \",\" or the \"%c\" that ends its list is missing before \"%.*s\"", name, end,
                    shown_length(&p->token), p->token.at);
-        next(p);
+        advance(p);
     }
-    next(p);
+    advance(p);
 }
 
 static void check_value(struct parser *p, const char *name)
@@ -149,19 +149,19 @@ static void check_value(struct parser *p, const char *name)
         p->done = true;
     if (p->token.kind == TOKEN_WORD) {
         check_word(p, name);
-        next(p);
-    } else if (p->token.kind == TOKEN_TEXT) {
-        while (p->token.kind == TOKEN_TEXT)
-            next(p);
+        advance(p);
+    } else if (p->token.kind == TOKEN_STRING) {
+        while (p->token.kind == TOKEN_STRING)
+            advance(p);
     } else if (token_is(&p->token, '(') || token_is(&p->token, '[')) {
         char end = token_is(&p->token, '(') ? ')' : ']';
 
-        next(p);
+        advance(p);
         check_list(p, name, end);
     } else if (token_is(&p->token, '{')) {
-        next(p);
+        advance(p);
         check_settings(p, '}');
-        next(p);
+        advance(p);
     } else {
         report(p, "%s: its value is missing", name);
     }
@@ -192,16 +192,16 @@ static void check_settings(struct parser *p, char end)
             return;
         }
         snprintf(name, sizeof name, "%.*s", (int)p->token.length, p->token.at);
-        next(p);
+        advance(p);
         if (!token_is(&p->token, '=') && !token_is(&p->token, ':')) {
             report(p, "%s: a \"=\" is missing after it", name);
             return;
         }
-        p->sign = p->token;
-        next(p);
+        p->assignment = p->token;
+        advance(p);
         check_value(p, name);
         if (token_is(&p->token, ';') || token_is(&p->token, ','))
-            next(p);
+            advance(p);
     }
     if (end != '\0' && p->token.kind == TOKEN_END)
         report(p, "a \"%c\" is missing", end);

@@ -19,9 +19,9 @@ struct source {
     const char *at; /* read position */
     int line;       /* its line number */
     unsigned depth;
-    char open[256]; /* stack of open brackets */
-    size_t open_count;
-    bool after_text; /* the last token was a string */
+    char brackets[256]; /* stack of open brackets */
+    size_t bracket_count;
+    bool after_string; /* the last token was a string */
 };
 
 static struct config_line location(const struct source *s)
@@ -33,11 +33,11 @@ static bool add_line(struct config_text *t, struct config_line line)
 {
     if (t->line_count == t->line_capacity) {
         size_t capacity = t->line_capacity ? 2 * t->line_capacity : 256;
-        struct config_line *more = realloc(t->lines, capacity * sizeof *more);
+        struct config_line *grown = realloc(t->lines, capacity * sizeof *grown);
 
-        if (!more)
+        if (!grown)
             return false;
-        t->lines = more;
+        t->lines = grown;
         t->line_capacity = capacity;
     }
     t->lines[t->line_count++] = line;
@@ -48,11 +48,11 @@ static bool append(struct config_text *t, const char *text, size_t length)
 {
     if (t->length + length >= t->capacity) {
         size_t capacity = 2 * t->capacity + length + 1024;
-        char *more = realloc(t->text, capacity);
+        char *grown = realloc(t->text, capacity);
 
-        if (!more)
+        if (!grown)
             return false;
-        t->text = more;
+        t->text = grown;
         t->capacity = capacity;
     }
     memcpy(t->text + t->length, text, length);
@@ -61,7 +61,7 @@ static bool append(struct config_text *t, const char *text, size_t length)
     return true;
 }
 
-static bool new_line(struct config_text *t, const struct source *s)
+static bool append_newline(struct config_text *t, const struct source *s)
 {
     return append(t, "\n", 1) && add_line(t, location(s));
 }
@@ -74,7 +74,7 @@ static bool skip_to(struct config_text *t, struct source *s, const char *end)
     for (; ok && s->at < end; s->at++)
         if (*s->at == '\n') {
             s->line++;
-            ok = new_line(t, s);
+            ok = append_newline(t, s);
         }
     return ok;
 }
@@ -100,7 +100,7 @@ static const char *decode(char *text, size_t length)
 }
 
 /* The whole file at @path, or NULL with what is wrong. */
-static char *load(const char *path, const char **ret_problem)
+static char *load_file(const char *path, const char **ret_problem)
 {
     char *text = malloc(CONFIG_FILE_MAX + 1);
     size_t length = 0;
@@ -117,13 +117,13 @@ static char *load(const char *path, const char **ret_problem)
 
 static const char *store_name(struct config_text *t, const char *name)
 {
-    char **more = realloc(t->files, (t->file_count + 1) * sizeof *more);
+    char **grown = realloc(t->files, (t->file_count + 1) * sizeof *grown);
 
-    if (!more)
+    if (!grown)
         return NULL;
-    t->files = more;
-    more[t->file_count] = strdup(name);
-    return more[t->file_count] ? more[t->file_count++] : NULL;
+    t->files = grown;
+    grown[t->file_count] = strdup(name);
+    return grown[t->file_count] ? grown[t->file_count++] : NULL;
 }
 
 /* ---- and those that it includes ---- */
@@ -160,7 +160,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
     if (in.depth > CONFIG_DEPTH_MAX)
         problem = "exceeds the limit of included files: do the files include each other?";
     else
-        in.text = load(path, &problem);
+        in.text = load_file(path, &problem);
     if (problem) {
         config_report(r, CONFIG_ERROR, location(s), "@include: %s %s", path, problem);
         return 1;
@@ -169,7 +169,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
     int result = in.name ? append_file(r, t, &in) : -ENOMEM;
 
     free(in.text);
-    return result == 0 && !new_line(t, s) ? -ENOMEM : result;
+    return result == 0 && !append_newline(t, s) ? -ENOMEM : result;
 }
 
 /* Does the token at @at begin its line? */
@@ -182,17 +182,17 @@ static bool begins_line(const struct source *s, const char *at)
 
 static void track_brackets(struct source *s, const struct token *token)
 {
-    if (token->kind != TOKEN_SIGN)
+    if (token->kind != TOKEN_PUNCT)
         return;
-    if (strchr("([{", *token->at) && s->open_count < sizeof s->open)
-        s->open[s->open_count++] = *token->at;
-    else if (strchr(")]}", *token->at) && s->open_count > 0)
-        s->open_count--;
+    if (strchr("([{", *token->at) && s->bracket_count < sizeof s->brackets)
+        s->brackets[s->bracket_count++] = *token->at;
+    else if (strchr(")]}", *token->at) && s->bracket_count > 0)
+        s->bracket_count--;
 }
 
 static bool in_list(const struct source *s)
 {
-    return s->open_count > 0 && s->open[s->open_count - 1] != '{';
+    return s->bracket_count > 0 && s->brackets[s->bracket_count - 1] != '{';
 }
 
 /*
@@ -215,7 +215,7 @@ static bool is_number(const struct token *token)
 
 /* libconfig 1.5 cuts a number to 32 bits unless it ends with L. Leading zeros are dropped, so that no version
  * can read it as octal. */
-static bool add_number(struct config_text *t, const char *text, size_t length)
+static bool append_number(struct config_text *t, const char *text, size_t length)
 {
     for (; length > 1 && *text == '0'; length--)
         text++;
@@ -226,23 +226,23 @@ static bool append_token(struct config_text *t, struct source *s, const struct t
                          const struct token *next)
 {
     static const char mark[] = {'"', CONFIG_JOIN_MARK};
-    bool joined = token->kind == TOKEN_TEXT && s->after_text && in_list(s),
+    bool joined = token->kind == TOKEN_STRING && s->after_string && in_list(s),
          trailing = is_trailing_comma(s, token, next);
 
     track_brackets(s, token);
-    s->after_text = token->kind == TOKEN_TEXT;
+    s->after_string = token->kind == TOKEN_STRING;
     s->at = token->at + token->length;
     if (trailing)
         return true;
     if (is_number(token))
-        return add_number(t, token->at, token->length);
+        return append_number(t, token->at, token->length);
     return append(t, joined ? mark : token->at, joined ? 2 : 1) &&
            append(t, token->at + 1, token->length - 1);
 }
 
 static int append_file(struct config_reader *r, struct config_text *t, struct source *s)
 {
-    int result = new_line(t, s) ? 0 : -ENOMEM;
+    int result = append_newline(t, s) ? 0 : -ENOMEM;
 
     s->at = s->text;
     while (result == 0) {
@@ -261,7 +261,7 @@ static int append_file(struct config_reader *r, struct config_text *t, struct so
         }
         next = token_next(token.at + token.length);
         if (token.length == strlen("@include") && strncmp(token.at, "@include", token.length) == 0 &&
-            next.kind == TOKEN_TEXT && begins_line(s, token.at)) {
+            next.kind == TOKEN_STRING && begins_line(s, token.at)) {
             s->at = next.at + next.length;
             result = include(r, t, s, &next);
         } else if (!append_token(t, s, &token, &next)) {
@@ -280,7 +280,7 @@ int config_text_read(struct config_reader *r, const char *path, struct config_te
     int result;
 
     *ret = (struct config_text){0};
-    s.text = load(path, &problem);
+    s.text = load_file(path, &problem);
     if (problem) {
         config_report(r, CONFIG_ERROR, (struct config_line){path}, "%s", problem);
         return 1;

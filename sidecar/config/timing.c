@@ -14,7 +14,7 @@ static bool derives_from_ttl(const struct option_row *o)
     return (o->flags & OPTION_TIMING) && strcmp(o->name, "ttl") != 0;
 }
 
-static void default_times(uint64_t ttl_ns, bool watchdog, struct lease_timing *ret)
+static void compute_defaults(uint64_t ttl_ns, bool watchdog, struct lease_timing *ret)
 {
     uint64_t margin_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
 
@@ -28,19 +28,19 @@ void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct
     const char *watchdog = "off";
 
     config_lookup_string(&r->file, "watchdog", &watchdog);
-    default_times(ttl_ns, strcmp(watchdog, "off") != 0, ret);
+    compute_defaults(ttl_ns, strcmp(watchdog, "off") != 0, ret);
 }
 
 void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
 {
-    default_times(ttl_ns, config_wants_watchdog(c), ret);
+    compute_defaults(ttl_ns, config_wants_watchdog(c), ret);
     for (size_t i = 0; i < option_row_count; i++)
         if (derives_from_ttl(&option_rows[i]) && c->origins[i].line != 0)
             *option_time(ret, &option_rows[i]) = *option_time(&c->timing, &option_rows[i]);
 }
 
 /* Shows the calculation for times that were refused. */
-static void timing_text(const struct lease_timing *t, char *buf, size_t size)
+static void format_calculation(const struct lease_timing *t, char *buf, size_t size)
 {
     const uint64_t ns[] = {t->ttl_ns,    t->demote_budget_ns, t->kill_budget_ns,
                            t->margin_ns, t->renew_ns,         lease_timing_silent_ns(t)};
@@ -57,20 +57,20 @@ static void timing_text(const struct lease_timing *t, char *buf, size_t size)
  * Finds the configured time that causes @problem, and resets it to its default. A time is the cause if it
  * gives the problem alone, or if the problem goes away without it. NULL: the ttl itself is too short or long.
  */
-static const struct option_row *find_offending_option(struct config_reader *r,
-                                                      enum lease_timing_problem problem)
+static const struct option_row *reset_offending_option(struct config_reader *r,
+                                                       enum lease_timing_problem problem)
 {
-    struct lease_timing *t = &r->config->timing, normal;
+    struct lease_timing *t = &r->config->timing, defaults;
 
-    config_default_times(r, t->ttl_ns, &normal);
+    config_default_times(r, t->ttl_ns, &defaults);
     for (size_t i = 0; i < option_row_count && problem != LEASE_TIMING_TTL_RANGE; i++) {
         const struct option_row *o = &option_rows[i];
-        struct lease_timing alone = normal, without = *t;
+        struct lease_timing alone = defaults, without = *t;
 
         if (!derives_from_ttl(o) || !config_given(r, o->name))
             continue;
         *option_time(&alone, o) = *option_time(t, o);
-        *option_time(&without, o) = *option_time(&normal, o);
+        *option_time(&without, o) = *option_time(&defaults, o);
         if (lease_timing_check(&alone) == problem || lease_timing_check(&without) != problem) {
             *t = without;
             return o;
@@ -84,14 +84,14 @@ static void check_rules(struct config_reader *r)
 {
     const struct lease_timing configured = r->config->timing;
     enum lease_timing_problem problem;
-    char sum[256];
+    char calculation[256];
 
     while ((problem = lease_timing_check(&r->config->timing)) != LEASE_TIMING_OK) {
-        timing_text(&r->config->timing, sum, sizeof sum);
-        const struct option_row *o = find_offending_option(r, problem);
+        format_calculation(&r->config->timing, calculation, sizeof calculation);
+        const struct option_row *o = reset_offending_option(r, problem);
         const char *name = o ? o->name : "ttl";
 
-        config_reject(r, name, "%s (%s)", lease_timing_problem_text(problem), sum);
+        config_reject(r, name, "%s (%s)", lease_timing_problem_text(problem), calculation);
         if (!o)
             break;
     }

@@ -4,7 +4,7 @@
 
 #include "util/macro.h"
 
-static const char signs[] = "=:,;()[]{}";
+static const char punctuation[] = "=:,;()[]{}";
 
 /* The length in bytes of the space or line end at @text; 0: none. */
 static size_t blank_length(const char *text)
@@ -27,8 +27,8 @@ static bool begins_comment(const char *text)
     return text[0] == '#' || (text[0] == '/' && (text[1] == '/' || text[1] == '*'));
 }
 
-/* Skips the comment at @text. An unclosed comment runs to the end; @ret_open is then its start. */
-static const char *skip_comment(const char *text, const char **ret_open)
+/* Skips the comment at @text. An unclosed comment runs to the end; @ret_unclosed is then its start. */
+static const char *skip_comment(const char *text, const char **ret_unclosed)
 {
     bool block = text[0] == '/' && text[1] == '*';
     const char *end = block ? strstr(text + 2, "*/") : strchr(text, '\n');
@@ -36,11 +36,11 @@ static const char *skip_comment(const char *text, const char **ret_open)
     if (end)
         return block ? end + 2 : end;
     if (block)
-        *ret_open = text;
+        *ret_unclosed = text;
     return text + strlen(text);
 }
 
-static struct token text_at(const char *text)
+static struct token string_at(const char *text)
 {
     const char *end = text + 1;
 
@@ -48,29 +48,29 @@ static struct token text_at(const char *text)
         end += end[0] == '\\' && end[1] && end[1] != '\n' ? 2 : 1;
     bool closed = *end == '"';
 
-    return (struct token){closed ? TOKEN_TEXT : TOKEN_UNCLOSED, text, (size_t)(end - text) + closed, NULL};
+    return (struct token){closed ? TOKEN_STRING : TOKEN_UNCLOSED, text, (size_t)(end - text) + closed, NULL};
 }
 
 struct token token_next(const char *text)
 {
-    const char *open = NULL, *end;
+    const char *unclosed = NULL, *end;
     size_t step;
 
     while ((step = blank_length(text)) > 0 || begins_comment(text))
-        text = step > 0 ? text + step : skip_comment(text, &open);
+        text = step > 0 ? text + step : skip_comment(text, &unclosed);
     if (*text == '\0')
-        return (struct token){TOKEN_END, text, 0, open};
+        return (struct token){TOKEN_END, text, 0, unclosed};
     if (*text == '"')
-        return text_at(text);
-    if (strchr(signs, *text))
-        return (struct token){TOKEN_SIGN, text, 1, NULL};
+        return string_at(text);
+    if (strchr(punctuation, *text))
+        return (struct token){TOKEN_PUNCT, text, 1, NULL};
     for (end = text;
-         *end && *end != '"' && !strchr(signs, *end) && blank_length(end) == 0 && !begins_comment(end);)
+         *end && *end != '"' && !strchr(punctuation, *end) && blank_length(end) == 0 && !begins_comment(end);)
         end++;
     return (struct token){TOKEN_WORD, text, (size_t)(end - text), NULL};
 }
 
-bool token_is(const struct token *token, char sign)
+bool token_is(const struct token *token, char punct)
 {
-    return token->kind == TOKEN_SIGN && *token->at == sign;
+    return token->kind == TOKEN_PUNCT && *token->at == punct;
 }

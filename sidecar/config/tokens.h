@@ -5,9 +5,9 @@
 
 enum token_kind {
     TOKEN_END,
-    TOKEN_TEXT,     /* in quotes, on one line */
+    TOKEN_STRING,   /* in quotes, on one line */
     TOKEN_WORD,     /* a name, a number, or a string that lacks quotes */
-    TOKEN_SIGN,     /* one of = : , ; ( ) [ ] { } */
+    TOKEN_PUNCT,    /* one of = : , ; ( ) [ ] { } */
     TOKEN_UNCLOSED, /* a text whose quote is not closed on its line */
 };
 
@@ -24,4 +24,4 @@ struct token {
  */
 struct token token_next(const char *text);
 
-bool token_is(const struct token *token, char sign);
+bool token_is(const struct token *token, char punct);

@@ -28,7 +28,7 @@ static void set_shipped_hooks(struct config_reader *r)
                  c->controller_unit[0] ? "systemd" : "process");
 }
 
-static void check_rows(struct config_reader *r)
+static void check_each_option(struct config_reader *r)
 {
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
@@ -70,7 +70,7 @@ static void check_choices(struct config_reader *r)
 }
 
 /* The default is the host name. Never truncate it: two hosts could get the same member name (R10). */
-static void check_member(struct config_reader *r)
+static void set_default_member(struct config_reader *r)
 {
     char host[256] = "";
 
@@ -191,10 +191,10 @@ void config_check(struct config_reader *r)
     struct config *c = r->config;
 
     set_shipped_hooks(r);
-    check_rows(r);
+    check_each_option(r);
     check_choices(r);
     check_standalone(r);
-    check_member(r);
+    set_default_member(r);
     check_dependencies(r);
     config_check_compared_files(r);
     check_files_length(r);
@@ -202,8 +202,8 @@ void config_check(struct config_reader *r)
     check_password(r);
     check_tls(r);
     check_http(r);
-    config_check_key(r, "tls_key", c->tls_cert, c->tls_key);
-    config_check_key(r, "http_tls_key", c->http_tls_cert, c->http_tls_key);
+    config_check_key_pair(r, "tls_key", c->tls_cert, c->tls_key);
+    config_check_key_pair(r, "http_tls_key", c->http_tls_cert, c->http_tls_key);
     if (!r->errors->timing_invalid)
         config_check_timing(r);
 }

@@ -15,8 +15,8 @@ bool config_is_printable(const char *text)
     return true;
 }
 
-static void store_line(struct config_reader *r, const struct option_row *o, const char *text,
-                       const config_setting_t *where)
+static void store_string(struct config_reader *r, const struct option_row *o, const char *text,
+                         const config_setting_t *where)
 {
     if (text[0] == '\0' && (o->flags & OPTION_REQUIRED))
         config_error(r, where, o->name, "must not be empty (%s)", o->help);
@@ -41,7 +41,7 @@ static void store_url(struct config_reader *r, const struct option_row *o, const
         http_client_url_check(text, reason, sizeof reason) != 0)
         config_error(r, where, o->name, "\"%.200s\" %s", text, reason);
     else
-        store_line(r, o, text, where);
+        store_string(r, o, text, where);
 }
 
 static void store_name(struct config_reader *r, const struct option_row *o, const char *text,
@@ -104,7 +104,7 @@ static void store_text(struct config_reader *r, const struct option_row *o, cons
     case OPTION_NAME: store_name(r, o, text, where); break;
     case OPTION_PATH:
     case OPTION_UNITS:
-    case OPTION_TEXT: store_line(r, o, text, where); break;
+    case OPTION_TEXT: store_string(r, o, text, where); break;
     case OPTION_DURATION: store_duration(r, o, text, where); break;
     case OPTION_COUNT: store_count(r, o, text, where); break;
     case OPTION_SWITCH: *(bool *)config_field(r->base, o) = strcmp(text, "true") == 0; break;

@@ -20,8 +20,8 @@ struct feed_lease config_watchdog_lease(const struct lease_timing *t)
  * The shortest margin and ttl for the device. The database may then be silent for as long as before, up to
  * SILENT_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are none.
  */
-static bool times_needed(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
-                         struct lease_timing *ret)
+static bool find_fitting_times(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
+                               struct lease_timing *ret)
 {
     uint64_t margin_ns = max_u64(feed_margin_ns(min_timeout_s, expiries), c->timing.margin_ns);
     uint64_t silent_ns = min_u64(lease_timing_silent_ns(&c->timing), SILENT_NS);
@@ -58,24 +58,24 @@ void config_watchdog_advice(const struct config *c, enum device_state state, enu
     uint32_t expiries = device_driver_expiries(driver);
     const char *module = device_driver_module(driver);
     struct lease_timing t;
-    char margin[32], other[192];
+    char margin[32], driver_advice[192];
 
     buf[0] = '\0';
     if (state != DEVICE_TOO_SLOW && state != DEVICE_UNDESCRIBED && state != DEVICE_NO_MAGIC_CLOSE)
         return;
-    if (state != DEVICE_TOO_SLOW || !times_needed(c, min_timeout_s, expiries, &t)) {
-        advise_driver("Use", driver, other, sizeof other);
-        snprintf(buf, size, "%s%s", other,
+    if (state != DEVICE_TOO_SLOW || !find_fitting_times(c, min_timeout_s, expiries, &t)) {
+        advise_driver("Use", driver, driver_advice, sizeof driver_advice);
+        snprintf(buf, size, "%s%s", driver_advice,
                  state == DEVICE_UNDESCRIBED && !module ? ". The kernel needs CONFIG_WATCHDOG_SYSFS" : "");
         return;
     }
     format_duration(t.margin_ns, margin, sizeof margin);
-    advise_driver("Or use", driver, other, sizeof other);
+    advise_driver("Or use", driver, driver_advice, sizeof driver_advice);
     snprintf(buf, size,
              "Set margin = \"%s\" and ttl = \"%" PRIu64 "s\" on all members, and restart their sidecars: %s "
              "may need %" PRIu64 "s for a reset. %s",
              margin, t.ttl_ns / LEASE_NS_PER_S, module ? module : "the device",
-             (uint64_t)min_timeout_s * expiries, other);
+             (uint64_t)min_timeout_s * expiries, driver_advice);
 }
 
 void config_watchdog_probe(const struct config *c, struct config_watchdog *ret)

@@ -48,7 +48,7 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
                      CONFIG_WEBHOOKS_MAX);
         return;
     }
-    r->within = "webhooks: ";
+    r->prefix = "webhooks: ";
     for (int i = 0; i < count; i++) {
         const config_setting_t *group = config_setting_get_elem(s, (unsigned)i);
 
@@ -58,6 +58,6 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
             config_report(r, CONFIG_ERROR, config_location(r, group),
                           "entry %d is not a group, like { url = \"https://host/path\"; }", i + 1);
     }
-    r->within = NULL;
+    r->prefix = NULL;
     r->base = r->config;
 }

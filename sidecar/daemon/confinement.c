@@ -22,7 +22,7 @@ bool confinement_allows_config(const struct config *c)
 
     if (!getenv(SANDBOX_VARIABLE))
         return true;
-    if (!option && sandbox_writes_system(c) && is_read_only("/etc"))
+    if (!option && sandbox_needs_system_write(c) && is_read_only("/etc"))
         option = "run_dir,state_dir";
     if (option) {
         log_error("sandbox",

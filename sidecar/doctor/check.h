@@ -45,7 +45,7 @@ bool doctor_stall_ns(const char *provider, uint64_t *ret_ns);
 uint64_t doctor_ttl_needed_s(const struct config *config, uint64_t stall_ns);
 
 /* Provider options that limit the stall after a node's death to @silent_ns; false: no safe values exist. */
-bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size);
+bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size);
 
 /* Parts of doctor_check_host(). */
 void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f);

@@ -50,7 +50,7 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
         "yet. If the result is the same, the cluster was bootstrapped twice. Choose the side whose writes "
         "may be lost, and stop mariadbd there at once (no kill -9: it would come up as Primary again). "
         "Remove grastate.dat there and start mariadbd: it copies the other side's data";
-    bool one = true;
+    bool single = true;
 
     for (size_t i = 0; i < facts->node_count && !first->view.steady; i++)
         if (same_cluster_uuid(first, &facts->nodes[i]) && facts->nodes[i].view.steady)
@@ -63,16 +63,16 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
                      "it is Primary in a component of %" PRIu64 " node(s) (change %" PRIu64
                      "), and %s in another, of %" PRIu64 " (change %" PRIu64 "): each may have a leader",
                      n->view.size, n->view.conf_id, first->endpoint, first->view.size, first->view.conf_id);
-        one = false;
+        single = false;
     }
-    if (one && servers_exceed_size(facts, first)) {
+    if (single && servers_exceed_size(facts, first)) {
         findings_add(f, FINDING_FAIL, "cluster", NULL, fix,
                      "more servers say that they are Primary than the %" PRIu64
                      " node(s) of their component: there are two components, and each may have a leader",
                      first->view.size);
-        one = false;
+        single = false;
     }
-    return one;
+    return single;
 }
 
 /* False: the nodes disagree, but one of them was changing or lagging. That proves neither one component nor

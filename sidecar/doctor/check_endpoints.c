@@ -45,7 +45,7 @@ static void check_version(const struct doctor_node *n, struct findings *f)
 
 static void check_state(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
 {
-    size_t before = f->counts[FINDING_WARN] + f->counts[FINDING_FAIL];
+    size_t problems_before = f->counts[FINDING_WARN] + f->counts[FINDING_FAIL];
 
     if (n->server.wsrep_off && !facts->config->standalone) {
         findings_add(f, severity(facts), "replication", n->endpoint,
@@ -92,7 +92,7 @@ static void check_state(const struct doctor_facts *facts, const struct doctor_no
         findings_add(f, severity(facts), "quorum", n->endpoint, "SET GLOBAL wsrep_reject_queries = NONE",
                      "wsrep_reject_queries is %s: it rejects statements",
                      doctor_value(n, "wsrep_reject_queries"));
-    if (f->counts[FINDING_WARN] + f->counts[FINDING_FAIL] == before)
+    if (f->counts[FINDING_WARN] + f->counts[FINDING_FAIL] == problems_before)
         findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->server.node_name,
                      n->server.node_name[0] ? " is " : "",
                      n->server.galera ? "Primary and Synced" : "a server without Galera", n->server.version);
@@ -151,17 +151,17 @@ static bool refuses_writes(const struct doctor_node *n)
            n->unusable_error != WORKER_ERROR_OTHER_CLUSTER;
 }
 
-static void check_refused(const struct doctor_node *n, bool any, struct findings *f)
+static void report_write_failure(const struct doctor_node *n, bool writable, struct findings *f)
 {
     if (n->unusable_error == CR_SERVER_LOST)
-        findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
+        findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      "SHOW PROCESSLIST on every node: DDL, flow control (wsrep_flow_control_paused) or a "
                      "full disk on one "
                      "of them holds up the writes of all",
                      "it answers reads, but a write had no answer in time: no member can take or keep the "
                      "lease through it");
     else
-        findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
+        findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
                      advice_for(n->unusable_error),
                      "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable_reason,
                      n->unusable_error);
@@ -169,17 +169,17 @@ static void check_refused(const struct doctor_node *n, bool any, struct findings
 
 void doctor_check_replication(const struct doctor_facts *facts, struct findings *f)
 {
-    bool any = false;
+    bool writable = false;
 
     for (size_t i = 0; i < facts->node_count; i++)
-        any = any || (doctor_node_usable(facts, &facts->nodes[i]) && !is_not_replicated(&facts->nodes[i]) &&
-                      !refuses_writes(&facts->nodes[i]));
+        writable = writable || (doctor_node_usable(facts, &facts->nodes[i]) &&
+                                !is_not_replicated(&facts->nodes[i]) && !refuses_writes(&facts->nodes[i]));
     for (size_t i = 0; i < facts->node_count; i++)
         if (refuses_writes(&facts->nodes[i]) && facts->database.freshness.evidence != EVIDENCE_PULSE)
-            check_refused(&facts->nodes[i], any, f);
+            report_write_failure(&facts->nodes[i], writable, f);
     for (size_t i = 0; i < facts->node_count; i++)
         if (is_not_replicated(&facts->nodes[i]))
-            findings_add(f, any ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
+            findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
                          "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
                          "it to binlog_do_db; then restart the server",
                          "%s", facts->nodes[i].unusable_reason);

@@ -5,7 +5,7 @@
 #include "doctor/check.h"
 #include "util/format.h"
 
-static void check_files(const struct doctor_facts *facts, struct findings *f)
+static void check_executables(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
@@ -152,20 +152,20 @@ static void check_health(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
-    if (h->unhealthy[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
+    if (h->health_error[0] && facts->database.freshness.evidence == EVIDENCE_PULSE)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
-                     "its failure does not count while writes are stalled: %s", h->unhealthy);
-    else if (doctor_sidecar_responds(h) && h->unhealthy[0])
+                     "its failure does not count while writes are stalled: %s", h->health_error);
+    else if (doctor_sidecar_responds(h) && h->health_error[0])
         findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text or health_ca",
                      "the controller runs%s, but this URL reports it as unhealthy: %s",
-                     h->starting ? " (it has just started)" : "", h->unhealthy);
+                     h->starting ? " (it has just started)" : "", h->health_error);
 }
 
 void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
 {
-    check_files(facts, f);
+    check_executables(facts, f);
     check_state_dir(facts, f);
     doctor_check_watchdog(facts, f);
     check_sidecar(facts, f);

@@ -132,11 +132,11 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
                      h->last_output);
     for (size_t i = 0; i < d->member_count; i++) {
         const struct rows_member *m = &d->members[i];
-        bool stopping = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
+        bool boot_or_fenced = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
              reported = has_local_reason && strcmp(m->member.name, facts->config->member) == 0;
 
-        if (!reported && !cannot_start(m) && is_alive(facts, m) && (m->member.priority == 0 || stopping) &&
-            m->why_not[0])
+        if (!reported && !cannot_start(m) && is_alive(facts, m) &&
+            (m->member.priority == 0 || boot_or_fenced) && m->why_not[0])
             findings_add(f, FINDING_WARN, "members", m->member.name,
                          "run galera-lease status on that host for details", "it cannot lead now: %s",
                          m->why_not);

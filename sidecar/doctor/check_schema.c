@@ -76,10 +76,10 @@ static void check_cluster_recorded(const struct doctor_facts *facts, struct find
 
 static void check_tables(const struct doctor_database *d, struct findings *f)
 {
-    size_t good = 0, wrong = check_schema_objects(&d->schema, f);
+    size_t good = 0, problems = check_schema_objects(&d->schema, f);
 
     if (!d->tables_read || !d->schema.known || d->schema.behind)
-        wrong += check_tables_exist(d, f);
+        problems += check_tables_exist(d, f);
     for (size_t i = 0; i < d->table_count; i++) {
         if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)
             findings_add(f, FINDING_FAIL, "schema", d->tables[i].name, "ALTER TABLE ... ENGINE = InnoDB",
@@ -92,7 +92,7 @@ static void check_tables(const struct doctor_database *d, struct findings *f)
         else
             good++;
     }
-    if (wrong == 0 && good == d->table_count)
+    if (problems == 0 && good == d->table_count)
         findings_add(f, FINDING_OK, "schema", NULL, NULL,
                      "version %u; the %zu tables that the account may see are InnoDB and have primary keys "
                      "(epoch and guard are not checked: the account must not see them)",
@@ -105,11 +105,11 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
     uint64_t ttl_ms = doctor_ttl_ms(facts);
 
     if (d->lease_error) {
-        const char *dropped = DOCTOR_INIT_ADVICE " if a part of the schema was dropped (a view, or its owner "
-                                                 "galera_lease_owner@localhost): init creates it again";
+        const char *advice = DOCTOR_INIT_ADVICE " if a part of the schema was dropped (a view, or its owner "
+                                                "galera_lease_owner@localhost): init creates it again";
 
         findings_add(f, FINDING_FAIL, "lease", NULL,
-                     d->lease_error == WORKER_ERROR_MALFORMED ? advice_for(d->lease_error) : dropped,
+                     d->lease_error == WORKER_ERROR_MALFORMED ? advice_for(d->lease_error) : advice,
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }

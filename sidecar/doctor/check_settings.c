@@ -36,8 +36,8 @@ static const struct {
 
 /* Where the provider is a plugin (MariaDB 11.8), each option has a variable of its own, and the old way is
  * refused. */
-static void provider_fix(const struct doctor_node *n, const char *name, const char *value, char *buf,
-                         size_t size)
+static void format_provider_fix(const struct doctor_node *n, const char *name, const char *value, char *buf,
+                                size_t size)
 {
     char variable[64];
 
@@ -63,7 +63,7 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
     if (value[0] == '\0')
         findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read", settings[i].name);
     else if (!provider_value_equals(value, settings[i].wanted)) {
-        provider_fix(n, settings[i].name, settings[i].wanted, fix, sizeof fix);
+        format_provider_fix(n, settings[i].name, settings[i].wanted, fix, sizeof fix);
         findings_add(f, settings[i].level, "setting", n->endpoint, settings[i].fix ? settings[i].fix : fix,
                      "%s is %s, not %s: %s", settings[i].name, value, settings[i].wanted, settings[i].effect);
     }
@@ -125,12 +125,12 @@ static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, i
 static void check_clock_rate(const struct doctor_node *n, struct findings *f)
 {
     const struct doctor_sample *a = &n->samples[0], *b = &n->samples[1];
-    double moved = (double)(b->server_us - a->server_us) * 1e3, max_rate, min_rate;
+    double server_elapsed_ns = (double)(b->server_us - a->server_us) * 1e3, max_rate, min_rate;
 
     if (b->before_ns <= a->after_ns)
         return;
-    max_rate = moved / (double)(b->before_ns - a->after_ns);
-    min_rate = moved / (double)(b->after_ns - a->before_ns);
+    max_rate = server_elapsed_ns / (double)(b->before_ns - a->after_ns);
+    min_rate = server_elapsed_ns / (double)(b->after_ns - a->before_ns);
     if (min_rate > 1.0 + 1.0 / LEASE_EPSILON_DIVISOR || max_rate < 1.0 - 1.0 / LEASE_EPSILON_DIVISOR)
         findings_add(f, FINDING_WARN, "clock", n->endpoint,
                      "check that host's time service: its clock may have just been set, or is being slewed",

@@ -79,15 +79,15 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
 
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
-        bool repeated = false;
+        bool duplicate = false;
 
         if (!in_cluster(n))
             continue;
         for (size_t j = 0; j < i; j++)
-            repeated = repeated || (in_cluster(&facts->nodes[j]) &&
-                                    facts->nodes[j].server.instance == n->server.instance);
+            duplicate = duplicate || (in_cluster(&facts->nodes[j]) &&
+                                      facts->nodes[j].server.instance == n->server.instance);
         reachable++;
-        nodes += !repeated;
+        nodes += !duplicate;
         size = max_u64(n->view.size, size);
     }
     if (nodes >= size)

@@ -61,7 +61,7 @@ uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
 }
 
 /* In the proportions that were measured: 1s, 0.25s, 0.25s, 3s, 3s and 0.3s survive with ttl 6s. */
-bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size)
+bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
 {
     const uint64_t tenth = LEASE_NS_PER_S / 10;
     uint64_t suspect = (silent_ns / 3 + tenth / 2) / tenth * tenth; /* writes stop for half of the silence */
@@ -75,7 +75,7 @@ bool doctor_evs_needed(uint64_t silent_ns, char *buf, size_t size)
         return false;
     buf[0] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(ns); i++) {
-        provider_format(ns[i], value, sizeof value);
+        provider_format_duration(ns[i], value, sizeof value);
         strbuf_append(buf, size, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
     }
     return true;
@@ -135,7 +135,7 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
         snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
-    if (doctor_evs_needed(silent_ns, evs, sizeof evs))
+    if (doctor_suggest_evs(silent_ns, evs, sizeof evs))
         strbuf_append(
             buf, size,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
@@ -149,41 +149,41 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
                                      struct findings *f)
 {
     const struct lease_timing *t = &c->timing;
-    uint64_t stall_length_ns = stall_duration(e), silent = lease_timing_silent_ns(t);
-    char sum[192], fix[FINDINGS_TEXT_MAX];
+    uint64_t stall_ns = stall_duration(e), silent_ns = lease_timing_silent_ns(t);
+    char stall_text[192], fix[FINDINGS_TEXT_MAX];
 
     snprintf(
-        sum, sizeof sum,
+        stall_text, sizeof stall_text,
         "a node that dies stops all writes for up to %s (evs.suspect_timeout %s + inactive_check_period %s + "
         "join_retrans_period %s)",
-        FORMAT_DURATION(stall_length_ns), FORMAT_DURATION(e->ns[SUSPECT]),
-        FORMAT_DURATION(e->ns[INACTIVE_CHECK]), FORMAT_DURATION(e->ns[RETRANS]));
-    if (silent < stall_length_ns) {
-        format_ttl_advice(c, stall_length_ns, silent, fix, sizeof fix);
+        FORMAT_DURATION(stall_ns), FORMAT_DURATION(e->ns[SUSPECT]), FORMAT_DURATION(e->ns[INACTIVE_CHECK]),
+        FORMAT_DURATION(e->ns[RETRANS]));
+    if (silent_ns < stall_ns) {
+        format_ttl_advice(c, stall_ns, silent_ns, fix, sizeof fix);
         findings_add(f, FINDING_FAIL, TOPIC, endpoint, fix,
                      "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
-                     sum, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent));
+                     stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns));
         return;
     }
-    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_length_ns);
+    uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
 
     findings_add(f, FINDING_OK, TOPIC, endpoint, NULL,
-                 "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s", sum,
-                 FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent), ttl_s);
+                 "%s, and ttl %s tolerates a silence of %s; these values allow a ttl of %" PRIu64 "s",
+                 stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns), ttl_s);
 }
 
 static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint, const struct evs *e,
                                            struct findings *f)
 {
-    uint64_t silent = lease_timing_silent_ns(&c->timing);
+    uint64_t silent_ns = lease_timing_silent_ns(&c->timing);
 
     /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock drift is added back. */
-    if (e->ns[PEER] > silent + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
+    if (e->ns[PEER] > silent_ns + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
         findings_add(f, FINDING_WARN, TOPIC, endpoint,
                      "lower gmcast.peer_timeout on every node, or raise ttl",
                      "gmcast.peer_timeout %s is longer than the %s that the database may be silent: two "
                      "nodes that lose contact with each other stop writes for longer",
-                     FORMAT_DURATION(e->ns[PEER]), FORMAT_DURATION(silent));
+                     FORMAT_DURATION(e->ns[PEER]), FORMAT_DURATION(silent_ns));
     }
     if (e->ns[CAUSAL] < LEASE_NS_PER_S) {
         findings_add(
@@ -214,7 +214,7 @@ static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea,
 void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL, *slowest = NULL;
-    struct evs e, of_first, of_slowest;
+    struct evs e, first_evs, slowest_evs;
 
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
@@ -227,15 +227,15 @@ void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
         check_retransmission(n, &e, f);
         check_timeout_ratios(n, &e, f);
         if (first)
-            check_nodes_agree(first, &of_first, n, &e, f);
+            check_nodes_agree(first, &first_evs, n, &e, f);
         else
-            first = n, of_first = e;
-        if (!slowest || stall_duration(&e) > stall_duration(&of_slowest))
-            slowest = n, of_slowest = e;
+            first = n, first_evs = e;
+        if (!slowest || stall_duration(&e) > stall_duration(&slowest_evs))
+            slowest = n, slowest_evs = e;
     }
     if (!slowest)
         return;
     /* Use the values of the slowest node: the other nodes wait for it. */
-    check_ttl_survives_stall(facts->config, slowest->endpoint, &of_slowest, f);
-    check_peer_and_causal_timeouts(facts->config, slowest->endpoint, &of_slowest, f);
+    check_ttl_survives_stall(facts->config, slowest->endpoint, &slowest_evs, f);
+    check_peer_and_causal_timeouts(facts->config, slowest->endpoint, &slowest_evs, f);
 }

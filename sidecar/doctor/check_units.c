@@ -28,7 +28,7 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
         findings_add(f, FINDING_FAIL, "unit", u->name, "systemctl daemon-reload",
                      "systemd has not read the newest files of the controller's unit: the unit might start "
                      "without the lease");
-    else if (u->outdated && facts->host.old_drop_in)
+    else if (u->outdated && facts->host.legacy_drop_in)
         findings_add(f, FINDING_NOTICE, "unit", u->name, fix,
                      "its drop-in is from an earlier version: a second ExecReload= command fails under it");
     else if (u->outdated)
@@ -47,18 +47,18 @@ static bool needs_gate(const struct doctor_facts *facts)
 /* R11. A custom promote hook may remove the obstacle. */
 static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    const struct start_problem *o = &u->start_problem;
+    const struct start_problem *problem = &u->start_problem;
 
     if (u->startable == STARTABLE_NO && needs_gate(facts))
-        findings_add(f, FINDING_FAIL, "unit", u->name, o->remedy,
-                     "%s: the controller cannot start here, so this member is not elected", o->reason);
+        findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
+                     "%s: the controller cannot start here, so this member is not elected", problem->reason);
     else if (u->startable != STARTABLE_YES)
-        findings_add(f, FINDING_NOTICE, "unit", u->name, o->remedy,
-                     "%s: the unit fails here, unless its start provides that program", o->reason);
+        findings_add(f, FINDING_NOTICE, "unit", u->name, problem->remedy,
+                     "%s: the unit fails here, unless its start provides that program", problem->reason);
 }
 
 /* systemd starts an enabled unit at boot, even without the lease. */
-static void check_start(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
+static void check_autostart(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
     if (u->state[0] == '\0')
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
@@ -88,8 +88,8 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
         if (p->acceptable && facts->config->controller_accept_risk)
             findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
         else
-            findings_add(f, h->old_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy, "it %s",
-                         p->reason);
+            findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,
+                         "it %s", p->reason);
     }
     if (h->stopped_requirement[0])
         findings_add(
@@ -102,7 +102,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
                      "add it to controller_unit, or remove its zz-galera-lease.conf",
                      "it has our drop-in, but is not in controller_unit: it can start on the leader, and "
                      "nothing stops it");
-    if (h->other_units)
+    if (h->units_changed)
         findings_add(
             f, FINDING_FAIL, "unit", NULL,
             FORMAT(FIX_SIZE, "systemctl restart galera-lease@%s", facts->config->name),
@@ -124,7 +124,7 @@ void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
         if (needs_gate(facts) || !u->unloaded)
             check_startable(facts, u, f);
         if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */
-            check_start(facts, u, f);
+            check_autostart(facts, u, f);
     }
     if (needs_gate(facts) || h->units[0].gated)
         check_shape(facts, f);

@@ -1,8 +1,8 @@
 /* The watchdog: for the sidecar that runs, and for the one that starts next. */
 #include "doctor/check.h"
 
-static void report(const struct config *c, const struct config_watchdog *w, const char *when,
-                   struct findings *f)
+static void report_fault(const struct config *c, const struct config_watchdog *w, const char *when,
+                         struct findings *f)
 {
     bool needed = config_needs_watchdog(c);
 
@@ -20,11 +20,11 @@ void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f)
 
     if (!doctor_sidecar_responds(h)) {
         if (next->fault[0])
-            report(facts->config, next, "", f);
+            report_fault(facts->config, next, "", f);
     } else if (next->advice[0]) {
         /* The running sidecar may have an earlier build or other times. */
-        report(facts->config, next, now->fault[0] ? "" : " after a restart of the sidecar", f);
+        report_fault(facts->config, next, now->fault[0] ? "" : " after a restart of the sidecar", f);
     } else if (now->fault[0]) {
-        report(facts->config, now, "", f);
+        report_fault(facts->config, now, "", f);
     }
 }

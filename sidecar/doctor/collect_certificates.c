@@ -39,19 +39,19 @@ static void read_certificates(struct doctor_facts *facts, enum doctor_certificat
 {
     BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
     STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
-    struct doctor_certificate first = {.use = use, .path = path, .expires = INT64_MAX};
+    struct doctor_certificate earliest = {.use = use, .path = path, .expires = INT64_MAX};
     bool bundle = use == CERTIFICATE_DATABASE_CA || use == CERTIFICATE_WEB_CA;
 
     for (int i = 0; i < sk_X509_INFO_num(all); i++) {
-        const X509 *one = certificate_at(all, i);
+        const X509 *cert = certificate_at(all, i);
 
-        if (!one || expiry_of(one) >= first.expires || (bundle && is_superseded(all, one, facts->now)))
+        if (!cert || expiry_of(cert) >= earliest.expires || (bundle && is_superseded(all, cert, facts->now)))
             continue;
-        first.expires = expiry_of(one);
-        X509_NAME_oneline(X509_get_subject_name(one), first.subject, sizeof first.subject);
+        earliest.expires = expiry_of(cert);
+        X509_NAME_oneline(X509_get_subject_name(cert), earliest.subject, sizeof earliest.subject);
     }
-    if (first.expires != INT64_MAX)
-        facts->certificates[facts->certificate_count++] = first;
+    if (earliest.expires != INT64_MAX)
+        facts->certificates[facts->certificate_count++] = earliest;
     sk_X509_INFO_pop_free(all, X509_INFO_free);
     BIO_free(file);
     ERR_clear_error();

@@ -30,8 +30,8 @@ static void read_status(struct doctor_facts *facts)
     h->pid = json_integer_value(json_object_get(s, "pid"));
     h->guardian_up = json_is_true(json_object_get(s, "guardian"));
     h->regression = json_is_true(json_object_get(s, "regression"));
-    h->other_units = json_object_get(s, "units") &&
-                     strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
+    h->units_changed = json_object_get(s, "units") &&
+                       strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
     copy_text(s, "role", h->role, sizeof h->role);
     copy_text(s, "why_not_leader", h->reason, sizeof h->reason);
     copy_text(s, "action", h->action, sizeof h->action);
@@ -40,7 +40,7 @@ static void read_status(struct doctor_facts *facts)
     const json_t *health = json_object_get(s, "health_url");
 
     if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
-        copy_text(health, "why", h->unhealthy, sizeof h->unhealthy);
+        copy_text(health, "why", h->health_error, sizeof h->health_error);
     h->starting = json_is_true(json_object_get(s, "starting"));
     json_decref(s);
 }
@@ -68,8 +68,8 @@ static void read_last_output(struct doctor_facts *facts)
 
     if (fd < 0)
         return;
-    off_t size = lseek(fd, 0, SEEK_END), last = (off_t)sizeof text - 1;
-    ssize_t n = pread(fd, text, sizeof text - 1, size > last ? size - last : 0);
+    off_t size = lseek(fd, 0, SEEK_END), tail_size = (off_t)sizeof text - 1;
+    ssize_t n = pread(fd, text, sizeof text - 1, size > tail_size ? size - tail_size : 0);
 
     close(fd);
     while (n > 0 && (text[n - 1] == '\n' || text[n - 1] == '\r'))

@@ -18,12 +18,12 @@
 /* Returns a connecting socket, or -1 with errno. Numeric addresses only: a name lookup has no time limit. */
 static int start_connect(const struct rows_member *m)
 {
-    const struct addrinfo wanted = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
     char port[8];
 
     snprintf(port, sizeof port, "%u", m->http_port);
-    if (getaddrinfo(m->address, port, &wanted, &found) != 0) {
+    if (getaddrinfo(m->address, port, &hints, &found) != 0) {
         errno = EAGAIN; /* a host name: skipped */
         return -1;
     }
@@ -53,18 +53,18 @@ static void wait_for_connects(struct pollfd *fds, bool *unreachable, size_t coun
 
     for (;;) {
         uint64_t now = clocks_boot_ns();
-        size_t open = 0;
+        size_t pending = 0;
 
         for (size_t i = 0; i < count; i++) {
-            open += fds[i].fd >= 0;
+            pending += fds[i].fd >= 0;
             if (fds[i].fd >= 0 && fds[i].revents) {
                 unreachable[i] = !is_connected(fds[i].fd);
                 close(fds[i].fd);
                 fds[i].fd = -1;
-                open--;
+                pending--;
             }
         }
-        if (open == 0 || now >= end)
+        if (pending == 0 || now >= end)
             break;
         poll(fds, count, (int)((end - now) / LEASE_NS_PER_MS) + 1);
     }

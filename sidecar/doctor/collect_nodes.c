@@ -175,7 +175,7 @@ static void probe_replication(const struct doctor_login *l, struct doctor_node *
     snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
 }
 
-static pthread_mutex_t *server_lock(struct server_mutex *mutex, uint64_t instance)
+static pthread_mutex_t *claim_mutex(struct server_mutex *mutex, uint64_t instance)
 {
     for (;; mutex++) {
         uint64_t found = 0;
@@ -215,13 +215,13 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
 
 static void probe_node(void *userdata)
 {
-    struct node_probe *a = userdata;
-    struct doctor_node *n = a->node;
+    struct node_probe *p = userdata;
+    struct doctor_node *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    uint64_t pause_ns = a->login->limit_ns / 4 < CLOCK_PAUSE_NS ? a->login->limit_ns / 4 : CLOCK_PAUSE_NS;
+    uint64_t pause_ns = p->login->limit_ns / 4 < CLOCK_PAUSE_NS ? p->login->limit_ns / 4 : CLOCK_PAUSE_NS;
 
     struct blocking_error error = {0};
-    int r = open_node(a->login, n, false, &db, &error);
+    int r = open_node(p->login, n, false, &db, &error);
 
     n->error = error.error;
     snprintf(n->error_text, sizeof n->error_text, "%s", error.text);
@@ -250,14 +250,14 @@ static void probe_node(void *userdata)
 
     n->view = merge_views(&first, &second);
     if (n->server.primary)
-        read_stall_facts(db, a->login->config, n);
+        read_stall_facts(db, p->login->config, n);
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */
-    pthread_mutex_t *lock = server_lock(a->mutexes, n->server.instance);
+    pthread_mutex_t *lock = claim_mutex(p->mutexes, n->server.instance);
 
     pthread_mutex_lock(lock);
-    probe_replication(a->login, n);
+    probe_replication(p->login, n);
     pthread_mutex_unlock(lock);
 }
 

@@ -97,6 +97,6 @@ void doctor_collect_units(struct doctor_facts *facts)
     copy_members(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
     shape_check(&shape, &h->shape);
-    h->old_drop_in = drop_in_any_old(&set);
+    h->legacy_drop_in = drop_in_any_old(&set);
     dependencies_find_required(&m, &set, c->run_dir, h->stopped_requirement);
 }

@@ -123,11 +123,11 @@ struct doctor_host {
     bool state_full, state_read_only; /* state_dir, if it is there */
     char role[64];                    /* from the status file */
     char reason[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
-    char unhealthy[DOCTOR_TEXT_MAX];   /* the leader's health_url error; empty: healthy, or not asked */
-    bool starting;                     /* the controller has given no good answer yet */
-    char log[CONFIG_PATH_MAX + 16];    /* the controller's log, with the process hook */
-    char last_output[DOCTOR_TEXT_MAX]; /* ... and its last line; empty: none */
-    long long age_s, pid;              /* from the status file */
+    char health_error[DOCTOR_TEXT_MAX]; /* the leader's health_url error; empty: healthy, or not asked */
+    bool starting;                      /* the controller has given no good answer yet */
+    char log[CONFIG_PATH_MAX + 16];     /* the controller's log, with the process hook */
+    char last_output[DOCTOR_TEXT_MAX];  /* ... and its last line; empty: none */
+    long long age_s, pid;               /* from the status file */
     bool guardian_up, regression;
     struct config_watchdog watchdog;               /* as the running sidecar reports it */
     struct config_watchdog next_watchdog;          /* as this build and this configuration would find it */
@@ -137,8 +137,8 @@ struct doctor_host {
     size_t unit_count;
     struct doctor_unit units[UNIT_SET_MAX];
     struct shape_problems shape;
-    bool old_drop_in;                         /* 0.1.0 has enabled the unit */
-    bool other_units;                         /* the sidecar runs with another controller_unit */
+    bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
+    bool units_changed;                       /* the sidecar runs with another controller_unit */
     char former_member[UNIT_NAME_SIZE];       /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
     enum doctor_hook_result check;

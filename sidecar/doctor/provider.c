@@ -21,16 +21,16 @@ bool provider_value(const char *options, const char *key, char *buf, size_t size
         if (strncmp(entry, key, length) != 0 || entry[length + strspn(entry + length, " ")] != '=')
             continue;
         const char *value = strchr(entry, '=') + 1;
-        size_t room = end - (size_t)(value - entry), blank = strspn(value, " ");
+        size_t value_length = end - (size_t)(value - entry), blanks = strspn(value, " ");
 
-        value += blank;
-        room = blank < room ? room - blank : 0;
-        while (room > 0 && value[room - 1] == ' ')
-            room--;
-        if (room >= size)
+        value += blanks;
+        value_length = blanks < value_length ? value_length - blanks : 0;
+        while (value_length > 0 && value[value_length - 1] == ' ')
+            value_length--;
+        if (value_length >= size)
             return false;
-        memcpy(buf, value, room);
-        buf[room] = '\0';
+        memcpy(buf, value, value_length);
+        buf[value_length] = '\0';
         return true;
     }
     return false;
@@ -53,19 +53,19 @@ bool provider_value_equals(const char *value, const char *wanted)
            (parse_boolean(wanted) >= 0 && parse_boolean(value) == parse_boolean(wanted));
 }
 
-static uint64_t unit_ns(char letter, bool time)
+static uint64_t unit_ns(char letter, bool in_time_part)
 {
     switch (letter) {
-    case 'D': return time ? 0 : 86400 * NS_PER_S;
-    case 'H': return time ? 3600 * NS_PER_S : 0;
-    case 'M': return time ? 60 * NS_PER_S : 0; /* months are not supported */
-    case 'S': return time ? NS_PER_S : 0;
+    case 'D': return in_time_part ? 0 : 86400 * NS_PER_S;
+    case 'H': return in_time_part ? 3600 * NS_PER_S : 0;
+    case 'M': return in_time_part ? 60 * NS_PER_S : 0; /* months are not supported */
+    case 'S': return in_time_part ? NS_PER_S : 0;
     default: return 0;
     }
 }
 
 /* Parses one part, such as "12.5S", and advances @text. */
-static bool parse_component(const char **text, bool time, uint64_t *sum_ns)
+static bool parse_component(const char **text, bool in_time_part, uint64_t *sum_ns)
 {
     uint64_t whole = 0, fraction = 0, scale = 1, unit;
     const char *c = *text;
@@ -80,7 +80,7 @@ static bool parse_component(const char **text, bool time, uint64_t *sum_ns)
                 fraction = fraction * 10 + (uint64_t)(*c - '0');
                 scale *= 10;
             }
-    unit = unit_ns(*c, time);
+    unit = unit_ns(*c, in_time_part);
     if (unit == 0 || whole > UINT64_C(4000000000000000000) / unit)
         return false;
     *sum_ns += whole * unit + (uint64_t)((double)unit * ((double)fraction / (double)scale));
@@ -92,7 +92,7 @@ bool provider_parse_duration(const char *text, uint64_t *ret_ns)
 {
     char seconds[VALUE_MAX];
     uint64_t sum = 0;
-    bool time = false, some = false;
+    bool in_time_part = false, has_component = false;
 
     if (*text && text[strspn(text, "0123456789.")] == '\0') {
         snprintf(seconds, sizeof seconds, "PT%sS", text);
@@ -101,18 +101,18 @@ bool provider_parse_duration(const char *text, uint64_t *ret_ns)
     if (*text++ != 'P')
         return false;
     while (*text) {
-        if (*text == 'T' && !time) {
-            time = true;
+        if (*text == 'T' && !in_time_part) {
+            in_time_part = true;
             text++;
             continue;
         }
-        if (!parse_component(&text, time, &sum))
+        if (!parse_component(&text, in_time_part, &sum))
             return false;
-        some = true;
+        has_component = true;
     }
-    if (some)
+    if (has_component)
         *ret_ns = sum;
-    return some;
+    return has_component;
 }
 
 bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns)
@@ -122,7 +122,7 @@ bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns)
     return provider_value(options, key, value, sizeof value) && provider_parse_duration(value, ret_ns);
 }
 
-void provider_format(uint64_t ns, char *buf, size_t size)
+void provider_format_duration(uint64_t ns, char *buf, size_t size)
 {
     char number[32];
     size_t length;

@@ -17,4 +17,4 @@ bool provider_parse_duration(const char *text, uint64_t *ret_ns);
 bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns);
 
 /* "PT0.5S" */
-void provider_format(uint64_t ns, char *buf, size_t size);
+void provider_format_duration(uint64_t ns, char *buf, size_t size);

@@ -16,7 +16,7 @@ static long long status_integer(const json_t *o, const char *key)
     return json_integer_value(json_object_get(o, key));
 }
 
-json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_answers)
+json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
 {
     static char text[TEXT_MAX];
     char path[CONFIG_PATH_MAX + 16];
@@ -32,7 +32,7 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
     }
     *ret_age_s = (long long)time(NULL) - status_integer(s, "written");
     /* The file is old after three missed renewals. A wall clock that was set back does not make it old. */
-    *ret_answers = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
+    *ret_fresh = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
     return s;
 }
 

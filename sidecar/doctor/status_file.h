@@ -7,9 +7,9 @@
 
 /*
  * Returns the status if its pid is alive, else NULL. The caller must json_decref() it. @ret_age_s: by the
- * wall clock. @ret_answers: the file is recent (the sidecar writes it at every renewal).
+ * wall clock. @ret_fresh: the file is recent (the sidecar writes it at every renewal).
  */
-json_t *status_file_read(const struct config *config, long long *ret_age_s, bool *ret_answers);
+json_t *status_file_read(const struct config *config, long long *ret_age_s, bool *ret_fresh);
 
 /* A string of the status; "" if it is missing. Not sanitised. */
 const char *status_file_text(const json_t *status, const char *key);

@@ -403,7 +403,7 @@ static void test_sample_has_every_option(void **state)
         snprintf(alive, sizeof alive, "%s = ", o->name);
         snprintf(comment, sizeof comment, "# %s = ", o->name);
         for (char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
-            const char *start = o->flags & (OPTION_REQUIRED | OPTION_ADVISED) ? alive : comment;
+            const char *start = o->flags & (OPTION_REQUIRED | OPTION_SUGGESTED) ? alive : comment;
 
             if (!starts_with(line, start))
                 continue;
@@ -413,7 +413,7 @@ static void test_sample_has_every_option(void **state)
         }
         if (lines != 1)
             fail_msg("%s stands in the sample %u times", o->name, lines);
-        if (o->default_text && !(o->flags & OPTION_ADVISED)) {
+        if (o->default_text && !(o->flags & OPTION_SUGGESTED)) {
             char expected[256];
 
             snprintf(expected, sizeof expected,

@@ -18,7 +18,7 @@ static struct departure_facts last_member(void)
                                     .gated = true,
                                     .leads = true,
                                     .may_lead = true,
-                                    .answered = true,
+                                    .db_read = true,
                                     .lease = {.exists = true, .held = true, .holder = "me"},
                                     .successors = LIVENESS_NONE};
 }
@@ -30,7 +30,7 @@ static struct departure_facts last_member(void)
         assert_int_equal(departure_decide(&f), expected);                                                    \
     } while (0)
 
-#define NO_ANSWER (f.answered = false, f.lease = (struct membership){0})
+#define NO_ANSWER (f.db_read = false, f.lease = (struct membership){0})
 #define LEFT      (f.enabled = f.gated = f.leads = f.lease.held = false)
 
 static void test_member_is_last_only_without_a_successor(void **state)
@@ -38,7 +38,7 @@ static void test_member_is_last_only_without_a_successor(void **state)
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_LAST, f.leads = true);
     ASSERT_DEPARTURE(DEPARTURE_LAST, f.leads = f.lease.held = false);
-    ASSERT_DEPARTURE(DEPARTURE_WATCH, f.successors = LIVENESS_UNWATCHED);
+    ASSERT_DEPARTURE(DEPARTURE_UNDECIDED, f.successors = LIVENESS_UNWATCHED);
     ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, f.successors = LIVENESS_ALIVE);
     ASSERT_DEPARTURE(DEPARTURE_UNKNOWN, f.successors = LIVENESS_UNKNOWN);
     ASSERT_DEPARTURE(DEPARTURE_UNKNOWN, NO_ANSWER);
@@ -72,7 +72,7 @@ static void test_nothing_starts_during_a_stop(void **state)
 static void test_disabled_host_is_never_last_member(void **state)
 {
     (void)state;
-    ASSERT_DEPARTURE(DEPARTURE_BLOCKED, LEFT, f.blocked = true);
+    ASSERT_DEPARTURE(DEPARTURE_ALREADY_BLOCKED, LEFT, f.blocked = true);
     ASSERT_DEPARTURE(DEPARTURE_NONE, LEFT);
     ASSERT_DEPARTURE(DEPARTURE_NONE, LEFT, NO_ANSWER);
     ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, LEFT, f.lease.held = true, strcpy(f.lease.holder, "other"));

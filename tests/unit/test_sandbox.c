@@ -75,11 +75,11 @@ static void test_system_directories_stay_writable(void **state)
     assert_true(sandbox_text(&config, text, sizeof text));
     assert_null(strstr(text, "ProtectSystem"));
     strcpy(config.run_dir, "/usr2/run");
-    assert_false(sandbox_writes_system(&config));
+    assert_false(sandbox_needs_system_write(&config));
     assert_non_null(mkdtemp(directory));
     strcat(strcpy(config.state_dir, directory), "/link");
     assert_int_equal(symlink("/etc", config.state_dir), 0);
-    assert_true(sandbox_writes_system(&config));
+    assert_true(sandbox_needs_system_write(&config));
     unlink(config.state_dir);
     rmdir(directory);
 }

@@ -178,8 +178,8 @@ static void test_socket_of_another_user_is_not_trusted(void **state)
     (void)state;
 
     close(mkstemp(path));
-    bool own = setup_trusts_socket(path), given = chown(path, 54321, 0) == 0;
-    bool foreign = setup_trusts_socket(path);
+    bool own = setup_socket_is_trusted(path), given = chown(path, 54321, 0) == 0;
+    bool foreign = setup_socket_is_trusted(path);
 
     unlink(path);
     assert_int_equal(own, given); /* only root can give it away */

@@ -130,7 +130,7 @@ static void test_database_errors_map_to_exit_codes(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct blocking_error error = {.non_primary = cases[i].non_primary};
 
-        assert_int_equal(session_failed("test, ignoring", cases[i].result, &error), cases[i].code);
+        assert_int_equal(session_report("test, ignoring", cases[i].result, &error), cases[i].code);
     }
 }
 
@@ -145,7 +145,7 @@ static void test_missing_schema_suggests_init(void **state)
         int fd = open_temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        session_failed("cannot read the lease", BLOCKING_FAILED, &error);
+        session_report("cannot read the lease", BLOCKING_FAILED, &error);
         dup2(old, STDERR_FILENO);
         close(old);
         read_and_close(fd, err, sizeof err);
@@ -177,7 +177,7 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
         int fd = open_temporary(), old = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
-        assert_int_equal(session_connect_failed(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
+        assert_int_equal(session_report_connect(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
         dup2(old, STDERR_FILENO);
         close(old);
         read_and_close(fd, err, sizeof err);

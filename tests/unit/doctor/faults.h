@@ -219,7 +219,7 @@ FAULT(check_hook_error, no_live_member(); strcpy(facts.host.role, "boot");
       strcpy(facts.host.action, "run the check hook by hand"))
 FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon: no such table");
       strcpy(facts.host.log, "/var/log/cmon.log"))
-FAULT(unhealthy, strcpy(facts.host.unhealthy, "it answered 404"))
+FAULT(unhealthy, strcpy(facts.host.health_error, "it answered 404"))
 FAULT(not_healthy_yet, unhealthy(); facts.host.starting = true)
 FAULT(other_member_in_boot, no_leader(); strcpy(members[1].role, "boot");
       strcpy(members[1].why_not, "exit code 9"))

@@ -16,7 +16,7 @@ static void test_recommended_times_pass_the_check(void **state)
 
         fixture_reset();
         set_ttl(s);
-        if (!doctor_evs_needed(lease_timing_silent_ns(&config.timing), options, sizeof options)) {
+        if (!doctor_suggest_evs(lease_timing_silent_ns(&config.timing), options, sizeof options)) {
             assert_true(s < 4);
             continue;
         }
@@ -76,9 +76,9 @@ static void test_iso_durations_are_parsed(void **state)
         if (ok != (texts[i].ms != UINT64_MAX) || (ok && ns != texts[i].ms * LEASE_NS_PER_MS))
             fail_msg("%s", texts[i].text);
     }
-    provider_format(250 * LEASE_NS_PER_MS, text, sizeof text);
+    provider_format_duration(250 * LEASE_NS_PER_MS, text, sizeof text);
     assert_string_equal(text, "PT0.25S");
-    provider_format(10 * LEASE_NS_PER_S, text, sizeof text);
+    provider_format_duration(10 * LEASE_NS_PER_S, text, sizeof text);
     assert_string_equal(text, "PT10S");
 }
 

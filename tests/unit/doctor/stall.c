@@ -29,7 +29,7 @@ static void test_stall_with_pulses_is_one_warning(void **state)
     (void)state;
     stall(EVIDENCE_PULSE);
     facts.nodes[0].unusable_error = CR_SERVER_LOST;
-    strcpy(facts.host.unhealthy, "no answer");
+    strcpy(facts.host.health_error, "no answer");
     assert_int_equal(level_of("writes are stalled; node1 keeps leading"), FINDING_WARN);
     assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
 }
