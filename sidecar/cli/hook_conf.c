@@ -56,7 +56,7 @@ static void run_hook(struct hook_check *check, const char *path)
     char launcher[CONFIG_PATH_MAX + 32];
     struct hook_facts facts = config_hook_facts(c);
     struct hook_spec spec = {
-        .kind = HOOK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
+        .kind = HOOK_CHECK_CONFIG, .path = path, .launcher = launcher, .page_fd = -1, .budget_ns = BUDGET_NS};
 
     facts.reason = "check-config";
     facts.command = c->controller_command;

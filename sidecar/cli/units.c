@@ -116,7 +116,7 @@ int units_verify(const struct config *c, struct units *units, bool quiet)
     int r = CLI_OK;
 
     find_problems(&shape, c->run_dir, &problems);
-    if (!drop_in_any_old(&units->set))
+    if (!drop_in_any_legacy(&units->set))
         r = refuse(&problems, c->controller_accept_risk, "set controller_accept_risk = true on every host");
     else
         for (size_t i = 0; i < problems.count; i++)

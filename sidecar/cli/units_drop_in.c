@@ -134,7 +134,7 @@ static bool keeps_legacy_drop_in(const struct config *c, const struct units *uni
         printf("the drop-in of the earlier version stays until these warnings are fixed\n");
         return true;
     }
-    if (legacy_sidecar && drop_in_any_old(&units->set)) {
+    if (legacy_sidecar && drop_in_any_legacy(&units->set)) {
         printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade: "
                "systemctl restart galera-lease@%s, then enable again\n",
                c->name);

@@ -111,7 +111,7 @@ static const char *find_damage(BIO *file, unsigned *ret_line)
     *ret_line = 1;
     for (long at = 0; at < SCAN_MAX && BIO_gets(file, line, sizeof line) > 0; at = BIO_tell(file)) {
         if (line[0] != '#' && strstr(line, BEGIN))
-            problem = !COMPAT_PEM_SKIPS_MARK && strstr(line, BOM)
+            problem = !COMPAT_PEM_SKIPS_BOM && strstr(line, BOM)
                           ? "this OpenSSL cannot read a byte-order mark: save the file without one"
                       : !begins_block(line, may_have_bom)
                           ? "-----BEGIN ...----- must stand alone on its line, with nothing before it"

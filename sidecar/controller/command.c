@@ -76,7 +76,7 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
     int r = write_started(run_dir, fields);
 
     write_line(run_dir, COMMAND_LOG, log);
-    write_line(run_dir, COMMAND_OUTPUT, log);
+    write_line(run_dir, COMMAND_UNREPORTED_LOG, log);
     return r;
 }
 
@@ -87,7 +87,7 @@ void command_record_stop(const char *run_dir)
 
 bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
 {
-    const char *path = FSIO_PATH(run_dir, COMMAND_OUTPUT);
+    const char *path = FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG);
 
     if (fsio_read(path, ret_log, PATH_MAX, NULL) < 0 || unlink(path) < 0)
         return false;
@@ -98,9 +98,9 @@ bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
 /* The kernel does not reuse a pid that is a session's id. So another start time means an empty session. */
 pid_t command_session(const struct command_start *start)
 {
-    uint64_t now = pidref_from_pid(pidref_pid(start->first));
+    uint64_t current = pidref_from_pid(pidref_pid(start->first));
 
-    return now == start->first || !pidref_alive(now) ? pidref_pid(start->first) : 0;
+    return current == start->first || !pidref_alive(current) ? pidref_pid(start->first) : 0;
 }
 
 static bool equals(const char *text, const char *wanted)
@@ -114,7 +114,7 @@ bool command_rogue_possible(const char *role, const char *reason)
 }
 
 /* Another state_dir means another database with a lease of the same name. */
-struct scan command_scan(const struct command *c, struct command_marks *m)
+struct scan command_make_scan(const struct command *c, struct command_marks *m)
 {
     *m = (struct command_marks){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};
     snprintf(m->lease, sizeof m->lease, "GALERA_LEASE_NAME=%s", c->lease);
@@ -134,14 +134,14 @@ static bool exit_is_reported(const char *run_dir)
 {
     struct stat st;
 
-    return stat(FSIO_PATH(run_dir, COMMAND_OUTPUT), &st) < 0 ? errno == ENOENT : st.st_size == 0;
+    return stat(FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG), &st) < 0 ? errno == ENOENT : st.st_size == 0;
 }
 
 bool command_known_stopped(const struct command *c)
 {
     struct command_start start = command_read_start(c->run_dir);
     struct command_marks marks;
-    struct scan rogue = command_scan(c, &marks);
+    struct scan rogue = command_make_scan(c, &marks);
 
     if (start.state != TREE_STOPPED || pidref_alive(start.first) || !exit_is_reported(c->run_dir))
         return false;

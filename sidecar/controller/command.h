@@ -13,7 +13,7 @@
 /* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
 #define COMMAND_STARTED "process.started"
 /* Names the command's log, until a hook stops the command or reports its end. */
-#define COMMAND_OUTPUT "process.output"
+#define COMMAND_UNREPORTED_LOG "process.output"
 /* Names the log for as long as run_dir lasts, for the doctor. */
 #define COMMAND_LOG "process.log"
 
@@ -56,7 +56,7 @@ struct command_marks {
 };
 
 /* The search for the marks in the command's environment. The result points into @storage. */
-struct scan command_scan(const struct command *command, struct command_marks *storage);
+struct scan command_make_scan(const struct command *command, struct command_marks *storage);
 
 /* For routine checks. False: only the check hook can tell. A search for a rogue can block. */
 bool command_known_running(const struct command *command);

@@ -34,18 +34,18 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
     _cleanup_(pids_free) struct pids pids = {0};
 
     pids_add_cgroup(&pids, unit->cgroup);
-    size_t inside = pids.count;
+    size_t inside_count = pids.count;
 
     if (pidref_alive(unit->main))
         pids_add(&pids, pidref_pid(unit->main));
     add_descendants(&pids, deadline_ns);
     /* A child that was forked inside just now is among them. It belongs to the controller, too. */
-    for (size_t i = inside; i < pids.count; i++)
+    for (size_t i = inside_count; i < pids.count; i++)
         pids_add(escaped, pids.list[i]);
 }
 
 /* Adds the processes of a link to @pids. False: none is left. */
-static bool read_link(DIR *links, const char *name, struct pids *pids)
+static bool add_link_pids(DIR *links, const char *name, struct pids *pids)
 {
     char scope[CGROUP_PATH_MAX] = "";
     struct stat st;
@@ -63,14 +63,14 @@ static bool read_link(DIR *links, const char *name, struct pids *pids)
 }
 
 /* Also removes the links of processes that have ended. False: none is left. */
-static bool read_links(const char *run_dir, struct pids *pids)
+static bool read_and_prune_links(const char *run_dir, struct pids *pids)
 {
     char path[PATH_MAX];
     _cleanup_(closedirp) DIR *links = opendir(links_path(run_dir, path));
     bool alive = false;
 
     for (const struct dirent *e; links && (e = readdir(links));)
-        if (read_link(links, e->d_name, pids))
+        if (add_link_pids(links, e->d_name, pids))
             alive = true;
         else
             unlinkat(dirfd(links), e->d_name, 0);
@@ -109,7 +109,7 @@ void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *esca
     char links[PATH_MAX], scope[CGROUP_PATH_MAX];
     struct stat st;
 
-    read_links(run_dir, escaped);
+    read_and_prune_links(run_dir, escaped);
     if (escaped->count == 0)
         return;
     add_descendants(escaped, deadline_ns);
@@ -134,9 +134,9 @@ void escaped_clear(const char *run_dir)
     fsio_empty_dir(links_path(run_dir, path));
 }
 
-bool escaped_alive(const char *run_dir)
+bool escaped_any_alive(const char *run_dir)
 {
     _cleanup_(pids_free) struct pids pids = {0};
 
-    return read_links(run_dir, &pids);
+    return read_and_prune_links(run_dir, &pids);
 }

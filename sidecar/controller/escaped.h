@@ -24,4 +24,4 @@ void escaped_update(const char *run_dir, uint64_t deadline_ns, struct pids *esca
 void escaped_clear(const char *run_dir);
 
 /* Is a recorded process left? */
-bool escaped_alive(const char *run_dir);
+bool escaped_any_alive(const char *run_dir);

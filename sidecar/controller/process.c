@@ -9,7 +9,7 @@
 #include "proc/pidref.h"
 #include "util/cleanup.h"
 
-int process_record(const char *run_dir, const char *cgroup, uint64_t main_process)
+int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_process)
 {
     struct record_entry entry = {.kind = RECORD_DAEMON, .name = "promote", .main = main_process};
 
@@ -28,7 +28,7 @@ static struct record_entry read_record(const char *run_dir)
     return entry;
 }
 
-uint64_t process_main(const char *run_dir)
+uint64_t process_read_main(const char *run_dir)
 {
     return read_record(run_dir).main;
 }
@@ -38,7 +38,7 @@ void process_set_main(const char *run_dir, uint64_t main_process)
     struct record_entry recorded = read_record(run_dir);
 
     /* If this fails, a routine check sees the death. */
-    process_record(run_dir, recorded.cgroup, main_process);
+    process_write_record(run_dir, recorded.cgroup, main_process);
 }
 
 bool process_main_died(const char *run_dir)

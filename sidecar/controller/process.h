@@ -9,7 +9,7 @@
 #define PROCESS_RECORD "process.record" /* record.h: the cgroup, and the main process of a command */
 
 /* @cgroup may be NULL or empty, and @main_process 0. Returns 0 or a negative errno. */
-int process_record(const char *run_dir, const char *cgroup, uint64_t main_process);
+int process_write_record(const char *run_dir, const char *cgroup, uint64_t main_process);
 
 /*
  * The main process of a command is the one that hooks/process started. If it exits with 0 and leaves exactly
@@ -18,7 +18,7 @@ int process_record(const char *run_dir, const char *cgroup, uint64_t main_proces
  *
  * The supervisor updates the records before it reaps the main process.
  */
-uint64_t process_main(const char *run_dir); /* pidref; 0: none */
+uint64_t process_read_main(const char *run_dir); /* pidref; 0: none */
 void process_set_main(const char *run_dir, uint64_t main_process);
 
 /* Has the main process died, while other processes of its tree still run? */

@@ -93,7 +93,7 @@ static int match_session(pid_t session, pid_t pid)
 }
 
 /* Keeps errors about our own resources. Other errors mean that the process is gone or inaccessible. */
-static int keep_resource_error(int r)
+static int only_resource_error(int r)
 {
     return r >= 0 || r == -EMFILE || r == -ENFILE || r == -ENOMEM ? r : 0;
 }
@@ -113,7 +113,7 @@ static int run_pass(struct pass *p)
         if (pid == self)
             continue;
         int r =
-            keep_resource_error(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
+            only_resource_error(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
 
         if (r < 0)
             error = r;
@@ -152,7 +152,7 @@ static void kill_match(pid_t pid, void *userdata)
     kill(pid, SIGKILL);
 }
 
-static void kill_passes(const struct scan *scan)
+static void kill_in_passes(const struct scan *scan)
 {
     for (unsigned passes = 0, retries = 0; passes < KILL_PASSES;) {
         struct pass p = {.scan = scan, .found = kill_match};
@@ -169,8 +169,8 @@ static void kill_passes(const struct scan *scan)
 void scan_kill(const struct scan *scan)
 {
     if (scan->marks)
-        kill_passes(scan); /* twice: during an exec, a read may return only a part of the environment */
+        kill_in_passes(scan); /* twice: during an exec, a read may return only a part of the environment */
     else if (scan->session > 1)
         kill(-scan->session, SIGKILL); /* reaches a whole group at once, however fast it forks */
-    kill_passes(scan);
+    kill_in_passes(scan);
 }

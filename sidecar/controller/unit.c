@@ -19,13 +19,13 @@
 
 #define SUSPENDED_GATE "unit.suspended-gate"
 #define DETACHED       "unit.detached"
-#define FOLLOW_NS      UINT64_C(100000000) /* the most that following escaped processes delays a kill */
+#define TRACK_MAX_NS   UINT64_C(100000000) /* the most that following escaped processes delays a kill */
 
 /* The entries of the record, and then the cgroup of the old record if it is another one. */
 struct cursor {
     FILE *record;
     bool incomplete; /* a record cannot be read */
-    char old_cgroup[CGROUP_PATH_MAX];
+    char legacy_cgroup[CGROUP_PATH_MAX];
     struct record_entry entry;
 };
 
@@ -43,8 +43,8 @@ static struct cursor cursor_open(const char *run_dir)
         fsio_exists(FSIO_PATH(run_dir, UNIT_RECORD)) ? record_open(run_dir, UNIT_RECORD, &c.record) : -errno;
 
     c.incomplete = r < 0 && !is_missing(r);
-    r = fsio_read(FSIO_PATH(run_dir, UNIT_OLD_RECORD), c.old_cgroup, sizeof c.old_cgroup, NULL);
-    c.old_cgroup[r < 0 ? 0 : strcspn(c.old_cgroup, "\n")] = '\0';
+    r = fsio_read(FSIO_PATH(run_dir, UNIT_LEGACY_RECORD), c.legacy_cgroup, sizeof c.legacy_cgroup, NULL);
+    c.legacy_cgroup[r < 0 ? 0 : strcspn(c.legacy_cgroup, "\n")] = '\0';
     return c;
 }
 
@@ -59,13 +59,13 @@ static bool cursor_next(struct cursor *c)
 
     c->incomplete = c->incomplete || r < 0;
     if (r <= 0) {
-        if (c->old_cgroup[0] != '/')
+        if (c->legacy_cgroup[0] != '/')
             return false;
         c->entry = (struct record_entry){.kind = RECORD_PASSIVE};
-        strcpy(c->entry.cgroup, c->old_cgroup);
+        strcpy(c->entry.cgroup, c->legacy_cgroup);
     }
-    if (strcmp(c->entry.cgroup, c->old_cgroup) == 0)
-        c->old_cgroup[0] = '\0';
+    if (strcmp(c->entry.cgroup, c->legacy_cgroup) == 0)
+        c->legacy_cgroup[0] = '\0';
     return true;
 }
 
@@ -84,7 +84,7 @@ enum controller_state unit_probe_processes(const char *run_dir)
             return CONTROLLER_RUNNING;
         external = external || c.entry.kind == RECORD_EXTERNAL;
     }
-    if (escaped_alive(run_dir))
+    if (escaped_any_alive(run_dir))
         return CONTROLLER_RUNNING;
     return external || c.incomplete ? CONTROLLER_UNKNOWN : CONTROLLER_STOPPED;
 }
@@ -137,7 +137,7 @@ static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
     _cleanup_(pids_free) struct pids escaped = {0};
-    uint64_t deadline_ns = clocks_boot_ns() + FOLLOW_NS;
+    uint64_t deadline_ns = clocks_boot_ns() + TRACK_MAX_NS;
 
     while (cursor_next(&c)) {
         if (c.entry.kind == RECORD_EXTERNAL || !c.entry.cgroup[0])
@@ -162,7 +162,7 @@ void unit_terminate(const char *run_dir)
     signal_all(run_dir, SIGTERM);
 }
 
-void unit_follow(const char *run_dir)
+void unit_track_escaped(const char *run_dir)
 {
     signal_all(run_dir, 0);
 }
@@ -172,7 +172,7 @@ void unit_remove_records(const char *run_dir)
     unit_gate_close(run_dir);
     if (unit_probe(run_dir) != CONTROLLER_STOPPED)
         return;
-    unlink(FSIO_PATH(run_dir, UNIT_OLD_RECORD));
+    unlink(FSIO_PATH(run_dir, UNIT_LEGACY_RECORD));
     unlink(FSIO_PATH(run_dir, UNIT_RECORD));
     escaped_clear(run_dir);
     unit_attach(run_dir);

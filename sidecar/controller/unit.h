@@ -17,11 +17,11 @@
 #include "controller/state.h"
 
 /* In run_dir. */
-#define UNIT_RECORD      "unit.record"                 /* record.h */
-#define UNIT_ENVIRONMENT "controller.env"              /* the lease variables for the units */
-#define UNIT_GATE        "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
-#define UNIT_STARTED     "started-by-galera-lease"     /* a file for each daemon that may not start again */
-#define UNIT_OLD_RECORD  "unit.cgroup" /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
+#define UNIT_RECORD        "unit.record"                 /* record.h */
+#define UNIT_ENVIRONMENT   "controller.env"              /* the lease variables for the units */
+#define UNIT_GATE          "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
+#define UNIT_STARTED       "started-by-galera-lease"     /* a file for each daemon that may not start again */
+#define UNIT_LEGACY_RECORD "unit.cgroup" /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
 
 /* Is anything left, or can anything start? CONTROLLER_STOPPED also if the controller is not a unit. */
 enum controller_state unit_probe(const char *run_dir);
@@ -43,7 +43,7 @@ void unit_kill(const char *run_dir);
 void unit_terminate(const char *run_dir);
 
 /* Records the processes that have left the cgroups, while their parents still show them. */
-void unit_follow(const char *run_dir);
+void unit_track_escaped(const char *run_dir);
 
 /* Closes the gate. Removes the records of stopped or detached units, so that no later kill reaches them. */
 void unit_remove_records(const char *run_dir);

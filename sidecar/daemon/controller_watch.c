@@ -128,7 +128,7 @@ static void unwatch_main(struct node *n)
 static void watch_main(void *userdata)
 {
     struct node *n = userdata;
-    uint64_t watched = process_main(n->config->run_dir);
+    uint64_t watched = process_read_main(n->config->run_dir);
 
     unwatch_main(n);
     _cleanup_(closep) int fd = pidref_open(watched);
@@ -136,10 +136,10 @@ static void watch_main(void *userdata)
     if (fd >= 0 && pidref_alive(watched) && loop_watch(n->loop, fd, watch_main, n) >= 0) {
         n->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(n->config->run_dir)) {
-        loop_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, n); /* only a leader reacts */
+        loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, n); /* only a leader reacts */
         queue_ended(n);
-    } else if ((fd >= 0 || process_main(n->config->run_dir) != watched) && controller_watch_may_run(n)) {
-        loop_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, n);
+    } else if ((fd >= 0 || process_read_main(n->config->run_dir) != watched) && controller_watch_may_run(n)) {
+        loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, n);
     }
 }
 
@@ -150,7 +150,7 @@ void controller_watch_init(struct node *n)
         n->controller.trees[i] = (struct watched_tree){.node = n, .child = CHILD_NONE};
         adopt(n, i);
     }
-    loop_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, watch_main, n);
+    loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, watch_main, n);
 }
 
 void controller_watch_reset(struct node *n)
@@ -185,7 +185,7 @@ void controller_watch_take(struct node *n, struct hook_run *run)
         t->standby = pidref_from_pid(t->child.pid);
         watch(t);
     }
-    loop_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, n);
+    loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, n);
 }
 
 struct controller_ref controller_watch_ref(const struct node *n)

@@ -80,7 +80,7 @@ static void on_guardian_end(void *userdata)
     if (clocks_boot_ns() - n->guardian.started_ns > GUARDIAN_RETRY_NS)
         guardian_start(n);
     else
-        loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
+        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS / 2, guardian_start, n);
 }
 
 void guardian_start(void *userdata)
@@ -100,7 +100,7 @@ void guardian_start(void *userdata)
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
                       "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
                       n->config->name, n->guardian_path, strerror(-r));
-        loop_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
+        loop_set_timer(n->loop, NODE_TIMER_GUARDIAN, GUARDIAN_RETRY_NS, guardian_start, n);
         return;
     }
     queue_event(n, LEASE_GUARDIAN_UP, 0);
@@ -168,7 +168,7 @@ static void leave_without_watchdog(struct node *n)
 /* For how many ticks (seconds) the guardian may show no progress. Includes a margin for a busy host. */
 static uint64_t idle_tick_limit(const struct lease_timing *t)
 {
-    return PAGE_ATTEMPT_TIMES_MAX * (t->kill_budget_ns + t->check_budget_ns) / LEASE_NS_PER_S + 3;
+    return PAGE_BUDGET_FACTOR_MAX * (t->kill_budget_ns + t->check_budget_ns) / LEASE_NS_PER_S + 3;
 }
 
 /*

@@ -29,7 +29,7 @@ static void on_hook_line(void *userdata, const char *line)
 
     log_emit(repeats_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line",
              NULL, "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hooks.run.kind),
-             hook_step(&n->hooks.run), LOG_QUOTE(line));
+             hook_step_name(&n->hooks.run), LOG_QUOTE(line));
 }
 
 static const struct {
@@ -50,7 +50,7 @@ static void count_end(struct node *n, bool failed)
 static void prepare_promote(struct node *n)
 {
     controller_watch_reset(n);
-    page_clear_promotes(n->guardian.page);
+    page_clear_supervisors(n->guardian.page);
     crash_cleanup_mark_promote(n);
 }
 
@@ -85,7 +85,7 @@ static void log_outcome(struct node *n, enum hook_outcome outcome)
              : outcome == HOOK_OK ? LOG_LEVEL_INFO
                                   : LOG_LEVEL_WARNING,
              "hook-end", "The hook ended", NULL, "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s",
-             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
+             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
              hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
              n->hooks.run.mixed ? " why=\"one part of the folder says running, another stopped\"" : "",
              checked && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
@@ -136,7 +136,7 @@ static void kill_leftovers(void *userdata)
         return;
     }
     controller_kill(&ref);
-    loop_timer(n->loop, NODE_TIMER_LEFTOVERS, LEASE_NS_PER_MS, kill_leftovers, n);
+    loop_set_timer(n->loop, NODE_TIMER_LEFTOVERS, LEASE_NS_PER_MS, kill_leftovers, n);
 }
 
 static void on_hook_ready(void *userdata)
@@ -303,7 +303,7 @@ void hooks_kill(struct node *n, uint32_t id)
     if (n->hooks.kind != LEASE_HOOK_CHECK)
         log_warning("hook-kill", "The hook was killed", NULL,
                     "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
-                    hook_kind_name(n->hooks.run.kind), hook_step(&n->hooks.run),
+                    hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,
                     late ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */

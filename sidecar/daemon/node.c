@@ -59,7 +59,7 @@ static void set_wake(struct node *n)
         return;
     if (delay > LEASE_NS_PER_S)
         delay = delay / 10 * 9;
-    loop_timer(n->loop, NODE_TIMER_WAKE, delay, on_wake, n);
+    loop_set_timer(n->loop, NODE_TIMER_WAKE, delay, on_wake, n);
 }
 
 /* Steps the core until no event is left. Events after the core's exit are dropped. */
@@ -293,8 +293,8 @@ static void on_heartbeat_timer(void *userdata)
     members_read(n);
     status_write(n);
     warnings_check_servers(n);
-    loop_timer_inexact(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),
-                       on_heartbeat_timer, n);
+    loop_set_inexact_timer(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),
+                           on_heartbeat_timer, n);
 }
 
 static void on_tick(void *userdata)
@@ -310,7 +310,7 @@ static void on_tick(void *userdata)
     history_tick(n);
     service_retry();
     crashes_tick(n);
-    loop_timer_inexact(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
+    loop_set_inexact_timer(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 
 static int start_client(struct node *n)
@@ -358,10 +358,10 @@ static void on_guardian_report(void *userdata)
 int node_start(struct node *n, const struct lease_saved_state *saved)
 {
     struct lease_event e = {.type = LEASE_EVENT_START, .start = *saved};
-    int r = loop_signal(n->loop, SIGTERM, on_signal, n);
+    int r = loop_watch_signal(n->loop, SIGTERM, on_signal, n);
 
     if (r >= 0)
-        r = loop_signal(n->loop, SIGINT, on_signal, n);
+        r = loop_watch_signal(n->loop, SIGINT, on_signal, n);
     if (r >= 0)
         r = saver_new(n->config->state_dir, &n->saver);
     if (r >= 0)

@@ -52,7 +52,7 @@ static void on_line(void *userdata, const char *line)
     const struct receiver *r = userdata;
 
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s",
-             r->facts.lease, hook_step(&r->run), LOG_QUOTE(line));
+             r->facts.lease, hook_step_name(&r->run), LOG_QUOTE(line));
 }
 
 static enum delivery_result run_hook(void *userdata, const struct notice *notice)

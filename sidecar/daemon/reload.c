@@ -226,7 +226,7 @@ int reload_start(struct node *n, struct config *config)
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_read, r);
 
-    return error < 0 ? error : loop_signal(n->loop, SIGHUP, on_hangup, r);
+    return error < 0 ? error : loop_watch_signal(n->loop, SIGHUP, on_hangup, r);
 }
 
 const struct view_reload *reload_status(const struct reload *r)

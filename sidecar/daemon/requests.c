@@ -103,7 +103,7 @@ static bool renewals_announce_requests(const struct node *n)
 
 static void schedule_poll(struct node *n, unsigned polls)
 {
-    loop_timer_inexact(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
+    loop_set_inexact_timer(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
 }
 
 static void requests_poll(void *userdata)

@@ -97,8 +97,8 @@ static void collect_details(struct node *n, struct view_details *d)
     d->reload = *reload_status(n->reload);
     d->crash_loop = n->crashes.loop;
     client_status(n->client, &d->database);
-    d->loop_stall_max_ns = max_u64(d->loop_stall_max_ns, loop_stall_ns(n->loop));
-    d->loop_stall_own_max_ns = max_u64(d->loop_stall_own_max_ns, loop_stall_own_ns(n->loop));
+    d->loop_stall_max_ns = max_u64(d->loop_stall_max_ns, loop_take_stall_ns(n->loop));
+    d->loop_stall_own_max_ns = max_u64(d->loop_stall_own_max_ns, loop_take_own_stall_ns(n->loop));
     d->lateness = *loop_lateness(n->loop);
     d->receiver_count = notifications_status(&n->notifications, d->receivers);
 }

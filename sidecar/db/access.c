@@ -116,7 +116,7 @@ bool access_endpoint_is_remote(const struct access_endpoint *endpoint)
 static bool has_invisible(const char *text)
 {
     for (size_t step; *text; text += step) {
-        step = utf8_printable(text);
+        step = utf8_printable_length(text);
         if (step == 0 || strncmp(text, "\xc2\xa0", 2) == 0)
             return true;
     }

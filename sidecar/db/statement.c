@@ -14,11 +14,11 @@
 
 void statement_quote(struct strbuf *statement, const char *text, size_t max)
 {
-    size_t end = text ? utf8_fit(text, max) : 0;
+    size_t end = text ? utf8_fit_length(text, max) : 0;
 
     strbuf_add(statement, "'");
     for (size_t i = 0; i < end;) {
-        size_t length = utf8_printable(text + i);
+        size_t length = utf8_printable_length(text + i);
 
         if (text[i] == '\'' || text[i] == '\\')
             strbuf_add(statement, "\\");

@@ -68,7 +68,7 @@ static void copy_members(const struct config *c, struct manager *m, const struct
         snprintf(d->state, sizeof d->state, "%s", u->unit_file_state[0] ? u->unit_file_state : u->load_state);
         snprintf(d->active, sizeof d->active, "%s", u->active_state);
         d->unloaded = startable_unloaded(u, &d->start_problem);
-        d->startable = d->unloaded ? STARTABLE_NO : startable_programs(m, set, u, &d->start_problem);
+        d->startable = d->unloaded ? STARTABLE_NO : startable_check_programs(m, set, u, &d->start_problem);
     }
 }
 
@@ -97,6 +97,6 @@ void doctor_collect_units(struct doctor_facts *facts)
     copy_members(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
     shape_check(&shape, &h->shape);
-    h->legacy_drop_in = drop_in_any_old(&set);
+    h->legacy_drop_in = drop_in_any_legacy(&set);
     dependencies_find_required(&m, &set, c->run_dir, h->stopped_requirement);
 }

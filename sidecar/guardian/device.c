@@ -100,7 +100,7 @@ static uint32_t read_number(unsigned number, const char *name, uint32_t fallback
     return value > 0 && value < UINT32_MAX ? (uint32_t)value : fallback;
 }
 
-static bool exists(const char *path)
+static bool is_readable(const char *path)
 {
     char text[32];
 
@@ -142,15 +142,15 @@ static enum device_state probe_undescribed(unsigned number, struct device_facts 
     read_attribute(number, "dev", text, sizeof text);
     if (text[0] != '\0')
         return DEVICE_UNDESCRIBED; /* a kernel without CONFIG_WATCHDOG_SYSFS */
-    if (number != 0 || !exists("/sys/class/misc/watchdog/dev"))
+    if (number != 0 || !is_readable("/sys/class/misc/watchdog/dev"))
         return DEVICE_MISSING;
-    if (exists("/sys/module/ipmi_watchdog/parameters/action"))
+    if (is_readable("/sys/module/ipmi_watchdog/parameters/action"))
         facts->driver = DEVICE_IPMI;
     return DEVICE_UNDESCRIBED;
 }
 
 /* False if the device is not a watchdog. We must not open or write to such a device. */
-static bool find_number(dev_t device, unsigned *ret)
+static bool find_watchdog_number(dev_t device, unsigned *ret)
 {
     char wanted[32], text[32];
 
@@ -172,7 +172,7 @@ enum device_state device_probe(const char *device, const char *run_dir, const st
 
     *ret =
         (struct device_facts){.times = {.min_timeout_s = 1, .max_timeout_s = MAX_TIMEOUT_S, .expiries = 1}};
-    if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode) || !find_number(st.st_rdev, &number))
+    if (stat(device, &st) < 0 || !S_ISCHR(st.st_mode) || !find_watchdog_number(st.st_rdev, &number))
         return DEVICE_MISSING;
     read_attribute(number, "nowayout", text, sizeof text);
     if (text[0] == '\0')

@@ -44,7 +44,7 @@ static _Noreturn void die(int code, const char *what, const char *detail)
  * it would be less reliable. A hook that stops or checks runs anyway. It may then leave processes behind, but
  * that is better than leaving the controller running.
  */
-static void join_cgroup(const char *dir, bool starts)
+static void join_cgroup(const char *dir, bool starts_controller)
 {
     const char *procs = FSIO_PATH(dir, "cgroup.procs");
     char parent[PATH_MAX];
@@ -57,7 +57,7 @@ static void join_cgroup(const char *dir, bool starts)
     errno = -fsio_set(procs, "0");
     if (errno == 0)
         return;
-    if (starts)
+    if (starts_controller)
         die(CHILD_EXIT_SETUP, "cannot join", dir);
     fprintf(stderr, "galera-lease-launch: cannot join %s: %s, going on outside of it\n", dir,
             strerror(errno));
@@ -137,7 +137,7 @@ static void scan_marked(void)
 {
     struct command command = command_from_environment();
     struct command_marks marks;
-    struct scan scan = command_scan(&command, &marks);
+    struct scan scan = command_make_scan(&command, &marks);
     char pids[4096];
 
     if (scan_list(&scan, pids, sizeof pids) == 0)

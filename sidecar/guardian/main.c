@@ -76,7 +76,7 @@ static void on_line(void *userdata, const char *line)
     char quoted[HOOK_LINE_MAX * 2];
 
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
-             g->page->config.lease, hook_kind_name(g->hook.kind), hook_step(&g->hook),
+             g->page->config.lease, hook_kind_name(g->hook.kind), hook_step_name(&g->hook),
              log_quote(line, quoted, sizeof quoted));
 }
 
@@ -110,13 +110,13 @@ static struct controller_ref controller_of(const struct guardian *g)
     const struct page_config *c = &g->page->config;
     struct controller_ref ref = {.run_dir = c->run_dir, .lease = c->lease, .cgroup = c->promote_cgroup};
 
-    for (unsigned i = 0; i < PAGE_PROMOTES; i++)
-        ref.trees[i].supervisor = atomic_load(&g->page->promotes[i]);
+    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++)
+        ref.trees[i].supervisor = atomic_load(&g->page->supervisors[i]);
     return ref;
 }
 
 /* Kills once more, after the check hook. True: nothing is left that we know of. */
-static bool confirm_stop(const struct guardian *g)
+static bool kill_and_confirm(const struct guardian *g)
 {
     struct controller_ref ref = controller_of(g);
 
@@ -135,8 +135,8 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     const struct page_config *c = &g->page->config;
     bool first = attempt == 1;
     uint64_t end = clocks_boot_ns() + c->kill_budget_ns;
-    uint64_t times = min_u64(attempt, PAGE_ATTEMPT_TIMES_MAX);
-    uint64_t fence_ns = times * c->kill_budget_ns, check_ns = times * c->check_budget_ns;
+    uint64_t factor = min_u64(attempt, PAGE_BUDGET_FACTOR_MAX);
+    uint64_t fence_ns = factor * c->kill_budget_ns, check_ns = factor * c->check_budget_ns;
     struct controller_ref ref = controller_of(g);
 
     controller_kill_wait(&ref, c->kill_budget_ns / 4);
@@ -151,7 +151,7 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
     /* The check hook and our own view of the processes must both say "stopped". */
-    return checked == HOOK_STOPPED && !confirm_stop(g) ? HOOK_FAILED : checked;
+    return checked == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : checked;
 }
 
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
@@ -184,7 +184,7 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
 static bool may_exit(struct guardian *g, enum hook_outcome checked)
 {
     read_signal(g);
-    return g->signalled && checked == HOOK_FAILED && sidecar_has_died(g) && confirm_stop(g);
+    return g->signalled && checked == HOOK_FAILED && sidecar_has_died(g) && kill_and_confirm(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */
@@ -234,7 +234,7 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
 }
 
 /* Sleeps until something may be due. At most 90 % of the rest: CLOCK_BOOTTIME may be slewed. */
-static void wait_for_event(struct guardian *g, uint64_t remaining_ns)
+static void wait_for_event(struct guardian *g, uint64_t until_fence_ns)
 {
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
                            {.fd = g->parent_dead ? -1 : g->parent_fd, .events = POLLIN},
@@ -243,8 +243,8 @@ static void wait_for_event(struct guardian *g, uint64_t remaining_ns)
     struct itimerspec at = {0};
     eventfd_t count;
 
-    if (remaining_ns != UINT64_MAX)
-        at.it_value = clocks_timespec(max_u64(remaining_ns / 10 * 9, STEP_MIN_NS));
+    if (until_fence_ns != UINT64_MAX)
+        at.it_value = clocks_timespec(max_u64(until_fence_ns / 10 * 9, STEP_MIN_NS));
     timerfd_settime(g->timer_fd, 0, &at, NULL);
     if (poll(fds, 4, -1) < 0)
         return;
@@ -266,7 +266,7 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
         return "sidecar-died";
     if (g->signalled)
         return "sigterm";
-    return view->remaining_ns == 0 ? "deadline" : NULL;
+    return view->until_fence_ns == 0 ? "deadline" : NULL;
 }
 
 static void watch(struct guardian *g)
@@ -291,7 +291,7 @@ static void watch(struct guardian *g)
         if (g->parent_dead)
             return; /* nothing runs: the flock may go */
         g->signalled = g->signalled && view.state == PAGE_STATE_ARMED;
-        wait_for_event(g, view.remaining_ns);
+        wait_for_event(g, view.until_fence_ns);
     }
 }
 

@@ -163,10 +163,10 @@ bool page_stopped(const struct page *page, uint64_t *ret_epoch)
     return true;
 }
 
-void page_clear_promotes(struct page *page)
+void page_clear_supervisors(struct page *page)
 {
-    for (unsigned i = 0; i < PAGE_PROMOTES; i++)
-        atomic_store(&page->promotes[i], 0);
+    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++)
+        atomic_store(&page->supervisors[i], 0);
 }
 
 /* The active anchor is never overwritten. So the copy is consistent if anchor_seq has not changed. */
@@ -178,13 +178,13 @@ static void load_anchor(const struct page *page, struct page_clock *clock)
 
         if (seq == clock->anchor_seq)
             return;
-        struct clocks read = {.boot_ns = atomic_load(&a->boot_ns),
-                              .raw_ns = atomic_load(&a->raw_ns),
-                              .fast_ns = atomic_load(&a->fast_ns)};
+        struct clocks anchor = {.boot_ns = atomic_load(&a->boot_ns),
+                                .raw_ns = atomic_load(&a->raw_ns),
+                                .fast_ns = atomic_load(&a->fast_ns)};
 
         if (atomic_load(&page->anchor_seq) != seq)
             continue;
-        *clock = (struct page_clock){.clocks = read, .anchor_seq = seq};
+        *clock = (struct page_clock){.clocks = anchor, .anchor_seq = seq};
         return;
     }
 }
@@ -200,8 +200,8 @@ static enum page_state state_of(uint64_t word)
 
 struct page_view page_read(const struct page *page, struct page_clock *clock)
 {
-    struct page_view view = {.word = atomic_load(&page->word), .remaining_ns = UINT64_MAX};
-    uint64_t lead = page->config.kill_budget_ns + page->config.margin_ns;
+    struct page_view view = {.word = atomic_load(&page->word), .until_fence_ns = UINT64_MAX};
+    uint64_t fence_lead_ns = page->config.kill_budget_ns + page->config.margin_ns;
     uint64_t deadline_ns = (view.word >> DEADLINE_SHIFT) * 1000;
 
     load_anchor(page, clock);
@@ -213,7 +213,7 @@ struct page_view page_read(const struct page *page, struct page_clock *clock)
     if (clock->anchor_seq != 0 && deadline_ns > clock->clocks.fast_ns)
         view.left_ns = deadline_ns - clock->clocks.fast_ns;
     if (view.state == PAGE_STATE_ARMED)
-        view.remaining_ns = sub_u64(view.left_ns, lead);
+        view.until_fence_ns = sub_u64(view.left_ns, fence_lead_ns);
     return view;
 }
 
@@ -251,12 +251,12 @@ unsigned page_watchdog(const struct page *page, bool *ret_current)
 }
 
 /* Keeps the entries of earlier parts: a fence must find their processes too. */
-static bool register_promote(struct page *page, uint64_t supervisor)
+static bool register_supervisor(struct page *page, uint64_t supervisor)
 {
-    for (unsigned i = 0; i < PAGE_PROMOTES; i++) {
+    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++) {
         uint64_t none = 0;
 
-        if (atomic_compare_exchange_strong(&page->promotes[i], &none, supervisor))
+        if (atomic_compare_exchange_strong(&page->supervisors[i], &none, supervisor))
             return true;
     }
     return false;
@@ -268,9 +268,9 @@ bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch)
     uint64_t pidref = pidref_from_pid(supervisor);
 
     /* Register, then read; the guardian sets the bit, then reads the entries. One side sees the other. */
-    bool registered = pidref != 0 && register_promote(page, pidref);
+    bool registered = pidref != 0 && register_supervisor(page, pidref);
     struct page_view view = page_read(page, &clock);
 
-    return registered && view.state == PAGE_STATE_ARMED && view.remaining_ns > 0 &&
+    return registered && view.state == PAGE_STATE_ARMED && view.until_fence_ns > 0 &&
            atomic_load(&page->epoch) == epoch;
 }

@@ -33,12 +33,12 @@
 #define PAGE_TEXT_MAX 64
 #define PAGE_PATH_MAX 512
 /* A repeated fence attempt may take up to this many times K and the check's budget. */
-#define PAGE_ATTEMPT_TIMES_MAX 4
+#define PAGE_BUDGET_FACTOR_MAX 4
 
 /* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
 #define PAGE_FENCE_FILE "fenced"
 
-#define PAGE_PROMOTES 32 /* parts of a promote: HOOK_STEPS_MAX */
+#define PAGE_SUPERVISORS 32 /* parts of a promote: HOOK_STEPS_MAX */
 
 enum page_result {
     PAGE_OK = 0,
@@ -78,7 +78,7 @@ struct page {
     _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is complete; 0: there is none yet */
     struct page_anchor anchors[2];
     /* pidref of the supervisor above each part of the last promote, in their order; 0: none */
-    _Atomic uint64_t promotes[PAGE_PROMOTES];
+    _Atomic uint64_t supervisors[PAGE_SUPERVISORS];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
     _Atomic uint64_t attempts;
     /* enum device_state, and the generation that it is for; changed by the guardian only */
@@ -101,7 +101,7 @@ void page_order_fence(struct page *page, uint64_t epoch);
 int page_disarm(struct page *page); /* PAGE_FENCING: wait for the guardian's "stopped" */
 bool page_fencing(const struct page *page);
 bool page_stopped(const struct page *page, uint64_t *ret_epoch);
-void page_clear_promotes(struct page *page); /* call when no process is left, before the next promote */
+void page_clear_supervisors(struct page *page); /* call when no process is left, before the next promote */
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Zero-initialise it. */
 struct page_clock {
@@ -111,9 +111,9 @@ struct page_clock {
 
 struct page_view {
     enum page_state state;
-    uint64_t word;         /* for page_begin_fence() and page_set_stopped() */
-    uint64_t remaining_ns; /* armed: until the fence is due, 0: now; else UINT64_MAX */
-    uint64_t left_ns;      /* armed or fencing: until the deadline; 0: it is past, or there is none */
+    uint64_t word;           /* for page_begin_fence() and page_set_stopped() */
+    uint64_t until_fence_ns; /* armed: until the fence is due, 0: now; else UINT64_MAX */
+    uint64_t left_ns;        /* armed or fencing: until the deadline; 0: it is past, or there is none */
 };
 
 /* Guardian and launcher: what is due now? */

@@ -30,7 +30,7 @@ struct supervisor {
     uint64_t main; /* controller/process.h; 0: none */
     bool main_died;
     int record_fd, report_fd, standby_fd, signal_fd;
-    int hook_fd; /* what the hook and all below it print */
+    int output_fd; /* what the hook and all below it print */
     struct child_report report;
     bool reported;
     char text[4096]; /* not passed on yet */
@@ -80,10 +80,10 @@ static void report(const struct supervisor *s)
 /* True while there may be more to read at once. */
 static bool read_output(struct supervisor *s)
 {
-    ssize_t n = s->hook_fd < 0 ? 0 : read(s->hook_fd, s->text, sizeof s->text);
+    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->text, sizeof s->text);
 
     if (n == 0)
-        closep(&s->hook_fd);
+        closep(&s->output_fd);
     s->length = n > 0 ? (size_t)n : 0;
     s->unread = sub_u64(s->unread, s->length);
     return n > 0;
@@ -147,11 +147,11 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
     int bytes;
 
     if (s->hook != 0 && s->run_dir)
-        s->main = process_main(s->run_dir); /* the hook may have named it by now */
+        s->main = process_read_main(s->run_dir); /* the hook may have named it by now */
     if (pid == s->hook) {
         s->report.status = status;
         s->hook = 0;
-        s->unread = ioctl(s->hook_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
+        s->unread = ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
     } else if (pid == pidref_pid(s->main) && pidref_from_pid(pid) == s->main) {
         on_main_exit(s, pid, status);
     }
@@ -181,12 +181,12 @@ static bool reap(struct supervisor *s)
 
 static void wait_for_event(struct supervisor *s)
 {
-    bool waits = s->length > 0; /* output waits for the reader */
+    bool output_pending = s->length > 0; /* output waits for the reader */
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
                            {.fd = s->standby_fd, .events = POLLIN},
                            {.fd = s->reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
-                           {.fd = waits ? -1 : s->hook_fd, .events = POLLIN},
-                           {.fd = waits ? STDOUT_FILENO : -1, .events = POLLOUT}};
+                           {.fd = output_pending ? -1 : s->output_fd, .events = POLLIN},
+                           {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
 
     poll(fds, ARRAY_SIZE(fds), -1);
     if (fds[1].revents || fds[2].revents)
@@ -242,7 +242,7 @@ static pid_t start_hook(struct supervisor *s, const char **cgroup)
 
     if (pipe2(out, O_CLOEXEC) < 0)
         return -errno;
-    s->hook_fd = out[0];
+    s->output_fd = out[0];
     if (fcntl(out[0], F_SETFL, O_NONBLOCK) < 0)
         return -errno;
     pid_t pid = *cgroup ? cgroup_fork(*cgroup) : -1;
@@ -270,7 +270,7 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
 
     if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
-    tree_record_running(record_fd, record, &tree); /* if this fails, the page still knows the tree */
+    tree_record_commit(record_fd, record, &tree); /* if this fails, the page still knows the tree */
     s.hook = start_hook(&s, cgroup);
     if (s.hook > 0)
         run_supervisor(&s);

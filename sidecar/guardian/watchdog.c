@@ -44,7 +44,7 @@ static void publish(struct watchdog *w, const struct page_view *view, enum devic
 }
 
 /* A trial's error is kept until the device goes away. Else this member would be elected again and again. */
-static enum device_state probe(struct watchdog *w)
+static enum device_state update_facts(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
     struct device_facts facts;
@@ -62,18 +62,17 @@ static enum device_state probe(struct watchdog *w)
 static uint64_t arm(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
-    enum device_state state = probe(w);
+    enum device_state state = update_facts(w);
 
     if (state == DEVICE_USABLE) {
         /* Opening the device may feed it for the longest time-out that fits. */
         uint32_t expiries = w->facts.times.expiries,
-                 min_timeout_s = feed_min_timeout_limit_s(&c->watchdog_lease, expiries);
-        struct feed plan =
-            feed_plan(view->left_ns, &(struct feed_device){min_timeout_s, min_timeout_s, expiries});
+                 limit_s = feed_min_timeout_limit_s(&c->watchdog_lease, expiries);
+        struct feed plan = feed_plan(view->left_ns, &(struct feed_device){limit_s, limit_s, expiries});
 
         if (plan.timeout_s == 0)
             return plan.next_ns;
-        w->device_fd = device_open(c->watchdog_device, c->run_dir, min_timeout_s, &w->facts, &state);
+        w->device_fd = device_open(c->watchdog_device, c->run_dir, limit_s, &w->facts, &state);
         if (w->device_fd >= 0)
             return 0; /* opening took time: read the page again before the first feeding */
         if (state == DEVICE_NO_MAGIC_CLOSE || state == DEVICE_TOO_SLOW || state == DEVICE_FAILED)
@@ -100,12 +99,12 @@ static uint64_t feed(struct watchdog *w, const struct page_view *view)
     device_stop(w->device_fd, w->page->config.run_dir);
     w->device_fd = -1;
     w->trial_error = DEVICE_FAILED;
-    publish(w, view, probe(w));
+    publish(w, view, update_facts(w));
     return RETRY_NS;
 }
 
 /* Also stops a device that a dead guardian left running. */
-static void stop(struct watchdog *w, const struct page_view *view)
+static void stop_device(struct watchdog *w, const struct page_view *view)
 {
     const struct page_config *c = &w->page->config;
 
@@ -142,8 +141,8 @@ static void watchdog_main(void *userdata)
         }
         /* After the deadline, never feed the device. Stop it only after the controller's confirmed stop. */
         if (ending || view.state == PAGE_STATE_DISARMED || view.state == PAGE_STATE_STOPPED) {
-            stop(w, &view);
-            publish(w, &view, probe(w));
+            stop_device(w, &view);
+            publish(w, &view, update_facts(w));
         }
         if (ending)
             return;

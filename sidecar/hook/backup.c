@@ -10,13 +10,13 @@
 
 /* COPY is the word that file managers add. They put it before the extension (TYPE), such as ".sh". */
 #define COPY "(copy|copie|copia|c\xc3\xb3pia|c\xc3\xb2pia|kopie|kopia|kopi|kopio|kopya)"
-#define TYPE "(\\.[^. ]+)?"
+#define EXT  "(\\.[^. ]+)?"
 
 /* The original name is the first group, followed by the TYPE group. */
 static const struct form {
     const char *pattern;
-    unsigned type; /* the number of the TYPE group; 0: none */
-    char needs;    /* skip the regex for names without this character */
+    unsigned ext_group; /* the number of the TYPE group; 0: none */
+    char required_char; /* skip the regex for names without this character */
 } forms[] = {
     {"^(.+)\\.[0-9]+\\.[0-9-]+@[0-9:]+~$", 0, '~'}, /* Ansible */
     {"^(.+)\\.~[0-9]+~$", 0, '~'},                  /* Emacs and cp, numbered */
@@ -28,10 +28,10 @@ static const struct form {
      "|dpkg-(old|new|dist|tmp|bak|backup|remove)|distrib|ucf-(old|new|dist)"
      "|(rpm|pac)(save|new|orig))[0-9]*([._:-][0-9]+)*$",
      0, '.'},
-    {"^(.+) \\(([^()]* )?" COPY "( [^()]*)?\\)" TYPE "$", 5, ' '}, /* hook (copy), hook (3rd copy).sh */
-    {"^(.+) \\([0-9]+\\)" TYPE "$", 2, ' '},                       /* hook (2) */
-    {"^(.+) - " COPY TYPE "$", 3, ' '},                            /* hook - Copy */
-    {"^(.+) " COPY "( [0-9]+)?" TYPE "$", 4, ' '},                 /* hook copy 2 */
+    {"^(.+) \\(([^()]* )?" COPY "( [^()]*)?\\)" EXT "$", 5, ' '}, /* hook (copy), hook (3rd copy).sh */
+    {"^(.+) \\([0-9]+\\)" EXT "$", 2, ' '},                       /* hook (2) */
+    {"^(.+) - " COPY EXT "$", 3, ' '},                            /* hook - Copy */
+    {"^(.+) " COPY "( [0-9]+)?" EXT "$", 4, ' '},                 /* hook copy 2 */
 };
 
 /* Turns the name of a copy into that of the original. */
@@ -40,7 +40,7 @@ static bool strip_suffix(char *name, const struct form *form)
     regmatch_t at[8];
     regex_t compiled;
 
-    if (!strchr(name, form->needs))
+    if (!strchr(name, form->required_char))
         return false;
     if (regcomp(&compiled, form->pattern, REG_EXTENDED | REG_ICASE) != 0)
         return false; /* out of memory */
@@ -50,10 +50,11 @@ static bool strip_suffix(char *name, const struct form *form)
     if (!found)
         return false;
     char *end = name + (at[1].rm_eo - at[1].rm_so);
-    const char *type = form->type > 0 && at[form->type].rm_so >= 0 ? name + at[form->type].rm_so : "";
+    const char *ext =
+        form->ext_group > 0 && at[form->ext_group].rm_so >= 0 ? name + at[form->ext_group].rm_so : "";
 
     memmove(name, name + at[1].rm_so, (size_t)(end - name));
-    memmove(end, type, strlen(type) + 1);
+    memmove(end, ext, strlen(ext) + 1);
     return true;
 }
 

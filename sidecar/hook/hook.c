@@ -31,18 +31,18 @@
 
 static const struct {
     const char *name;
-    bool urgent;    /* runs with a raised priority */
-    bool continues; /* the other parts of a directory run after one has failed */
-    bool splits;    /* each part gets a share of the budget, in case one hangs. A demote has the fence */
-    bool optional;  /* is refused first when killed hooks pile up in the kernel */
+    bool urgent;        /* runs with a raised priority */
+    bool keeps_going;   /* the other parts of a directory run after one has failed */
+    bool splits_budget; /* each part gets a share of the budget, in case one hangs. A demote has the fence */
+    bool optional;      /* is refused first when killed hooks pile up in the kernel */
 } kinds[HOOK_KINDS] = {
     [HOOK_PROMOTE] = {"promote"},
-    [HOOK_DEMOTE] = {"demote", .urgent = true, .continues = true},
-    [HOOK_FENCE] = {"fence", .urgent = true, .continues = true, .splits = true},
+    [HOOK_DEMOTE] = {"demote", .urgent = true, .keeps_going = true},
+    [HOOK_FENCE] = {"fence", .urgent = true, .keeps_going = true, .splits_budget = true},
     [HOOK_CHECK] = {"check", .urgent = true},
     [HOOK_PRECHECK] = {"precheck", .optional = true},
-    [HOOK_NOTIFY] = {"notify", .continues = true, .splits = true, .optional = true},
-    [HOOK_CONFIG] = {"check-config"},
+    [HOOK_NOTIFY] = {"notify", .keeps_going = true, .splits_budget = true, .optional = true},
+    [HOOK_CHECK_CONFIG] = {"check-config"},
 };
 
 const char *hook_kind_name(enum hook_kind kind)
@@ -139,11 +139,11 @@ static int list_steps(struct hook_run *run, const char *path)
 static int check_stuck_limit(struct hook_run *run)
 {
     static atomic_uint refused;
-    bool stops = !kinds[run->kind].optional;
-    unsigned stuck = reap_pending();
+    bool essential = !kinds[run->kind].optional;
+    unsigned stuck = reap_ended();
     char line[160];
 
-    if (stuck < (stops ? HOOK_STUCK_MAX : HOOK_STUCK_MAX / 2)) {
+    if (stuck < (essential ? HOOK_STUCK_MAX : HOOK_STUCK_MAX / 2)) {
         atomic_store(&refused, 0);
         return 0;
     }
@@ -157,14 +157,14 @@ static int check_stuck_limit(struct hook_run *run)
 }
 
 /* What is left of the budget, or this part's share of it. */
-static void begin_budget(struct hook_run *run)
+static void set_step_budget(struct hook_run *run)
 {
     uint64_t now = clocks_boot_ns(), left = sub_u64(run->deadline_ns, now);
 
     run->step_deadline_ns = run->deadline_ns;
     if (run->count == 1)
         return;
-    if (kinds[run->kind].splits) {
+    if (kinds[run->kind].splits_budget) {
         left /= run->count - run->next;
         run->step_deadline_ns = now + left;
     }
@@ -178,23 +178,23 @@ static int start_step(struct hook_run *run)
 
     if (r < 0)
         return r;
-    begin_budget(run);
-    struct child_request q = {.launcher = run->launcher,
-                              .path = run->steps[run->next],
-                              .envp = run->env,
-                              .cgroup = run->cgroup,
-                              .record = run->kind == HOOK_PROMOTE ? record : NULL,
-                              .urgent = kinds[run->kind].urgent,
-                              .scan_marked = run->scan_marked,
-                              .page_fd = run->page_fd,
-                              .epoch = run->epoch};
+    set_step_budget(run);
+    struct child_request request = {.launcher = run->launcher,
+                                    .path = run->steps[run->next],
+                                    .envp = run->env,
+                                    .cgroup = run->cgroup,
+                                    .record = run->kind == HOOK_PROMOTE ? record : NULL,
+                                    .urgent = kinds[run->kind].urgent,
+                                    .scan_marked = run->scan_marked,
+                                    .page_fd = run->page_fd,
+                                    .epoch = run->epoch};
 
     run->step = run->next++;
     tree_record_path(run->run_dir, run->step, record);
-    return child_start(&q, &run->child);
+    return child_start(&request, &run->child);
 }
 
-const char *hook_step(const struct hook_run *run)
+const char *hook_step_name(const struct hook_run *run)
 {
     return run->step < run->count && run->steps[run->step] ? basename(run->steps[run->step]) : "-";
 }
@@ -217,7 +217,8 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
     int r = list_steps(run, s->path);
 
     if (r == 0 && s->kind == HOOK_PROMOTE)
-        process_record(run->run_dir, s->cgroup, 0); /* if this fails, sidecar and guardian still know it */
+        process_write_record(run->run_dir, s->cgroup,
+                             0); /* if this fails, sidecar and guardian still know it */
     if (r == 0)
         r = start_step(run);
     if (r < 0) {
@@ -242,20 +243,20 @@ static void close_child(struct child *c)
 static enum hook_outcome advance(struct hook_run *run, int code, bool timed_out)
 {
     if (run->kind == HOOK_CHECK && code == HOOK_CHECK_STOPPED) {
-        run->stopped++;
+        run->stopped_steps++;
         code = 0;
-    } else if (run->kind == HOOK_CHECK && code == 0 && run->stopped > 0) {
+    } else if (run->kind == HOOK_CHECK && code == 0 && run->stopped_steps > 0) {
         code = 1; /* one part runs, another does not */
         run->mixed = true;
     }
     run->code = code;
     /* If any part fails, the stop has failed, even if the last part succeeds. */
-    if (run->failed == 0) {
-        run->failed = code;
+    if (run->failed_code == 0) {
+        run->failed_code = code;
         run->failed_step = run->step;
         run->timed_out = timed_out;
     }
-    if (code != 0 && !kinds[run->kind].continues)
+    if (code != 0 && !kinds[run->kind].keeps_going)
         return HOOK_FAILED;
     if (run->next < run->count) {
         int r = start_step(run);
@@ -263,12 +264,12 @@ static enum hook_outcome advance(struct hook_run *run, int code, bool timed_out)
         run->code = -r;
         return r < 0 ? HOOK_NOT_RUN : HOOK_RUNNING;
     }
-    if (run->kind == HOOK_CHECK && run->stopped > 0) {
-        run->mixed = run->stopped != run->count;
+    if (run->kind == HOOK_CHECK && run->stopped_steps > 0) {
+        run->mixed = run->stopped_steps != run->count;
         return run->mixed ? HOOK_FAILED : HOOK_STOPPED;
     }
-    run->code = run->failed;
-    if (run->failed == 0)
+    run->code = run->failed_code;
+    if (run->failed_code == 0)
         return HOOK_OK;
     run->step = run->failed_step;
     return run->timed_out ? HOOK_TIMED_OUT : HOOK_FAILED;
@@ -348,7 +349,7 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
     }
     if (clocks_boot_ns() >= run->step_deadline_ns) {
         hook_kill(run);
-        return kinds[run->kind].splits ? advance(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
+        return kinds[run->kind].splits_budget ? advance(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
     }
     return HOOK_RUNNING;
 }

@@ -46,7 +46,7 @@ enum hook_kind {
     HOOK_CHECK,
     HOOK_PRECHECK,
     HOOK_NOTIFY,
-    HOOK_CONFIG,
+    HOOK_CHECK_CONFIG,
     HOOK_KINDS
 };
 
@@ -94,10 +94,10 @@ struct hook_run {
     struct child child;                 /* pid 0: none */
     struct child trees[HOOK_STEPS_MAX]; /* promote: the parts that succeeded; pid 0: none */
     int code;
-    int failed;       /* exit code of the first failed step of a stop; the other steps still ran */
-    bool timed_out;   /* ... because it was killed at the end of its share */
-    unsigned stopped; /* steps of a check that exited with 3 */
-    bool mixed;       /* ... and another with 0 */
+    int failed_code;        /* exit code of the first failed step of a stop; the other steps still ran */
+    bool timed_out;         /* ... because it was killed at the end of its share */
+    unsigned stopped_steps; /* steps of a check that exited with 3 */
+    bool mixed;             /* ... and another with 0 */
     struct hook_output output;
     char backup[256]; /* after ETXTBSY from hook_start(): the backup file in the promote directory */
 };
@@ -147,7 +147,7 @@ static inline int hook_end_fd(const struct hook_run *run)
 }
 
 /* The file name of the running step. After the end: the failed step, or else the last step. */
-const char *hook_step(const struct hook_run *run);
+const char *hook_step_name(const struct hook_run *run);
 
 /*
  * Kills the running step and its processes (for a promote, those of earlier steps too). hook_deinit() also
@@ -156,7 +156,7 @@ const char *hook_step(const struct hook_run *run);
 void hook_kill(struct hook_run *run);
 void hook_deinit(struct hook_run *run);
 
-/* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_step(). */
+/* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_step_name(). */
 enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
                                   const struct hook_facts *facts, hook_line_fn line_fn, void *userdata);
 enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,

@@ -5,7 +5,7 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-#define ROUNDS 4
+#define READS_MAX 4
 
 static void end_line(struct hook_output *o)
 {
@@ -23,7 +23,7 @@ void hook_output_read(struct hook_output *o, int *fd)
 {
     char buf[4096];
 
-    for (unsigned round = 0; *fd >= 0 && round < ROUNDS; round++) {
+    for (unsigned round = 0; *fd >= 0 && round < READS_MAX; round++) {
         ssize_t n = read(*fd, buf, sizeof buf);
 
         if (n == 0)

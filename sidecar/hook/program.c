@@ -10,13 +10,13 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define BEGIN_MAX 256 /* what the kernel reads */
+#define HEAD_SIZE 256 /* what the kernel reads */
 
 /* Another kind of program may have a handler of its own (binfmt_misc), so only text is checked. */
-static bool is_text(const char *begin, size_t length)
+static bool is_text(const char *head, size_t length)
 {
     for (size_t i = 0; i < length; i++)
-        if ((unsigned char)begin[i] < ' ' && !strchr("\t\n\r\f", begin[i]))
+        if ((unsigned char)head[i] < ' ' && !strchr("\t\n\r\f", head[i]))
             return false;
     return true;
 }
@@ -49,23 +49,23 @@ static int check_interpreter(const char *path, char *line, char *reason, unsigne
 
 int program_check(const char *path, char *reason, unsigned size)
 {
-    char begin[BEGIN_MAX + 1];
+    char head[HEAD_SIZE + 1];
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    ssize_t length = fd < 0 ? -1 : read(fd, begin, BEGIN_MAX);
+    ssize_t length = fd < 0 ? -1 : read(fd, head, HEAD_SIZE);
 
     if (length < 0) /* an unreadable file may still be executable */
         return 0;
-    begin[length] = '\0';
-    if (starts_with(begin, "#!")) {
-        begin[strcspn(begin, "\n")] = '\0';
-        return check_interpreter(path, begin + 2, reason, size);
+    head[length] = '\0';
+    if (starts_with(head, "#!")) {
+        head[strcspn(head, "\n")] = '\0';
+        return check_interpreter(path, head + 2, reason, size);
     }
     const char *error =
-        length == 0                          ? "is empty"
-        : starts_with(begin, "\xef\xbb\xbf") ? "begins with a byte-order mark: save it without one"
-        : starts_with(begin, "\xff\xfe#") || starts_with(begin, "\xfe\xff") ? "is UTF-16: save it as UTF-8"
-        : is_text(begin, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
-                                         : NULL;
+        length == 0                         ? "is empty"
+        : starts_with(head, "\xef\xbb\xbf") ? "begins with a byte-order mark: save it without one"
+        : starts_with(head, "\xff\xfe#") || starts_with(head, "\xfe\xff") ? "is UTF-16: save it as UTF-8"
+        : is_text(head, (size_t)length) ? "does not begin with the program that runs it, like #!/bin/sh"
+                                        : NULL;
 
     if (error)
         snprintf(reason, size, "%s cannot be started: it %s", path, error);
@@ -76,19 +76,19 @@ int program_check_line_ends(const char *path, char *reason, unsigned size)
 {
     _cleanup_(fclosep) FILE *f = fopen(path, "re");
     _cleanup_(freep) char *line = NULL;
-    char first[BEGIN_MAX];
+    char first[HEAD_SIZE];
     size_t capacity = 0;
-    unsigned found = 0;
+    unsigned crlf_line = 0;
     bool shell = f && fgets(first, sizeof first, f) && starts_with(first, "#!") &&
                  (strstr(first, "sh\n") || strstr(first, "sh "));
 
-    for (unsigned number = 2; shell && !found && getline(&line, &capacity, f) > 0; number++)
+    for (unsigned number = 2; shell && !crlf_line && getline(&line, &capacity, f) > 0; number++)
         if (line[strspn(line, " \t")] != '#' && strstr(line, "\r\n"))
-            found = number;
-    if (found)
+            crlf_line = number;
+    if (crlf_line)
         snprintf(reason, size,
                  "line %u of %s has the line end of Windows, which the shell takes as a part of the last "
                  "word: sed -i 's/\\r$//' %s fixes it",
-                 found, path, path);
-    return found != 0;
+                 crlf_line, path, path);
+    return crlf_line != 0;
 }

@@ -16,7 +16,7 @@
 
 #define REASON_MAX 1024
 
-static bool trusted_owner(const struct stat *st)
+static bool has_trusted_owner(const struct stat *st)
 {
     return st->st_uid == 0 || st->st_uid == geteuid();
 }
@@ -40,7 +40,7 @@ static int verify_dir(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
-    if (stat(path, &st) == 0 && trusted_owner(&st) &&
+    if (stat(path, &st) == 0 && has_trusted_owner(&st) &&
         (!(st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid == 0 && (st.st_mode & S_ISVTX))))
         return HOOK_GOOD;
     return refuse(reason, size, "the folder %s can be written by others", path);
@@ -55,7 +55,7 @@ static int follow_link(const char *path, char *todo, char *reason, unsigned size
 
     if (length < 0 || lstat(path, &st) < 0)
         return refuse(reason, size, "%s: %s", path, strerror(errno));
-    if (!trusted_owner(&st))
+    if (!has_trusted_owner(&st))
         return refuse(reason, size, "the link %s belongs to another user", path);
     target[length] = '\0';
     strcpy(rest, todo);
@@ -70,29 +70,29 @@ static int follow_link(const char *path, char *todo, char *reason, unsigned size
  */
 static int verify_parents(const char *path, char *reason, unsigned size)
 {
-    char todo[PATH_MAX], at[2 * PATH_MAX] = "/", word[PATH_MAX];
+    char todo[PATH_MAX], resolved[2 * PATH_MAX] = "/", name[PATH_MAX];
     struct stat st;
     int r = 0;
 
     snprintf(todo, sizeof todo, "%s", path);
     for (char *next = todo + strspn(todo, "/"); r == 0 && *next; next = todo + strspn(todo, "/")) {
-        size_t end = strlen(at), length = strcspn(next, "/");
+        size_t end = strlen(resolved), length = strcspn(next, "/");
 
-        snprintf(word, sizeof word, "%.*s", (int)length, next);
+        snprintf(name, sizeof name, "%.*s", (int)length, next);
         memmove(todo, next + length, strlen(next + length) + 1);
-        if (strcmp(word, ".") == 0)
+        if (strcmp(name, ".") == 0)
             continue;
-        if (strcmp(word, "..") == 0) {
-            char *slash = strrchr(at, '/');
+        if (strcmp(name, "..") == 0) {
+            char *slash = strrchr(resolved, '/');
 
-            slash[slash == at] = '\0'; /* above / is / */
+            slash[slash == resolved] = '\0'; /* above / is / */
             continue;
         }
-        r = verify_dir(at, reason, size);
-        snprintf(at + end, sizeof at - end, "%s%s", end > 1 ? "/" : "", word);
-        if (r == 0 && lstat(at, &st) == 0 && S_ISLNK(st.st_mode)) {
-            r = follow_link(at, todo, reason, size);
-            at[todo[0] == '/' ? 1 : end] = '\0';
+        r = verify_dir(resolved, reason, size);
+        snprintf(resolved + end, sizeof resolved - end, "%s%s", end > 1 ? "/" : "", name);
+        if (r == 0 && lstat(resolved, &st) == 0 && S_ISLNK(st.st_mode)) {
+            r = follow_link(resolved, todo, reason, size);
+            resolved[todo[0] == '/' ? 1 : end] = '\0';
         }
     }
     return r;
@@ -106,7 +106,7 @@ static int verify_file(const char *path, char *reason, unsigned size)
         return refuse(reason, size, "%s: %s", path, strerror(errno));
     if (!S_ISREG(st.st_mode) || access(path, X_OK) < 0)
         return refuse(reason, size, "%s is not an executable file", path);
-    if (!trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH)))
+    if (!has_trusted_owner(&st) || (st.st_mode & (S_IWGRP | S_IWOTH)))
         return refuse(reason, size,
                       "%s must belong to root or the running user and be writable only by its owner", path);
     if (verify_parents(path, reason, size) != 0)
@@ -143,7 +143,7 @@ static int verify_parts(const char *dir, char *reason, unsigned size)
 {
     struct dirent **parts;
     int count = scandir(dir, &parts, NULL, alphasort), r = HOOK_GOOD;
-    unsigned found = 0;
+    unsigned hooks = 0;
 
     if (count < 0)
         return refuse(reason, size, "%s: %s", dir, strerror(errno));
@@ -156,13 +156,13 @@ static int verify_parts(const char *dir, char *reason, unsigned size)
                 snprintf(reason, size, "%s", part_reason); /* the first part with the worst verdict */
                 r = verdict;
             }
-            found += verdict != HOOK_HAS_BACKUP;
+            hooks += verdict != HOOK_HAS_BACKUP;
         }
         free(parts[i]);
     }
     free(parts);
-    if (severity[r] < UNUSABLE && (found == 0 || found > HOOK_STEPS_MAX))
-        return refuse(reason, size, "the folder %s holds %s", dir, found == 0 ? "no hook" : "too many hooks");
+    if (severity[r] < UNUSABLE && (hooks == 0 || hooks > HOOK_STEPS_MAX))
+        return refuse(reason, size, "the folder %s holds %s", dir, hooks == 0 ? "no hook" : "too many hooks");
     return r;
 }
 

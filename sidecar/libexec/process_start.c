@@ -42,7 +42,7 @@ static bool may_start(const struct command *c, bool supervised)
 {
     struct command_start last = command_read_start(c->run_dir);
     struct command_marks marks;
-    struct scan marked = command_scan(c, &marks);
+    struct scan marked = command_make_scan(c, &marks);
 
     if (supervised && last.supervised)
         return true; /* our supervisor has made sure that the last tree has ended */
@@ -89,7 +89,7 @@ int process_hook_promote(const struct command *c, const char *line, const char *
         printf("%s/" COMMAND_STARTED " cannot be written: %s\n", c->run_dir, strerror(-r));
         return EXIT_FAILURE;
     }
-    r = process_record(c->run_dir, c->cgroup, first);
+    r = process_write_record(c->run_dir, c->cgroup, first);
     if (r < 0)
         printf("%s/" PROCESS_RECORD
                " cannot be written: %s. The controller counts as running while any of its processes lives\n",

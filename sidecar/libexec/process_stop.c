@@ -31,7 +31,8 @@ static void add_matches(struct pids *set, struct scan scan)
  * Sends @signal, unless it is 0, once to each process: many programs exit at once on a second SIGTERM. The
  * marks come last, because that search can hang.
  */
-static enum controller_state search(const struct command *c, const struct command_start *start, int signal)
+static enum controller_state find_and_signal(const struct command *c, const struct command_start *start,
+                                             int signal)
 {
     _cleanup_(pids_free) struct pids found = {.signal = signal, .skipped = getpid()};
     struct command_marks marks;
@@ -42,7 +43,7 @@ static enum controller_state search(const struct command *c, const struct comman
         pids_add(&found, pidref_pid(start->first)); /* it may not have begun its session yet */
     if (start->state != TREE_STOPPED)
         add_matches(&found, (struct scan){.session = command_session(start)});
-    add_matches(&found, command_scan(c, &marks));
+    add_matches(&found, command_make_scan(c, &marks));
     return found.count > 0 ? CONTROLLER_RUNNING : found.incomplete ? CONTROLLER_UNKNOWN : CONTROLLER_STOPPED;
 }
 
@@ -57,7 +58,8 @@ enum controller_state process_hook_probe(const struct command *c)
 
     if (start.state == TREE_RUNNING || pidref_alive(start.first))
         return CONTROLLER_RUNNING;
-    enum controller_state state = needs_search(c, &start) ? search(c, &start, 0) : CONTROLLER_STOPPED;
+    enum controller_state state =
+        needs_search(c, &start) ? find_and_signal(c, &start, 0) : CONTROLLER_STOPPED;
 
     if (state == CONTROLLER_STOPPED && start.state != TREE_STOPPED)
         command_record_stop(c->run_dir);
@@ -67,13 +69,13 @@ enum controller_state process_hook_probe(const struct command *c)
 /* Lists first and signals then: the children of an ending process move, and the walk would miss them. */
 static void terminate_tree(const struct tree *tree)
 {
-    _cleanup_(pids_free) struct pids below = {.skipped = getpid()};
+    _cleanup_(pids_free) struct pids descendants = {.skipped = getpid()};
 
     if (pidref_alive(tree->supervisor)) /* else the standby is killing the tree */
-        pids_add_children(&below, pidref_pid(tree->supervisor));
-    for (size_t i = 0; i < below.count; i++)
-        pids_add_children(&below, below.list[i]);
-    pids_signal(&below, SIGTERM);
+        pids_add_children(&descendants, pidref_pid(tree->supervisor));
+    for (size_t i = 0; i < descendants.count; i++)
+        pids_add_children(&descendants, descendants.list[i]);
+    pids_signal(&descendants, SIGTERM);
 }
 
 static void signal_all(const struct command *c, int signal)
@@ -87,11 +89,11 @@ static void signal_all(const struct command *c, int signal)
     else if (start.state == TREE_RUNNING)
         terminate_tree(&start.tree);
     else if (needs_search(c, &start))
-        search(c, &start, signal);
+        find_and_signal(c, &start, signal);
 }
 
 /* The standby is the last process of a tree, so its end cuts the wait short. */
-static bool stop(const struct command *c, int signal, uint64_t timeout_ms)
+static bool signal_and_wait(const struct command *c, int signal, uint64_t timeout_ms)
 {
     uint64_t end = clocks_boot_ns() + timeout_ms * NS_PER_MS;
     _cleanup_(closep) int standby = pidref_open(command_read_start(c->run_dir).tree.standby);
@@ -111,10 +113,10 @@ static bool stop(const struct command *c, int signal, uint64_t timeout_ms)
 
 bool process_hook_terminate(const struct command *c, uint64_t timeout_ms)
 {
-    return stop(c, SIGTERM, timeout_ms);
+    return signal_and_wait(c, SIGTERM, timeout_ms);
 }
 
 bool process_hook_fence(const struct command *c, uint64_t timeout_ms)
 {
-    return stop(c, SIGKILL, timeout_ms);
+    return signal_and_wait(c, SIGKILL, timeout_ms);
 }

@@ -8,8 +8,8 @@
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
-#define OLD_RECORD_SIZE (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
-#define OLD_REMAINS     "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
+#define LEGACY_SIZE    (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
+#define LEGACY_REMAINS "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
 
 /* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
 static bool is_read_only_check(const struct unit_hook *h)
@@ -18,17 +18,17 @@ static bool is_read_only_check(const struct unit_hook *h)
 }
 
 /* The second line names the configured units. For one unit it is what 0.1.0 wrote. */
-static void format_old_record(const struct unit_hook *h, const char *cgroup, char ret[OLD_RECORD_SIZE])
+static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_SIZE])
 {
-    snprintf(ret, OLD_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->names, strchr(h->names, '.') ? "" : ".service");
+    snprintf(ret, LEGACY_SIZE, "%s\n%s%s\n", cgroup, h->names, strchr(h->names, '.') ? "" : ".service");
 }
 
-static int save_old_record(const struct unit_hook *h)
+static int save_legacy_record(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, UNIT_OLD_RECORD);
-    char wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    char wanted[LEGACY_SIZE], found[LEGACY_SIZE];
 
-    format_old_record(h, h->health.entries[0].cgroup, wanted);
+    format_legacy_record(h, h->health.entries[0].cgroup, wanted);
     if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
         return 0;
     return fsio_replace(path, wanted, strlen(wanted), 0644, false);
@@ -36,14 +36,14 @@ static int save_old_record(const struct unit_hook *h)
 
 bool unit_hook_has_record(const struct unit_hook *h)
 {
-    const char *path = FSIO_PATH(h->run_dir, UNIT_OLD_RECORD);
-    char wanted[OLD_RECORD_SIZE], found[OLD_RECORD_SIZE];
+    const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
+    char wanted[LEGACY_SIZE], found[LEGACY_SIZE];
 
-    format_old_record(h, "", wanted);
+    format_legacy_record(h, "", wanted);
     if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
         return false;
     return unit_has_record(h->run_dir) ||
-           (wordlist_count(h->names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, OLD_REMAINS)));
+           (wordlist_count(h->names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, LEGACY_REMAINS)));
 }
 
 int unit_hook_refresh(struct unit_hook *h)
@@ -54,7 +54,7 @@ int unit_hook_refresh(struct unit_hook *h)
         return r;
     r = health_save(&h->health, h->run_dir);
     if (r == 0)
-        r = save_old_record(h);
+        r = save_legacy_record(h);
     return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
 }
 
@@ -97,7 +97,7 @@ static bool any_member_runs(const struct unit_hook *h)
 }
 
 /* Promotes, checks and stops of one sidecar never run at once, so this closes no gate during a start. */
-static enum controller_state probe_members(const struct unit_hook *h)
+static enum controller_state close_gate_and_probe(const struct unit_hook *h)
 {
     if (any_member_runs(h))
         return CONTROLLER_RUNNING;
@@ -120,7 +120,7 @@ int unit_hook_check(struct unit_hook *h)
         return report_probe(h, unit_hook_has_record(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
         return 0;
-    enum controller_state state = probe_members(h);
+    enum controller_state state = close_gate_and_probe(h);
 
     if (!leads)
         return report_probe(h, state);

@@ -45,15 +45,15 @@ static bool may_start(struct unit_hook *h)
 /* A fence can leave units active without a process. systemd would not start them again. */
 static int reset_members(struct unit_hook *h)
 {
-    bool active = false;
+    bool any_active = false;
 
     UNIT_SET_FOREACH (u, &h->set)
-        active = active || (!unit_info_inactive(u) && unit_set_role(&h->set, u) != UNIT_SLICE);
-    if (active)
+        any_active = any_active || (!unit_info_inactive(u) && unit_set_role(&h->set, u) != UNIT_SLICE);
+    if (any_active)
         unit_hook_stop_members(h);
     UNIT_SET_FOREACH (u, &h->set)
         manager_reset_failed(&h->manager, u->id); /* also its limits on starts; fails if it is not loaded */
-    return active ? unit_hook_refresh(h) : 0;
+    return any_active ? unit_hook_refresh(h) : 0;
 }
 
 static int write_files(struct unit_hook *h)
@@ -98,9 +98,9 @@ static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
         if (member ? unit_set_role(&h->set, member) != UNIT_JOB
                    : has_stopped_dependency(h, name.word, DEPENDENCIES_REQUIRED, stopped))
             continue;
-        bool alone = member || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
+        bool skip_dependencies = member || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
 
-        manager_start(&h->manager, name.word, alone ? "ignore-requirements" : "fail");
+        manager_start(&h->manager, name.word, skip_dependencies ? "ignore-requirements" : "fail");
     }
     return manager_start(&h->manager, u->id, "ignore-requirements");
 }
@@ -121,7 +121,7 @@ static bool wants_stopped_service(struct unit_hook *h)
 static int await_start(struct unit_hook *h, const struct unit_info *u)
 {
     while (manager_has_job(&h->manager, u->id) > 0 && manager_await_change(&h->manager))
-        unit_follow(h->run_dir);
+        unit_track_escaped(h->run_dir);
     return manager_await_job(&h->manager, u->id);
 }
 
@@ -160,7 +160,7 @@ static void forbid_restarts(const struct unit_hook *h)
     UNIT_SET_FOREACH (u, &h->set)
         if (unit_set_role(&h->set, u) == UNIT_DAEMON && unit_gate_mark_started(h->run_dir, u->id) < 0)
             printf("%s cannot be written: a restart of %s by hand keeps its epoch\n", h->run_dir, u->id);
-    if (h->set.count == 1 && drop_in_any_old(&h->set)) {
+    if (h->set.count == 1 && drop_in_any_legacy(&h->set)) {
         await_exec(h, &h->set.units[0]);
         unit_gate_suspend(h->run_dir);
     }

@@ -61,7 +61,7 @@ static void finish_jobs(struct unit_hook *h)
             continue;
         printf("waiting for the job %s\n", u->id);
         while (job_runs(h, u) && manager_await_change(&h->manager))
-            unit_follow(h->run_dir);
+            unit_track_escaped(h->run_dir);
     }
 }
 
@@ -77,7 +77,7 @@ static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
     for (size_t i = 0; i < h->health.count; i++)
         pidref_kill(h->health.entries[i].main, SIGTERM);
     printf("waiting for the jobs that %s has left running\n", h->names);
-    await_empty(h, deadline_ns, unit_follow);
+    await_empty(h, deadline_ns, unit_track_escaped);
 }
 
 static int kill_rest(struct unit_hook *h)
@@ -107,7 +107,7 @@ int unit_hook_demote(struct unit_hook *h)
     if (planned)
         finish_jobs(h);
     unit_gate_close(h->run_dir);
-    unit_follow(h->run_dir);
+    unit_track_escaped(h->run_dir);
     h->manager.deadline_ns = kill_ns;
     unit_hook_stop_members(h);
     if (planned && clocks_boot_ns() < term_ns)

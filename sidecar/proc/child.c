@@ -36,7 +36,7 @@ static void inherit_fd(int fd, int as)
  * Runs in the child. Use only system calls: another thread may have held any lock during the fork. All
  * signals stay blocked until the launcher resets them.
  */
-static _Noreturn void exec_launcher(const struct child_request *q, const struct pipes *ends,
+static _Noreturn void exec_launcher(const struct child_request *request, const struct pipes *ends,
                                     char *const argv[])
 {
     static const char message[] = "the launcher cannot be executed: see libexec_dir\n";
@@ -46,13 +46,13 @@ static _Noreturn void exec_launcher(const struct child_request *q, const struct 
     inherit_fd(ends->out, 1);
     inherit_fd(ends->out, 2);
     /* Do not overwrite either descriptor before it is copied. */
-    int report = q->record ? fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1) : -1;
+    int report = request->record ? fcntl(ends->report, F_DUPFD_CLOEXEC, REPORT_FD + 1) : -1;
 
-    if (q->page_fd >= 0)
-        inherit_fd(q->page_fd, PAGE_FD);
-    if (q->record)
+    if (request->page_fd >= 0)
+        inherit_fd(request->page_fd, PAGE_FD);
+    if (request->record)
         inherit_fd(report, REPORT_FD);
-    execve(q->launcher, argv, q->envp);
+    execve(request->launcher, argv, request->envp);
     if (write(2, message, sizeof message - 1) < 0)
         _exit(CHILD_EXIT_SETUP);
     _exit(CHILD_EXIT_EXEC);
@@ -62,7 +62,7 @@ static _Noreturn void exec_launcher(const struct child_request *q, const struct 
  * posix_spawn() would wait for the child's exec. That blocks the loop if no CPU is free, or if the launcher's
  * file system is unreachable.
  */
-static pid_t fork_launcher(const struct child_request *q, const struct pipes *ends, char *const argv[])
+static pid_t fork_launcher(const struct child_request *request, const struct pipes *ends, char *const argv[])
 {
     sigset_t all, before;
 
@@ -72,12 +72,12 @@ static pid_t fork_launcher(const struct child_request *q, const struct pipes *en
     pid_t r = pid < 0 ? -errno : pid;
 
     if (pid == 0)
-        exec_launcher(q, ends, argv);
+        exec_launcher(request, ends, argv);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return r;
 }
 
-static int pidfd_of(pid_t pid)
+static int open_pidfd_or_kill(pid_t pid)
 {
     int fd = pidref_open_pid(pid);
     int r = -errno;
@@ -90,7 +90,7 @@ static int pidfd_of(pid_t pid)
 }
 
 /* Forks and execs; the pid, or a negative errno. */
-static pid_t start_launcher(const struct child_request *q, const struct pipes *ends)
+static pid_t start_launcher(const struct child_request *request, const struct pipes *ends)
 {
     char epoch[24], parent[24], page[4], report[4], nice_text[8];
     char *argv[22] = {(char *)"galera-lease-launch"};
@@ -99,19 +99,19 @@ static pid_t start_launcher(const struct child_request *q, const struct pipes *e
     bool raised = priority_raised(&nice);
 
     snprintf(nice_text, sizeof nice_text, "%d", nice);
-    snprintf(epoch, sizeof epoch, "%" PRIu64, q->epoch);
+    snprintf(epoch, sizeof epoch, "%" PRIu64, request->epoch);
     snprintf(parent, sizeof parent, "%d", (int)getpid());
     snprintf(page, sizeof page, "%d", PAGE_FD);
     snprintf(report, sizeof report, "%d", REPORT_FD);
-    const char *const options[][2] = {{"--cgroup", q->cgroup},
+    const char *const options[][2] = {{"--cgroup", request->cgroup},
                                       {"--with-parent", parent},
-                                      {"--record", q->record},
-                                      {"--report-fd", q->record ? report : NULL},
-                                      {"--page-fd", q->page_fd >= 0 ? page : NULL},
-                                      {"--epoch", q->page_fd >= 0 ? epoch : NULL},
-                                      {"--urgent", q->urgent ? "yes" : NULL},
-                                      {"--seek-marked", q->scan_marked ? "yes" : NULL},
-                                      {"--nice", raised && !q->urgent ? nice_text : NULL}};
+                                      {"--record", request->record},
+                                      {"--report-fd", request->record ? report : NULL},
+                                      {"--page-fd", request->page_fd >= 0 ? page : NULL},
+                                      {"--epoch", request->page_fd >= 0 ? epoch : NULL},
+                                      {"--urgent", request->urgent ? "yes" : NULL},
+                                      {"--seek-marked", request->scan_marked ? "yes" : NULL},
+                                      {"--nice", raised && !request->urgent ? nice_text : NULL}};
 
     for (unsigned i = 0; i < ARRAY_SIZE(options); i++)
         if (options[i][1]) {
@@ -119,8 +119,8 @@ static pid_t start_launcher(const struct child_request *q, const struct pipes *e
             argv[n++] = (char *)options[i][1];
         }
     argv[n++] = (char *)"--";
-    argv[n] = (char *)q->path;
-    return fork_launcher(q, ends, argv);
+    argv[n] = (char *)request->path;
+    return fork_launcher(request, ends, argv);
 }
 
 /* Only our end of the pipe is non-blocking. The hook expects its end to block. */
@@ -135,7 +135,7 @@ static int open_pipe(int *ret_parent_end, int *ret_child_end)
     return fcntl(ends[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 }
 
-int child_start(const struct child_request *q, struct child *ret_child)
+int child_start(const struct child_request *request, struct child *ret_child)
 {
     _cleanup_(closep) int out = -1;
     _cleanup_(closep) int child_out = -1;
@@ -143,12 +143,12 @@ int child_start(const struct child_request *q, struct child *ret_child)
     _cleanup_(closep) int child_report_fd = -1;
     int r = open_pipe(&out, &child_out);
 
-    if (r == 0 && q->record)
+    if (r == 0 && request->record)
         r = open_pipe(&report, &child_report_fd);
     if (r < 0)
         return r;
-    pid_t pid = start_launcher(q, &(struct pipes){.out = child_out, .report = child_report_fd});
-    int pidfd = pid < 0 ? pid : pidfd_of(pid);
+    pid_t pid = start_launcher(request, &(struct pipes){.out = child_out, .report = child_report_fd});
+    int pidfd = pid < 0 ? pid : open_pidfd_or_kill(pid);
 
     if (pidfd < 0)
         return pidfd;

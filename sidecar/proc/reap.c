@@ -16,7 +16,7 @@ void reap_later(pid_t pid)
     pthread_mutex_unlock(&lock);
 }
 
-unsigned reap_pending(void)
+unsigned reap_ended(void)
 {
     unsigned left = 0;
 

@@ -19,7 +19,7 @@
 #define STOPPED "stopped" /* same length as RUNNING: one write changes the record in place */
 
 /* Retry delay for children that do not end: they hang in the kernel, or belong to another user. */
-#define RETRY_NS     1000000
+#define RETRY_MIN_NS 1000000
 #define RETRY_MAX_NS 100000000
 
 const char *tree_record_path(const char *run_dir, unsigned part, char ret[PATH_MAX])
@@ -131,7 +131,7 @@ int tree_record_open(const char *path)
     return fd < 0 ? -errno : fd;
 }
 
-int tree_record_running(int fd, const char *path, const struct tree *tree)
+int tree_record_commit(int fd, const char *path, const struct tree *tree)
 {
     char temporary[PATH_MAX], text[TREE_RECORD_SIZE], boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
@@ -212,7 +212,7 @@ static void kill_children(void)
 
 void tree_kill_descendants(void)
 {
-    struct timespec retry = {.tv_nsec = RETRY_NS};
+    struct timespec retry = {.tv_nsec = RETRY_MIN_NS};
     sigset_t child;
 
     sigemptyset(&child);

@@ -72,7 +72,7 @@ void tree_remove_records(const char *run_dir);
  * negative errno. Without a record, only the page and the sidecar know the tree.
  */
 int tree_record_open(const char *path);
-int tree_record_running(int fd, const char *path, const struct tree *tree);
+int tree_record_commit(int fd, const char *path, const struct tree *tree);
 void tree_record_exit(int fd, enum tree_exit exit, int status); /* at most once */
 void tree_record_stopped(int fd);
 

@@ -92,7 +92,7 @@ void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZ
         memcpy(bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE);
 }
 
-bool machine_signed(const struct machine_mark *mark, const struct lease_nonce *nonce)
+bool machine_has_signed(const struct machine_mark *mark, const struct lease_nonce *nonce)
 {
     return mark->known &&
            memcmp(nonce->bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE) == 0;

@@ -24,4 +24,4 @@ struct machine_mark machine_mark(const char *sys, const char *dir);
 
 /* Puts the mark into 16 random bytes. Does nothing if the mark is unknown. */
 void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE]);
-bool machine_signed(const struct machine_mark *mark, const struct lease_nonce *nonce);
+bool machine_has_signed(const struct machine_mark *mark, const struct lease_nonce *nonce);

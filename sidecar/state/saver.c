@@ -9,7 +9,7 @@
 #include "util/cleanup.h"
 #include "util/thread.h"
 
-#define QUEUE 8
+#define QUEUE_SIZE 8
 /* In saves, about once a minute. Otherwise only an awaited save would detect a full disk. */
 #define SYNC_EVERY 30
 
@@ -25,7 +25,7 @@ struct saver {
     char *dir;
     int fd;
     bool busy;
-    struct job waiting[QUEUE], done[QUEUE];
+    struct job waiting[QUEUE_SIZE], done[QUEUE_SIZE];
     unsigned waiting_count, done_count;
     struct state_record saved; /* the last synced record; only the thread uses it */
     bool is_saved;
@@ -54,7 +54,7 @@ static int save(struct saver *s, const struct job *job)
     return error;
 }
 
-static void work(void *userdata)
+static void saver_main(void *userdata)
 {
     struct saver *s = userdata;
 
@@ -85,7 +85,7 @@ int saver_new(const char *dir, struct saver **ret)
         return -ENOMEM;
     s->dir = strdup(dir);
     s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, work, s, THREAD_DEFAULT_STACK);
+    int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, saver_main, s, THREAD_DEFAULT_STACK);
 
     if (r < 0) {
         closep(&s->fd);
@@ -122,7 +122,7 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
     if (s->waiting_count > 0 && !s->waiting[s->waiting_count - 1].awaited)
         s->waiting_count--; /* the new save replaces it */
     /* So that there is room for every result. */
-    if (s->waiting_count + s->busy + s->done_count >= QUEUE)
+    if (s->waiting_count + s->busy + s->done_count >= QUEUE_SIZE)
         r = -ENOBUFS;
     else
         s->waiting[s->waiting_count++] = job;

@@ -33,7 +33,7 @@ static int path_in(const char *dir, const char *name, char ret_path[PATH_MAX])
 }
 
 /* What each access to the state file needs. */
-static int locate(const char *dir, char ret_path[PATH_MAX], char ret_boot[CLOCKS_BOOT_ID_SIZE])
+static int get_path_and_boot(const char *dir, char ret_path[PATH_MAX], char ret_boot[CLOCKS_BOOT_ID_SIZE])
 {
     int r = path_in(dir, "state", ret_path);
 
@@ -80,11 +80,11 @@ size_t state_encode(const struct state_record *r, const char boot[CLOCKS_BOOT_ID
 
 static int classify_undecodable(const char *text, size_t length)
 {
-    const size_t title = strlen(TITLE);
+    const size_t title_length = strlen(TITLE);
 
-    if (length < title + VERSION_LEN || memcmp(text, TITLE, title) != 0)
+    if (length < title_length + VERSION_LEN || memcmp(text, TITLE, title_length) != 0)
         return STATE_DAMAGED;
-    bool known = (text[title] == '1' || text[title] == '2') && text[title + 1] == '\n';
+    bool known = (text[title_length] == '1' || text[title_length] == '2') && text[title_length + 1] == '\n';
 
     return known ? STATE_DAMAGED : STATE_OTHER_VERSION;
 }
@@ -103,7 +103,7 @@ static bool decode_next(const char *text, struct lease_nonce *ret)
 int state_decode(const char *text, size_t length, struct state_record *ret_record,
                  char ret_boot[CLOCKS_BOOT_ID_SIZE])
 {
-    char copy[STATE_TEXT_MAX], again[STATE_TEXT_MAX], nonce[2 * LEASE_NONCE_SIZE + 1];
+    char copy[STATE_TEXT_MAX], encoded[STATE_TEXT_MAX], nonce[2 * LEASE_NONCE_SIZE + 1];
     struct state_record r = {0};
 
     if (length >= sizeof copy)
@@ -113,7 +113,7 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
     if (sscanf(copy, STATE_SCAN, ret_boot, &r.epoch_seen, nonce, &r.epoch, &r.remaining_ns, &r.at.boot_ns,
                &r.at.raw_ns, &r.at.mono_ns) != 8 ||
         parse_hex(nonce, r.nonce.bytes, sizeof r.nonce.bytes) < 0 || !decode_next(copy, &r.next) ||
-        state_encode(&r, ret_boot, again) != length || memcmp(again, text, length) != 0)
+        state_encode(&r, ret_boot, encoded) != length || memcmp(encoded, text, length) != 0)
         return classify_undecodable(text, length);
     *ret_record = r;
     return STATE_OK;
@@ -128,7 +128,7 @@ int state_load(const char *dir, struct lease_saved_state *ret)
     size_t length = 0;
 
     memset(ret, 0, sizeof *ret);
-    int r = locate(dir, path, current_boot);
+    int r = get_path_and_boot(dir, path, current_boot);
 
     if (r == 0)
         r = fsio_read(path, text, sizeof text, &length);
@@ -145,7 +145,7 @@ int state_load(const char *dir, struct lease_saved_state *ret)
     if (strcmp(boot, current_boot) != 0) {
         struct machine_mark mark = machine_mark(MACHINE_SYS, dir);
 
-        ret->rebooted = machine_signed(&mark, &record.nonce);
+        ret->rebooted = machine_has_signed(&mark, &record.nonce);
         if (ret->rebooted)
             ret->nonce = record.nonce;
         return STATE_OTHER_BOOT;
@@ -176,7 +176,7 @@ const char *state_result_text(int result)
 int state_save(const char *dir, const struct state_record *record)
 {
     char path[PATH_MAX], text[STATE_TEXT_MAX] = "", boot[CLOCKS_BOOT_ID_SIZE];
-    int r = locate(dir, path, boot);
+    int r = get_path_and_boot(dir, path, boot);
 
     if (r < 0)
         return r;
@@ -189,7 +189,7 @@ int state_save_deadline(const char *dir, const struct state_record *saved, const
     bool changed = r->epoch_seen != saved->epoch_seen || r->epoch != saved->epoch ||
                    memcmp(&r->nonce, &saved->nonce, sizeof r->nonce) != 0 ||
                    memcmp(&r->next, &saved->next, sizeof r->next) != 0;
-    int error = changed ? -EINVAL : locate(dir, path, boot);
+    int error = changed ? -EINVAL : get_path_and_boot(dir, path, boot);
 
     return error < 0 ? error : fsio_overwrite(path, text, state_encode(r, boot, text));
 }

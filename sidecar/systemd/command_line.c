@@ -8,25 +8,25 @@
 
 #define SCRIPT_SIZE 65536
 #define LINE_SIZE   4096
-#define STARTS      "run start restart up exec attach launch play shell"
+#define START_VERBS "run start restart up exec attach launch play shell"
 
 struct pattern {
     const char *program;
-    const char *with;    /* one of these arguments must follow; NULL: any */
-    const char *without; /* this one must not */
+    const char *required;  /* one of these arguments must follow; NULL: any */
+    const char *forbidden; /* this one must not */
 };
 
 static const struct pattern clients[] = {
-    {"docker", STARTS},
-    {"docker-compose", STARTS},
-    {"podman", STARTS, "--cgroups=split"},
-    {"podman-compose", STARTS},
-    {"nerdctl", STARTS},
-    {"ctr", STARTS},
-    {"lxc", STARTS},
-    {"incus", STARTS},
-    {"machinectl", STARTS},
-    {"kubectl", STARTS},
+    {"docker", START_VERBS},
+    {"docker-compose", START_VERBS},
+    {"podman", START_VERBS, "--cgroups=split"},
+    {"podman-compose", START_VERBS},
+    {"nerdctl", START_VERBS},
+    {"ctr", START_VERBS},
+    {"lxc", START_VERBS},
+    {"incus", START_VERBS},
+    {"machinectl", START_VERBS},
+    {"kubectl", START_VERBS},
     {"systemd-run"},
     {0},
 };
@@ -34,7 +34,7 @@ static const struct pattern clients[] = {
 static const struct pattern logins[] = {{"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
 
 /* Copies a line without the shell's punctuation, so that "$DOCKER" is docker. Returns the next line. */
-static const char *split_line(const char *text, char ret[LINE_SIZE], bool lower)
+static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lower)
 {
     size_t length = 0;
 
@@ -52,10 +52,10 @@ static const char *split_line(const char *text, char ret[LINE_SIZE], bool lower)
 
 static bool matches(const struct pattern *p, const char *program, const char *arguments)
 {
-    if (strcmp(basename(program), p->program) != 0 || (p->without && wordlist_has(arguments, p->without)))
+    if (strcmp(basename(program), p->program) != 0 || (p->forbidden && wordlist_has(arguments, p->forbidden)))
         return false;
     WORDLIST_FOREACH (argument, arguments)
-        if (!p->with || wordlist_has(p->with, argument.word))
+        if (!p->required || wordlist_has(p->required, argument.word))
             return true;
     return false;
 }
@@ -65,7 +65,7 @@ static const char *search(const char *text, const struct pattern *patterns)
     char line[LINE_SIZE];
 
     while (*text) {
-        text = split_line(text, line, true);
+        text = normalise_line(text, line, true);
         for (struct wordlist_cursor c = {.rest = line}; wordlist_next(&c) && c.word[0] != '#';)
             for (const struct pattern *p = patterns; p->program; p++)
                 if (matches(p, c.word, c.rest))
@@ -95,14 +95,14 @@ static const char *search_with_scripts(const char *commands, const struct patter
     char line[LINE_SIZE];
 
     while (*commands && !found) {
-        commands = split_line(commands, line, false);
+        commands = normalise_line(commands, line, false);
         for (struct wordlist_cursor c = {.rest = line}; !found && wordlist_next(&c);)
             found = search_script(c.word, patterns);
     }
     return found;
 }
 
-const char *command_line_client(const char *commands)
+const char *command_line_find_client(const char *commands)
 {
     return search_with_scripts(commands, clients);
 }

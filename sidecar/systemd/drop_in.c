@@ -24,7 +24,7 @@ void drop_in_path(const char *unit, char ret[PATH_MAX])
 }
 
 /* Only a service is ordered after the sidecar. Sockets and timers start early, and would form a cycle. */
-static void print_service(FILE *f, const struct drop_in_settings *s, enum unit_role role)
+static void print_service_settings(FILE *f, const struct drop_in_settings *s, enum unit_role role)
 {
     fprintf(f,
             "# At shutdown it ends first, while the lease is renewed.\n"
@@ -58,7 +58,7 @@ void drop_in_text(const struct drop_in_settings *s, const struct unit_set *set, 
                         "%s",
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK : "");
     if (unit_name_is(u->id, "service"))
-        print_service(f, s, unit_set_role(set, u));
+        print_service_settings(f, s, unit_set_role(set, u));
     if (u->timers_calendar[0])
         fputs("[Timer]\n"
               "# galera-lease sets the timer's stamp before each start, so past times do not run again.\n"
@@ -117,13 +117,13 @@ enum drop_in_state drop_in_state(const struct unit_info *u)
 {
     if (!strstr(u->conditions, "/" UNIT_GATE))
         return DROP_IN_NONE;
-    return strstr(u->conditions, "/" UNIT_STARTED "/") ? DROP_IN_CURRENT : DROP_IN_OLD;
+    return strstr(u->conditions, "/" UNIT_STARTED "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
 }
 
-bool drop_in_any_old(const struct unit_set *set)
+bool drop_in_any_legacy(const struct unit_set *set)
 {
     UNIT_SET_FOREACH (u, set)
-        if (drop_in_state(u) == DROP_IN_OLD)
+        if (drop_in_state(u) == DROP_IN_LEGACY)
             return true;
     return false;
 }
@@ -137,7 +137,7 @@ bool drop_in_accepts_risk(const struct unit_info *u)
 {
     char text[DROP_IN_SIZE];
 
-    return drop_in_state(u) == DROP_IN_OLD || (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK));
+    return drop_in_state(u) == DROP_IN_LEGACY || (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK));
 }
 
 /* An empty value resets a list. */
@@ -159,8 +159,8 @@ static const char *overriding_setting(const char *path, bool daemon)
     return NULL;
 }
 
-const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *u, char *ret_path,
-                               size_t size)
+const char *drop_in_find_override(const struct unit_set *set, const struct unit_info *u, char *ret_path,
+                                  size_t size)
 {
     WORDLIST_FOREACH (path, u->drop_in_paths) {
         if (strcmp(basename(path.word), DROP_IN_NAME) <= 0)

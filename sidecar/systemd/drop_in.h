@@ -16,7 +16,7 @@
 /* What systemd has loaded. */
 enum drop_in_state {
     DROP_IN_NONE,
-    DROP_IN_OLD, /* of 0.1.0: its gate must close after each start */
+    DROP_IN_LEGACY, /* of 0.1.0: its gate must close after each start */
     DROP_IN_CURRENT,
 };
 
@@ -42,7 +42,7 @@ bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct un
                         const struct unit_info *member);
 
 enum drop_in_state drop_in_state(const struct unit_info *unit);
-bool drop_in_any_old(const struct unit_set *set);
+bool drop_in_any_legacy(const struct unit_set *set);
 
 /* Does each new process of this service read the gate? */
 bool drop_in_has_credential(const struct unit_info *service);
@@ -51,8 +51,8 @@ bool drop_in_has_credential(const struct unit_info *service);
 bool drop_in_accepts_risk(const struct unit_info *unit);
 
 /* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */
-const char *drop_in_overridden(const struct unit_set *set, const struct unit_info *member, char *ret_path,
-                               size_t size);
+const char *drop_in_find_override(const struct unit_set *set, const struct unit_info *member, char *ret_path,
+                                  size_t size);
 
 /* Adds to the list @names the units that have a gate or a block of @lease. */
 void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE]);

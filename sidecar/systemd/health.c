@@ -64,7 +64,7 @@ static bool worker_may_idle(const struct unit_set *set, const struct unit_info *
         return false;
     if (!unit_info_inactive(u) || u->job != 0)
         return true;
-    if (unit_set_trigger(set, u, "socket"))
+    if (unit_set_trigger_of(set, u, "socket"))
         return !was_skipped(u);
     UNIT_SET_FOREACH (other, set)
         if (unit_name_is(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP &&
@@ -92,9 +92,9 @@ static enum health_state assess_service(const struct unit_set *set, const struct
         e->main = pidref_alive(e->main) ? e->main : 0;
         return HEALTH_RUNNING;
     }
-    bool starts = strcmp(u->active_state, "activating") == 0 && !has_failed(u);
+    bool starting = strcmp(u->active_state, "activating") == 0 && !has_failed(u);
 
-    return starts || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
+    return starting || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
 /* An engine may need a while to start its container. From then on the slice must not be empty. */
@@ -120,8 +120,8 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
  */
 static bool needs_successful_stop(const struct unit_info *u)
 {
-    return drop_in_state(u) != DROP_IN_OLD &&
-           (drop_in_accepts_risk(u) || command_line_client(u->exec_start) ||
+    return drop_in_state(u) != DROP_IN_LEGACY &&
+           (drop_in_accepts_risk(u) || command_line_find_client(u->exec_start) ||
             command_line_opens_session(u->exec_start, true));
 }
 
@@ -130,11 +130,11 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
                                        struct record_entry *e)
 {
     enum unit_role role = unit_set_role(set, u);
-    bool unproven = e->kind == RECORD_EXTERNAL && has_failed(u) && needs_successful_stop(u);
+    bool stop_unproven = e->kind == RECORD_EXTERNAL && has_failed(u) && needs_successful_stop(u);
 
     if (role == UNIT_SLICE)
         return assess_slice(set, e);
-    if (unit_info_inactive(u) && !unproven) {
+    if (unit_info_inactive(u) && !stop_unproven) {
         e->kind = RECORD_PASSIVE;
         e->main = pidref_alive(e->main) ? e->main : 0;
     }
@@ -144,12 +144,12 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
     }
     if (role == UNIT_DAEMON || role == UNIT_WORKER)
         return assess_service(set, u, e);
-    if (unit_info_active(u) && drop_in_state(u) == DROP_IN_OLD)
+    if (unit_info_active(u) && drop_in_state(u) == DROP_IN_LEGACY)
         e->kind = RECORD_EXTERNAL; /* what it starts has no gate, so systemd must confirm its stop */
     return unit_info_inactive(u) && u->job == 0 ? HEALTH_DEAD : HEALTH_RUNNING;
 }
 
-static void describe(const struct unit_info *u, const struct record_entry *e, struct health *h)
+static void describe_end(const struct unit_info *u, const struct record_entry *e, struct health *h)
 {
     char how[128] = "ended, or was stopped by hand";
 
@@ -209,7 +209,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
         /* A failure is the cause; other members may have been stopped for it. */
         if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && has_failed(u))) {
             h->state = state;
-            describe(u, e, h);
+            describe_end(u, e, h);
         }
         h->changed = h->changed || e->kind != before.kind || e->main != before.main ||
                      strcmp(e->name, before.name) != 0 || strcmp(e->cgroup, before.cgroup) != 0;

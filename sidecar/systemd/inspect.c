@@ -62,9 +62,9 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
         f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
         /* A job's script waits for its su, which is then followed. A start script may leave it behind. */
         f->opens_session = command_line_opens_session(u->exec_start, unit_set_role(s->set, u) != UNIT_JOB);
-        f->client = command_line_client(u->exec_start);
+        f->client = command_line_find_client(u->exec_start);
         if (!f->client)
-            f->client = command_line_client(u->exec_start_post);
-        f->overridden = drop_in_overridden(s->set, u, f->overriding_path, sizeof f->overriding_path);
+            f->client = command_line_find_client(u->exec_start_post);
+        f->overridden = drop_in_find_override(s->set, u, f->overriding_path, sizeof f->overriding_path);
     }
 }

@@ -11,7 +11,7 @@
 
 #define LAUNCH_S 30 /* a younger process may still be the daemon's launcher */
 
-static bool is_new(uint64_t process)
+static bool may_be_launcher(uint64_t process)
 {
     return pidref_start_time(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCH_S >
            clocks_boot_ns() / NS_PER_S;
@@ -51,7 +51,7 @@ uint64_t main_process_guess(const char *cgroup)
     add_pid_files(&named, 0);
     for (size_t i = 0; i < roots.count; i++) {
         uint64_t process = pidref_from_pid(roots.list[i]);
-        bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !is_new(process));
+        bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !may_be_launcher(process));
 
         if (fits && process != 0 && (oldest == 0 || process < oldest))
             oldest = process;

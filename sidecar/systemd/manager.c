@@ -96,7 +96,7 @@ static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
 }
 
 /* @property NULL: all. */
-static int get(struct manager *m, const char *unit, const char *property, sd_bus_message **ret)
+static int get_property(struct manager *m, const char *unit, const char *property, sd_bus_message **ret)
 {
     _cleanup_(freep) char *object = NULL;
     int r = sd_bus_path_encode(OBJECT "/unit", unit, &object);
@@ -108,7 +108,7 @@ static int get(struct manager *m, const char *unit, const char *property, sd_bus
 
 int manager_properties(struct manager *m, const char *unit, sd_bus_message **ret)
 {
-    return get(m, unit, NULL, ret);
+    return get_property(m, unit, NULL, ret);
 }
 
 unsigned manager_version(struct manager *m)
@@ -126,7 +126,7 @@ int manager_active_state(struct manager *m, const char *unit, char ret[MANAGER_S
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
     const char *state = "";
-    int r = get(m, unit, "ActiveState", &reply);
+    int r = get_property(m, unit, "ActiveState", &reply);
 
     if (r >= 0)
         r = sd_bus_message_read(reply, "v", "s", &state);
@@ -138,7 +138,7 @@ int manager_has_job(struct manager *m, const char *unit)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
     uint32_t job = 0;
-    int r = get(m, unit, "Job", &reply);
+    int r = get_property(m, unit, "Job", &reply);
 
     if (r >= 0)
         r = sd_bus_message_read(reply, "v", "(uo)", &job, NULL);

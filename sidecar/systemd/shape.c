@@ -121,7 +121,7 @@ static void check_relatives(const struct member *m)
         WORDLIST_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
 
-            if (other && m->role != UNIT_JOB && unit_set_trigger(m->shape->set, other, "timer"))
+            if (other && m->role != UNIT_JOB && unit_set_trigger_of(m->shape->set, other, "timer"))
                 report(m, RISK,
                        "starts the timer's job %s at once, so the job runs again on each new leader\n"
                        "remove %s from Wants= and Requires= of %s",
@@ -147,9 +147,9 @@ static bool timer_repeats(const struct unit_info *timer)
 static void check_job(const struct member *m)
 {
     const struct unit_set *set = m->shape->set;
-    const struct unit_info *u = m->unit, *timer = unit_set_trigger(set, u, "timer");
+    const struct unit_info *u = m->unit, *timer = unit_set_trigger_of(set, u, "timer");
     const char *named = m->shape->named;
-    bool started = unit_set_trigger(set, u, "timer socket path") || unit_set_find(set, u->part_of) ||
+    bool started = unit_set_trigger_of(set, u, "timer socket path") || unit_set_find(set, u->part_of) ||
                    unit_set_find(set, u->binds_to);
 
     UNIT_SET_FOREACH (other, set)
@@ -269,16 +269,16 @@ static void check_member(const struct member *m)
 void shape_check(const struct shape *s, struct shape_problems *ret)
 {
     const struct member first = {.unit = &s->set->units[0], .problems = ret};
-    bool works = false;
+    bool has_work = false;
 
     ret->count = 0;
     for (size_t i = 0; i < s->set->count; i++) {
         const struct unit_info *u = &s->set->units[i];
 
         check_member(&(struct member){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
-        works = works || !unit_name_is(u->id, "target slice") || !unit_info_loaded(u);
+        has_work = has_work || !unit_name_is(u->id, "target slice") || !unit_info_loaded(u);
     }
-    if (!works && (ret->count == 0 || ret->list[0].acceptable))
+    if (!has_work && (ret->count == 0 || ret->list[0].acceptable))
         report(&first, REFUSED, "runs nothing by itself\nname the services that do the work, too");
     if (s->no_cgroups)
         report(&first, REFUSED,

@@ -12,7 +12,7 @@ struct shape_facts {
     bool holds_database;    /* the database server runs in its cgroup */
     bool opens_session;     /* command_line.h */
     const char *client;     /* command_line.h */
-    const char *overridden; /* drop_in_overridden() */
+    const char *overridden; /* drop_in_find_override() */
     char overriding_path[256];
 };
 

@@ -42,18 +42,18 @@ static void refresh(struct start_watch *w, const char *names, const char *run_di
     _cleanup_(manager_close) struct manager m = {.deadline_ns = now + TIMEOUT_NS};
     struct start_problem found = {0};
 
-    if (files != w->files || now >= w->read_ns) {
+    if (files != w->files_fingerprint || now >= w->read_ns) {
         w->read_ns = w->check_ns = 0;
         if (unit_set_read(&w->set, &m, names) < 0)
             return;
-        w->files = files;
+        w->files_fingerprint = files;
         w->read_ns = now + READ_NS;
     }
     uint64_t programs = fingerprint_programs(&w->set);
 
-    if (programs == w->programs && now < w->check_ns)
+    if (programs == w->programs_fingerprint && now < w->check_ns)
         return;
-    w->programs = programs;
+    w->programs_fingerprint = programs;
     w->check_ns = now + CHECK_NS;
     if (startable_find_problem(&m, &w->set, run_dir, &found) >= 0)
         w->start_problem = found;

@@ -8,7 +8,7 @@
 /* Zero-initialise it. */
 struct start_watch {
     struct unit_set set;
-    uint64_t files, programs;   /* fingerprints, as last seen */
+    uint64_t files_fingerprint, programs_fingerprint; /* fingerprints, as last seen */
     uint64_t read_ns, check_ns; /* CLOCK_BOOTTIME: when to query again, even if nothing has changed */
     struct start_problem start_problem;
 };

@@ -45,7 +45,7 @@ bool startable_refused(const struct unit_set *set, const struct unit_info *u, st
             "follower\ngalera-lease enable",
             u->id);
     if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
-        (drop_in_state(u) == DROP_IN_OLD || !drop_in_accepts_risk(u)))
+        (drop_in_state(u) == DROP_IN_LEGACY || !drop_in_accepts_risk(u)))
         return start_problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
     return false;
 }
@@ -59,7 +59,7 @@ static bool would_start(struct manager *m, const char *name)
 }
 
 /* Does the start of @u wait for a unit that is not active yet? That unit may mount or install anything. */
-static bool is_prepared(struct manager *m, const struct unit_set *set, const struct unit_info *u)
+static bool waits_for_inactive_unit(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
     WORDLIST_FOREACH (name, u->after) {
         bool pulled_in = unit_set_find(set, name.word);
@@ -117,8 +117,8 @@ const char *startable_program_error(const struct unit_info *u, const char **ret_
     return NULL;
 }
 
-enum startable startable_programs(struct manager *m, const struct unit_set *set, const struct unit_info *u,
-                                  struct start_problem *ret)
+enum startable startable_check_programs(struct manager *m, const struct unit_set *set,
+                                        const struct unit_info *u, struct start_problem *ret)
 {
     const char *program, *error = startable_program_error(u, &program);
     const char *first = u->condition_program[0] ? u->condition_program
@@ -130,7 +130,7 @@ enum startable startable_programs(struct manager *m, const struct unit_set *set,
     start_problem_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id,
                       program, error, program);
     /* An earlier command may provide the program. A promote does not run a job. */
-    if (program != first || unit_set_role(set, u) == UNIT_JOB || is_prepared(m, set, u) ||
+    if (program != first || unit_set_role(set, u) == UNIT_JOB || waits_for_inactive_unit(m, set, u) ||
         is_unmounted(m, program))
         return STARTABLE_UNCERTAIN;
     return STARTABLE_NO;
@@ -142,7 +142,7 @@ int startable_find_problem(struct manager *m, const struct unit_set *set, const 
     char stopped[UNIT_NAME_SIZE];
 
     UNIT_SET_FOREACH (u, set)
-        if (startable_refused(set, u, ret) || startable_programs(m, set, u, ret) == STARTABLE_NO)
+        if (startable_refused(set, u, ret) || startable_check_programs(m, set, u, ret) == STARTABLE_NO)
             return 1;
     int r = dependencies_find_required(m, set, run_dir, stopped);
 

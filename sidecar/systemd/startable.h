@@ -20,8 +20,8 @@ bool startable_refused(const struct unit_set *set, const struct unit_info *membe
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);
 
 /* Checks the programs of @member. Queries systemd only if one is missing. */
-enum startable startable_programs(struct manager *manager, const struct unit_set *set,
-                                  const struct unit_info *member, struct start_problem *ret);
+enum startable startable_check_programs(struct manager *manager, const struct unit_set *set,
+                                        const struct unit_info *member, struct start_problem *ret);
 
 /* All of the above, and the services that the set requires. 1: it surely cannot start; 0; negative errno. */
 int startable_find_problem(struct manager *manager, const struct unit_set *set, const char *run_dir,

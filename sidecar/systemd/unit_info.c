@@ -102,7 +102,7 @@ void unit_info_free(struct unit_info *u)
 }
 
 /* Reads a value of any type: its strings go to @out as words, and its last number to @ret_number. */
-static int flatten(sd_bus_message *m, FILE *out, uint64_t *ret_number)
+static int read_flattened(sd_bus_message *m, FILE *out, uint64_t *ret_number)
 {
     const char *separator = "", *contents;
     int depth = 0, r;
@@ -134,17 +134,17 @@ static int flatten(sd_bus_message *m, FILE *out, uint64_t *ret_number)
     return r;
 }
 
-#define COMMAND "sasasttttuii" /* program, arguments, flags, and its last run */
+#define COMMAND_SIGNATURE "sasasttttuii" /* program, arguments, flags, and its last run */
 
 /* Writes the first program of a list of commands. A list of words would lose the blanks in its path. */
-static int first_program(sd_bus_message *m, FILE *out)
+static int read_first_program(sd_bus_message *m, FILE *out)
 {
     const char *program, *flag;
-    int r = sd_bus_message_enter_container(m, 'v', "a(" COMMAND ")");
+    int r = sd_bus_message_enter_container(m, 'v', "a(" COMMAND_SIGNATURE ")");
 
     if (r >= 0)
-        r = sd_bus_message_enter_container(m, 'a', "(" COMMAND ")");
-    if (r >= 0 && (r = sd_bus_message_enter_container(m, 'r', COMMAND)) > 0 &&
+        r = sd_bus_message_enter_container(m, 'a', "(" COMMAND_SIGNATURE ")");
+    if (r >= 0 && (r = sd_bus_message_enter_container(m, 'r', COMMAND_SIGNATURE)) > 0 &&
         (r = sd_bus_message_read(m, "s", &program)) >= 0 && (r = sd_bus_message_skip(m, "as")) >= 0 &&
         (r = sd_bus_message_enter_container(m, 'a', "s")) >= 0) {
         while ((r = sd_bus_message_read(m, "s", &flag)) > 0)
@@ -178,7 +178,7 @@ static int read_mount_sandbox(sd_bus_message *m, FILE *out, struct unit_info *u)
 {
     long begin = ftell(out);
     uint64_t number = 0;
-    int r = flatten(m, out, &number);
+    int r = read_flattened(m, out, &number);
 
     if (fflush(out) != 0) /* updates u->texts */
         return -ENOMEM;
@@ -200,11 +200,11 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
         if (strcmp(name, texts[i].name) == 0) {
             offsets[i] = ftell(out);
-            return is_program(&texts[i]) ? first_program(m, out) : flatten(m, out, &number);
+            return is_program(&texts[i]) ? read_first_program(m, out) : read_flattened(m, out, &number);
         }
     for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
         if (strcmp(name, numbers[i].name) == 0) {
-            r = flatten(m, out, &number);
+            r = read_flattened(m, out, &number);
             memcpy((char *)u + numbers[i].field, &number, sizeof number);
             return r;
         }

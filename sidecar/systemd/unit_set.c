@@ -101,8 +101,8 @@ bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
 }
 
 /* Reads the trigger's side: TriggeredBy= lacks the units that systemd has not loaded. */
-const struct unit_info *unit_set_trigger(const struct unit_set *set, const struct unit_info *member,
-                                         const char *types)
+const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *member,
+                                            const char *types)
 {
     UNIT_SET_FOREACH (u, set)
         if (unit_name_is(u->id, types) && wordlist_has(u->triggers, member->id))
@@ -128,11 +128,12 @@ enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info 
         return UNIT_TRIGGER;
     if (unit_name_is(u->id, "slice"))
         return UNIT_SLICE;
-    if (unit_set_trigger(set, u, "timer path") || (strcmp(u->type, "oneshot") == 0 && !u->remain_after_exit))
+    if (unit_set_trigger_of(set, u, "timer path") ||
+        (strcmp(u->type, "oneshot") == 0 && !u->remain_after_exit))
         return UNIT_JOB;
     if (!unit_name_is(u->id, "service") || is_grouping_service(set, u))
         return UNIT_GROUP;
-    if (unit_set_trigger(set, u, "socket") || unit_set_find(set, u->part_of) ||
+    if (unit_set_trigger_of(set, u, "socket") || unit_set_find(set, u->part_of) ||
         unit_set_find(set, u->binds_to))
         return UNIT_WORKER;
     return UNIT_DAEMON;

@@ -55,8 +55,8 @@ enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info 
 bool unit_set_has_role(const struct unit_set *set, enum unit_role role);
 
 /* The member of one of @types that triggers @member; NULL: none. */
-const struct unit_info *unit_set_trigger(const struct unit_set *set, const struct unit_info *member,
-                                         const char *types);
+const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *member,
+                                            const char *types);
 
 /* Sorts by After=. systemd orders only the jobs that are queued together, and we queue one by one. */
 void unit_set_sort(struct unit_set *set);

@@ -13,7 +13,7 @@
 #define TICK_MS       500
 #define TIMEOUT_NS    UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
 #define REFRESH_TICKS 120
-#define FOLLOW_TICKS  20
+#define TRACK_TICKS   20
 #define GUESS_TICKS   6 /* a daemon may write its pid file after its start */
 #define SESSIONS      "/run/systemd/sessions"
 
@@ -23,10 +23,10 @@ struct watch {
     struct manager manager;
     struct unit_set set;
     struct health *health;
-    bool current;              /* set and health are from the last attempt to read them */
-    bool daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
-    unsigned follow_in;        /* ticks */
-    unsigned idle_ticks;       /* ticks since the record changed */
+    bool read_ok;                 /* set and health are from the last attempt to read them */
+    bool is_daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
+    unsigned ticks_until_track;   /* ticks */
+    unsigned idle_ticks;          /* ticks since the record changed */
 };
 
 static void watch_free(struct watch *w)
@@ -36,7 +36,7 @@ static void watch_free(struct watch *w)
     unit_set_free(&w->set);
 }
 
-static bool cancelled(int cancel_fd, int wait_ms)
+static bool await_cancel(int cancel_fd, int wait_ms)
 {
     return poll(&(struct pollfd){.fd = cancel_fd, .events = POLLIN}, 1, wait_ms) > 0;
 }
@@ -66,12 +66,12 @@ static bool may_have_changed(struct watch *w, const struct unit_info *u, const s
 }
 
 /* For the time in which systemd does not answer. */
-static bool daemon_has_ended(struct watch *w)
+static bool detect_daemon_exit(struct watch *w)
 {
     struct health *h = w->health;
 
     for (size_t i = 0; i < h->count; i++)
-        if (w->daemon[i] && has_ended(&h->entries[i])) {
+        if (w->is_daemon[i] && has_ended(&h->entries[i])) {
             h->stopped_cleanly = false;
             snprintf(h->text, sizeof h->text, "%s: its main process has ended", h->entries[i].name);
             return true;
@@ -79,9 +79,9 @@ static bool daemon_has_ended(struct watch *w)
     return false;
 }
 
-static bool is_dead(struct watch *w)
+static bool detect_death(struct watch *w)
 {
-    bool stale = !w->current || ++w->idle_ticks % REFRESH_TICKS == 0;
+    bool stale = !w->read_ok || ++w->idle_ticks % REFRESH_TICKS == 0;
 
     if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
         w->health->stopped_cleanly = false;
@@ -93,14 +93,14 @@ static bool is_dead(struct watch *w)
         stale = may_have_changed(w, &w->set.units[i], &w->health->entries[i]);
     if (!stale)
         return false;
-    w->current = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
-    if (!w->current)
-        return daemon_has_ended(w);
+    w->read_ok = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
+    if (!w->read_ok)
+        return detect_daemon_exit(w);
     if (w->health->state != HEALTH_RUNNING)
         return true;
     for (size_t i = 0; i < w->set.count; i++)
-        w->daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
-    if (w->health->changed && !cancelled(w->cancel_fd, 0) && health_save(w->health, w->run_dir) == 0)
+        w->is_daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
+    if (w->health->changed && !await_cancel(w->cancel_fd, 0) && health_save(w->health, w->run_dir) == 0)
         w->idle_ticks = 0;
     return false;
 }
@@ -121,23 +121,23 @@ static void await_event(const struct watch *w)
 }
 
 /* logind writes there when su opens a session. That su may be gone a moment later, and its daemon with it. */
-static void follow(struct watch *w)
+static void track_escaped_if_due(struct watch *w)
 {
     char events[4096];
-    bool session = read(w->sessions_fd, events, sizeof events) > 0;
+    bool new_session = read(w->sessions_fd, events, sizeof events) > 0;
 
-    if (!session && w->follow_in-- > 0)
+    if (!new_session && w->ticks_until_track-- > 0)
         return;
     inotify_add_watch(w->sessions_fd, SESSIONS, IN_MOVED_TO);
-    unit_follow(w->run_dir);
-    w->follow_in = session ? 0 : FOLLOW_TICKS;
+    unit_track_escaped(w->run_dir);
+    w->ticks_until_track = new_session ? 0 : TRACK_TICKS;
 }
 
-static enum watch_result watch_old_record(const char *run_dir, int cancel_fd)
+static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
 {
     if (unit_probe_processes(run_dir) != CONTROLLER_RUNNING) /* other hooks, or a unit without a process */
         return WATCH_CANCELLED;
-    while (!cancelled(cancel_fd, TICK_MS))
+    while (!await_cancel(cancel_fd, TICK_MS))
         if (unit_probe_processes(run_dir) == CONTROLLER_STOPPED)
             return WATCH_EMPTY;
     return WATCH_CANCELLED;
@@ -146,7 +146,7 @@ static enum watch_result watch_old_record(const char *run_dir, int cancel_fd)
 enum watch_result watch_units(const char *names, const char *run_dir, int cancel_fd, struct health *ret)
 {
     if (!unit_has_record(run_dir))
-        return watch_old_record(run_dir, cancel_fd);
+        return watch_legacy_record(run_dir, cancel_fd);
     _cleanup_(watch_free) struct watch w = {.names = names,
                                             .run_dir = run_dir,
                                             .cancel_fd = cancel_fd,
@@ -154,9 +154,9 @@ enum watch_result watch_units(const char *names, const char *run_dir, int cancel
                                             .health = ret};
 
     ret->count = 0;
-    while (!cancelled(cancel_fd, 0)) {
-        follow(&w);
-        if (is_dead(&w))
+    while (!await_cancel(cancel_fd, 0)) {
+        track_escaped_if_due(&w);
+        if (detect_death(&w))
             return WATCH_DEAD;
         manager_close(&w.manager);
         await_event(&w);

@@ -22,12 +22,12 @@ bool address_parse(const char *text, struct address *ret)
 
 bool address_parse_network(const char *text, struct address *ret, unsigned *ret_bits)
 {
-    char number[INET6_ADDRSTRLEN];
+    char host[INET6_ADDRSTRLEN];
     const char *slash = strchr(text, '/');
     uint64_t bits;
 
-    if (!slash || snprintf(number, sizeof number, "%.*s", (int)(slash - text), text) >= (int)sizeof number ||
-        !address_parse(number, ret) || parse_u64(slash + 1, &bits) < 0 || bits > address_bits(ret))
+    if (!slash || snprintf(host, sizeof host, "%.*s", (int)(slash - text), text) >= (int)sizeof host ||
+        !address_parse(host, ret) || parse_u64(slash + 1, &bits) < 0 || bits > address_bits(ret))
         return false;
     *ret_bits = (unsigned)bits;
     return true;
@@ -45,11 +45,11 @@ static bool from_sockaddr(const struct sockaddr *a, struct address *ret)
 
 bool address_in_network(const struct address *a, const struct address *b, unsigned bits)
 {
-    size_t whole = bits / 8;
+    size_t whole_bytes = bits / 8;
     uint8_t mask = (uint8_t)(0xff00 >> bits % 8);
 
-    return a->family == b->family && memcmp(a->bytes, b->bytes, whole) == 0 &&
-           (mask == 0 || ((a->bytes[whole] ^ b->bytes[whole]) & mask) == 0);
+    return a->family == b->family && memcmp(a->bytes, b->bytes, whole_bytes) == 0 &&
+           (mask == 0 || ((a->bytes[whole_bytes] ^ b->bytes[whole_bytes]) & mask) == 0);
 }
 
 bool address_find_local(const struct address *network, unsigned bits, char *buf, size_t size)

@@ -43,4 +43,4 @@ static inline pid_t _Fork(void)
 #endif
 
 /* Does OpenSSL skip a byte-order mark before a PEM block? */
-#define COMPAT_PEM_SKIPS_MARK (OPENSSL_VERSION_NUMBER >= 0x30000000L)
+#define COMPAT_PEM_SKIPS_BOM (OPENSSL_VERSION_NUMBER >= 0x30000000L)

@@ -58,18 +58,18 @@ static const char *path_error(const char *given)
 const char *executable_error(const char *name)
 {
     char dirs[] = EXECUTABLE_PATH, path[PATH_MAX], *rest = dirs;
-    const char *worst = missing;
+    const char *result = missing;
 
     if (strchr(name, '/'))
         return name[0] == '/' ? path_error(name) : NULL;
-    for (const char *dir; worst && (dir = strsep(&rest, ":"));) {
+    for (const char *dir; result && (dir = strsep(&rest, ":"));) {
         snprintf(path, sizeof path, "%s/%s", dir, name);
         const char *error = path_error(path);
 
         if (error != missing)
-            worst = error;
+            result = error;
     }
-    return worst;
+    return result;
 }
 
 /* The kernel appends " (deleted)" to the path. */

@@ -14,7 +14,7 @@ static struct sockaddr_un journal = {.sun_family = AF_UNIX};
 static int journal_fd = -1;
 
 /* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
-static bool to_journal(enum log_level level, const char *event, const char *message)
+static bool send_to_journal(enum log_level level, const char *event, const char *message)
 {
     static const int priorities[] = {3, 4, 6, 7};
     char entry[ENTRY_MAX];
@@ -41,5 +41,5 @@ void journal_init(const char *lease, const char *socket_path)
     if (journal_fd < 0)
         journal_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (journal_fd >= 0)
-        log_set_backend(to_journal);
+        log_set_backend(send_to_journal);
 }

@@ -23,7 +23,7 @@ static const char *const level_names[] = {"error", "warning", "info", "debug"};
 static atomic_int threshold = LOG_LEVEL_INFO;
 static log_backend_fn backend;
 static enum { SINK_PLAIN, SINK_SOCKET, SINK_POLL } sink;
-static atomic_uint lost;
+static atomic_uint lost_lines;
 
 void log_set_level(enum log_level level)
 {
@@ -64,19 +64,19 @@ void log_set_nonblocking(void)
 
 static bool write_line(const char *line, size_t length)
 {
-    struct pollfd room = {.fd = STDERR_FILENO, .events = POLLOUT};
+    struct pollfd writable = {.fd = STDERR_FILENO, .events = POLLOUT};
     ssize_t n;
 
     if (sink == SINK_SOCKET)
         n = send(STDERR_FILENO, line, length, MSG_DONTWAIT | MSG_NOSIGNAL);
-    else if (sink == SINK_POLL && poll(&room, 1, 0) <= 0)
+    else if (sink == SINK_POLL && poll(&writable, 1, 0) <= 0)
         n = -1;
     else
         n = write(STDERR_FILENO, line, length);
     return n == (ssize_t)length;
 }
 
-static bool to_stderr(enum log_level level, const char *event, const char *message)
+static bool write_to_stderr(enum log_level level, const char *event, const char *message)
 {
     char line[LINE_MAX_BYTES + 128], now[FORMAT_TIME_SIZE];
 
@@ -88,35 +88,35 @@ static bool to_stderr(enum log_level level, const char *event, const char *messa
 /* A log that cannot be written must not stop the lease. So lost lines are only counted. */
 static void deliver(enum log_level level, const char *event, const char *message)
 {
-    log_backend_fn write_entry = backend ? backend : to_stderr;
-    unsigned missing = atomic_exchange(&lost, 0);
+    log_backend_fn write_entry = backend ? backend : write_to_stderr;
+    unsigned missing = atomic_exchange(&lost_lines, 0);
     char notice[96];
 
     snprintf(notice, sizeof notice, "lines=%u msg=\"The log could not be written, and lines were lost\"",
              missing);
     if (missing > 0 && !write_entry(LOG_LEVEL_WARNING, "log-lost", notice))
-        atomic_fetch_add(&lost, missing + 1);
+        atomic_fetch_add(&lost_lines, missing + 1);
     else if (!write_entry(level, event, message))
-        atomic_fetch_add(&lost, 1);
+        atomic_fetch_add(&lost_lines, 1);
 }
 
 void log_emit(enum log_level level, const char *event, const char *msg, const char *hint, const char *format,
               ...)
 {
-    char message[LINE_MAX_BYTES], texts[LINE_MAX_BYTES / 4];
+    char message[LINE_MAX_BYTES], suffix[LINE_MAX_BYTES / 4];
     va_list args;
 
     if ((int)level > threshold)
         return;
     if (hint)
-        snprintf(texts, sizeof texts, " msg=\"%s\" hint=\"%s\"", msg, hint);
+        snprintf(suffix, sizeof suffix, " msg=\"%s\" hint=\"%s\"", msg, hint);
     else
-        snprintf(texts, sizeof texts, " msg=\"%s\"", msg);
+        snprintf(suffix, sizeof suffix, " msg=\"%s\"", msg);
     va_start(args, format);
     /* Long fields are cut, the texts are not. */
-    vsnprintf(message, sizeof message - strlen(texts), format, args);
+    vsnprintf(message, sizeof message - strlen(suffix), format, args);
     va_end(args);
-    strcat(message, texts);
+    strcat(message, suffix);
     utf8_sanitise(message);
     deliver(level, event, message);
 }
@@ -129,7 +129,7 @@ const char *log_quote(const char *text, char *buf, size_t size)
         return "";
     buf[at++] = '"';
     while (*text) {
-        size_t length = utf8_printable(text), step = length > 0 ? length : 1;
+        size_t length = utf8_printable_length(text), step = length > 0 ? length : 1;
         bool escaped = *text == '"' || *text == '\\';
 
         if (at + step + 3 > size) /* with a backslash, the quote and the NUL */

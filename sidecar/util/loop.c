@@ -40,7 +40,7 @@ struct loop {
 };
 
 /* How long the loop's thread was ready to run and got no CPU, since it began. */
-static uint64_t starved_ns(const struct loop *loop)
+static uint64_t cpu_wait_ns(const struct loop *loop)
 {
     char text[96];
     ssize_t n = loop->schedstat_fd < 0 ? -1 : pread(loop->schedstat_fd, text, sizeof text - 1, 0);
@@ -52,17 +52,17 @@ static uint64_t starved_ns(const struct loop *loop)
     return sscanf(text, "%llu %llu", &ran, &waited) == 2 ? waited : 0;
 }
 
-static void record_stall(struct loop *loop, uint64_t start, uint64_t starved)
+static void record_stall(struct loop *loop, uint64_t start, uint64_t cpu_wait)
 {
     uint64_t took = clocks_boot_ns() - start;
 
     loop->stall_ns = max_u64(loop->stall_ns, took);
     if (took <= loop->stall_own_ns)
         return; /* no new maximum is possible: save the cost of reading schedstat */
-    loop->stall_own_ns = max_u64(loop->stall_own_ns, sub_u64(took, starved_ns(loop) - starved));
+    loop->stall_own_ns = max_u64(loop->stall_own_ns, sub_u64(took, cpu_wait_ns(loop) - cpu_wait));
 }
 
-static void call_after(struct loop *loop)
+static void call_after_fn(struct loop *loop)
 {
     if (loop->after_fn)
         loop->after_fn(loop->after_userdata);
@@ -71,11 +71,11 @@ static void call_after(struct loop *loop)
 static void timed_call(struct watch *w)
 {
     struct loop *loop = w->loop;
-    uint64_t start = clocks_boot_ns(), starved = starved_ns(loop);
+    uint64_t start = clocks_boot_ns(), cpu_wait = cpu_wait_ns(loop);
 
     w->fn(w->userdata);
-    call_after(loop);
-    record_stall(loop, start, starved);
+    call_after_fn(loop);
+    record_stall(loop, start, cpu_wait);
 }
 
 /* Fires inexact timers that are almost due, to save a wake-up. */
@@ -122,12 +122,12 @@ static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
 static int on_signal(sd_event_source *s, const struct signalfd_siginfo *si, void *userdata)
 {
     struct watch *w = userdata;
-    uint64_t start = clocks_boot_ns(), starved = starved_ns(w->loop);
+    uint64_t start = clocks_boot_ns(), cpu_wait = cpu_wait_ns(w->loop);
 
     (void)s;
     w->signal_fn(w->userdata, (int)si->ssi_signo);
-    call_after(w->loop);
-    record_stall(w->loop, start, starved);
+    call_after_fn(w->loop);
+    record_stall(w->loop, start, cpu_wait);
     return 0;
 }
 
@@ -215,7 +215,7 @@ void loop_unwatch(struct loop *loop, int fd)
     }
 }
 
-int loop_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata)
+int loop_watch_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata)
 {
     struct watch *w = find_free_watch(loop);
     sigset_t set;
@@ -247,19 +247,19 @@ static int set_timer(struct loop *loop, unsigned index, uint64_t at_ns, uint64_t
     return r < 0 ? r : sd_event_source_set_enabled(w->source, SD_EVENT_ONESHOT);
 }
 
-int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
+int loop_set_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
 {
     return set_timer(loop, index, clocks_boot_ns() + delay_ns, 0, fn, userdata);
 }
 
-int loop_timer_inexact(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
+int loop_set_inexact_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata)
 {
     uint64_t now = clocks_boot_ns(), slack = min_u64(delay_ns / SLACK_DIVISOR, SLACK_MAX_NS);
 
     return set_timer(loop, index, now + delay_ns + slack, now + delay_ns - slack, fn, userdata);
 }
 
-uint64_t loop_stall_own_ns(struct loop *loop)
+uint64_t loop_take_own_stall_ns(struct loop *loop)
 {
     uint64_t stall = loop->stall_own_ns;
 
@@ -267,7 +267,7 @@ uint64_t loop_stall_own_ns(struct loop *loop)
     return stall;
 }
 
-uint64_t loop_stall_ns(struct loop *loop)
+uint64_t loop_take_stall_ns(struct loop *loop)
 {
     uint64_t stall = loop->stall_ns;
 

@@ -2,8 +2,8 @@
 /*
  * The only event loop: a thin wrapper around sd-event. Nothing here blocks, and callbacks must not block.
  *
- * Timers run on CLOCK_BOOTTIME with 1 us accuracy (sd-event's default is 250 ms). loop_stall_ns() reports how
- * long callbacks take.
+ * Timers run on CLOCK_BOOTTIME with 1 us accuracy (sd-event's default is 250 ms). loop_take_stall_ns()
+ * reports how long callbacks take.
  */
 #include <stdint.h>
 #include <sys/types.h>
@@ -29,26 +29,26 @@ int loop_watch(struct loop *loop, int fd, loop_fn fn, void *userdata);
 void loop_unwatch(struct loop *loop, int fd);
 
 /* Blocks the signal for the process and delivers it here. Call before any thread is started. */
-int loop_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata);
+int loop_watch_signal(struct loop *loop, int signal, loop_signal_fn fn, void *userdata);
 
 /* One-shot timer @index (0..LOOP_TIMERS-1), in @delay_ns from now; replaces the one that was set. */
 #define LOOP_TIMERS 8
-int loop_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
+int loop_set_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
 /*
  * An inexact timer. It fires up to 5 % (at most 100 ms) before or after @delay_ns, so it can share a wake-up
  * with other work. A wake-up costs more than most callbacks.
  */
-int loop_timer_inexact(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
+int loop_set_inexact_timer(struct loop *loop, unsigned index, uint64_t delay_ns, loop_fn fn, void *userdata);
 
 /* The longest time that one callback took since the last call. */
-uint64_t loop_stall_ns(struct loop *loop);
+uint64_t loop_take_stall_ns(struct loop *loop);
 
 /*
- * Like loop_stall_ns(), minus the time spent waiting for a CPU. Without schedstat in the kernel, nothing is
- * subtracted.
+ * Like loop_take_stall_ns(), minus the time spent waiting for a CPU. Without schedstat in the kernel, nothing
+ * is subtracted.
  */
-uint64_t loop_stall_own_ns(struct loop *loop);
+uint64_t loop_take_own_stall_ns(struct loop *loop);
 
 /* How late the timers fired, since the loop started. */
 const struct histogram *loop_lateness(const struct loop *loop);

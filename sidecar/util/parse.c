@@ -96,7 +96,7 @@ bool parse_name_valid(const char *text)
     return length >= 1 && length <= 63 && text[0] != '-' && text[0] != '.' && strspn(text, allowed) == length;
 }
 
-static int nibble(char c)
+static int hex_digit_value(char c)
 {
     if (c >= '0' && c <= '9')
         return c - '0';
@@ -112,10 +112,10 @@ int parse_hex(const char *text, uint8_t *ret, size_t size)
     if (strlen(text) != 2 * size)
         return -EINVAL;
     for (size_t i = 0; i < 2 * size; i++)
-        if (nibble(text[i]) < 0)
+        if (hex_digit_value(text[i]) < 0)
             return -EINVAL;
     for (size_t i = 0; i < size; i++)
-        ret[i] = (uint8_t)(nibble(text[2 * i]) * 16 + nibble(text[2 * i + 1]));
+        ret[i] = (uint8_t)(hex_digit_value(text[2 * i]) * 16 + hex_digit_value(text[2 * i + 1]));
     return 0;
 }
 

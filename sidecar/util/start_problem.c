@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-bool start_problem_set(struct start_problem *o, const char *format, ...)
+bool start_problem_set(struct start_problem *problem, const char *format, ...)
 {
     char text[4 * START_PROBLEM_TEXT_SIZE];
     va_list args;
@@ -14,7 +14,7 @@ bool start_problem_set(struct start_problem *o, const char *format, ...)
     va_end(args);
     size_t length = strcspn(text, "\n");
 
-    snprintf(o->reason, sizeof o->reason, "%.*s", (int)length, text);
-    snprintf(o->remedy, sizeof o->remedy, "%s", text[length] ? text + length + 1 : "");
+    snprintf(problem->reason, sizeof problem->reason, "%.*s", (int)length, text);
+    snprintf(problem->remedy, sizeof problem->remedy, "%s", text[length] ? text + length + 1 : "");
     return true;
 }

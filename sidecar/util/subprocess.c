@@ -73,10 +73,10 @@ int subprocess_read(const char *line, int timeout_ms, char *ret_output, size_t s
 
     posix_spawn_file_actions_destroy(&actions);
     close(ends[1]);
-    bool answered = pid > 0 && read_output(ends[0], timeout_ms, ret_output, size);
+    bool in_time = pid > 0 && read_output(ends[0], timeout_ms, ret_output, size);
 
     close(ends[0]);
-    if (pid < 0 || answered)
+    if (pid < 0 || in_time)
         return pid < 0 ? pid : await_exit(pid);
     kill(pid, SIGKILL);
     await_exit(pid);

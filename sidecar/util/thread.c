@@ -6,8 +6,8 @@
 
 #include "util/clocks.h"
 
-static int create(pthread_t *ret_id, void *(*run)(void *), void *userdata, size_t stack_size,
-                  int detach_state)
+static int create_thread(pthread_t *ret_id, void *(*run)(void *), void *userdata, size_t stack_size,
+                         int detach_state)
 {
     pthread_attr_t attr;
     sigset_t all, old;
@@ -27,7 +27,7 @@ static int create(pthread_t *ret_id, void *(*run)(void *), void *userdata, size_
 
 static void deinit(struct thread *t)
 {
-    pthread_cond_destroy(&t->change);
+    pthread_cond_destroy(&t->cond);
     pthread_mutex_destroy(&t->lock);
 }
 
@@ -57,9 +57,9 @@ int thread_start(struct thread *t, thread_fn run, void *userdata, size_t stack_s
     pthread_mutex_init(&t->lock, NULL);
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&t->change, &monotonic);
+    pthread_cond_init(&t->cond, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    int r = create(&t->id, thread_main, t, stack_size, PTHREAD_CREATE_JOINABLE);
+    int r = create_thread(&t->id, thread_main, t, stack_size, PTHREAD_CREATE_JOINABLE);
 
     if (r < 0)
         deinit(t);
@@ -70,7 +70,7 @@ int thread_start_detached(void *(*run)(void *userdata), void *userdata, size_t s
 {
     pthread_t id;
 
-    return create(&id, run, userdata, stack_size, PTHREAD_CREATE_DETACHED);
+    return create_thread(&id, run, userdata, stack_size, PTHREAD_CREATE_DETACHED);
 }
 
 void thread_lock(struct thread *t)
@@ -85,7 +85,7 @@ void thread_unlock(struct thread *t)
 
 void thread_wait(struct thread *t)
 {
-    pthread_cond_wait(&t->change, &t->lock);
+    pthread_cond_wait(&t->cond, &t->lock);
 }
 
 /* The lock is held. */
@@ -97,7 +97,7 @@ static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
     ns += (uint64_t)until.tv_nsec;
     until.tv_sec += (time_t)(ns / NS_PER_S);
     until.tv_nsec = (long)(ns % NS_PER_S);
-    while (!*flag && pthread_cond_timedwait(&t->change, &t->lock, &until) != ETIMEDOUT)
+    while (!*flag && pthread_cond_timedwait(&t->cond, &t->lock, &until) != ETIMEDOUT)
         ;
 }
 
@@ -108,10 +108,10 @@ void thread_sleep(struct thread *t, uint64_t ns)
 
 void thread_wake(struct thread *t)
 {
-    pthread_cond_broadcast(&t->change);
+    pthread_cond_broadcast(&t->cond);
 }
 
-static void stop(struct thread *t, thread_fn release)
+static void request_stop(struct thread *t, thread_fn release)
 {
     thread_lock(t);
     t->stopping = true;
@@ -122,7 +122,7 @@ static void stop(struct thread *t, thread_fn release)
 
 void thread_stop(struct thread *t)
 {
-    stop(t, NULL);
+    request_stop(t, NULL);
 }
 
 bool thread_await(struct thread *t, uint64_t timeout_ns)
@@ -153,5 +153,5 @@ bool thread_end(struct thread *t, uint64_t timeout_ns)
 void thread_abandon(struct thread *t, thread_fn release)
 {
     pthread_detach(t->id);
-    stop(t, release);
+    request_stop(t, release);
 }

@@ -25,7 +25,7 @@ struct thread {
     void *userdata;
     pthread_t id;
     pthread_mutex_t lock;
-    pthread_cond_t change;
+    pthread_cond_t cond;
 };
 
 /* Returns 0 or -errno. After a failure there is nothing to end. */

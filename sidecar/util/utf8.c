@@ -4,14 +4,14 @@
 #include <string.h>
 
 /* Characters that change how others are shown, or are not shown themselves. */
-static bool invisible(uint32_t c)
+static bool is_invisible(uint32_t c)
 {
     return (c >= 0x7f && c < 0xa0) || c == 0xad || c == 0x61c || (c >= 0x200b && c <= 0x200f) ||
            (c >= 0x2028 && c <= 0x202e) || (c >= 0x2060 && c <= 0x206f) || c == 0xfeff ||
            (c >= 0xfff9 && c <= 0xfffb) || (c & 0xfffe) == 0xfffe || (c >= 0xe0000 && c <= 0xe0fff);
 }
 
-size_t utf8_printable(const char *text)
+size_t utf8_printable_length(const char *text)
 {
     static const uint32_t min_code_point[] = {0, 0, 0x80, 0x800, 0x10000};
     const unsigned char *at = (const unsigned char *)text;
@@ -31,12 +31,12 @@ size_t utf8_printable(const char *text)
             return 0;
         c = c << 6 | (at[i] & 0x3f);
     }
-    if (c < min_code_point[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) || invisible(c))
+    if (c < min_code_point[length] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000) || is_invisible(c))
         return 0;
     return length;
 }
 
-size_t utf8_fit(const char *text, size_t max)
+size_t utf8_fit_length(const char *text, size_t max)
 {
     size_t length = strnlen(text, max + 1);
 
@@ -54,7 +54,7 @@ size_t utf8_copy(char *dst, size_t size, const char *text)
     if (size == 0)
         return 0;
     while (text && *text) {
-        size_t length = utf8_printable(text), step = length > 0 ? length : 1;
+        size_t length = utf8_printable_length(text), step = length > 0 ? length : 1;
 
         if (at + step >= size)
             break;
@@ -69,7 +69,7 @@ size_t utf8_copy(char *dst, size_t size, const char *text)
 void utf8_sanitise(char *text)
 {
     while (*text) {
-        size_t length = utf8_printable(text);
+        size_t length = utf8_printable_length(text);
 
         if (length == 0)
             *text = '?';

@@ -7,10 +7,10 @@
 #include <stdint.h>
 
 /* Bytes of the printable character that begins at @text; 0: there is none. */
-size_t utf8_printable(const char *text);
+size_t utf8_printable_length(const char *text);
 
 /* How much of @text fits into @max bytes without a cut through a character. */
-size_t utf8_fit(const char *text, size_t max);
+size_t utf8_fit_length(const char *text, size_t max);
 
 /* Replaces each byte that is not printable by '?'. */
 void utf8_sanitise(char *text);

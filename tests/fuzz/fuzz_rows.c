@@ -15,7 +15,7 @@ static void check_text(const char *text, size_t size)
 {
     FUZZ_ASSERT(memchr(text, '\0', size) != NULL);
     for (size_t length; *text; text += length) {
-        length = utf8_printable(text);
+        length = utf8_printable_length(text);
         FUZZ_ASSERT(length > 0);
     }
 }

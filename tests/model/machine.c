@@ -39,7 +39,7 @@ static void load_page(const struct host *h)
     page.config.kill_budget_ns = page.config.margin_ns = page.config.check_budget_ns = TICK_NS;
     atomic_store(&page.word, h->page.word);
     atomic_store(&page.epoch, h->page.epoch);
-    atomic_store(&page.promotes[0], h->page.promote);
+    atomic_store(&page.supervisors[0], h->page.promote);
     atomic_store(&page.anchor_seq, h->page.anchor_seq);
 }
 
@@ -47,7 +47,7 @@ static void store_page(struct host *h)
 {
     h->page = (struct page_words){.word = atomic_load(&page.word),
                                   .epoch = atomic_load(&page.epoch),
-                                  .promote = atomic_load(&page.promotes[0]),
+                                  .promote = atomic_load(&page.supervisors[0]),
                                   .anchor_seq = atomic_load(&page.anchor_seq)};
 }
 
@@ -126,7 +126,7 @@ static bool guard(struct world *w, unsigned i)
     if (!g->alive || g->fences)
         return false;
     struct page_view view = read_page(h);
-    bool due = view.state == PAGE_STATE_ARMED && (g->parent_dead || view.remaining_ns == 0);
+    bool due = view.state == PAGE_STATE_ARMED && (g->parent_dead || view.until_fence_ns == 0);
 
     if (view.state == PAGE_STATE_FENCING || due) {
         if (due)
@@ -185,7 +185,7 @@ static bool guardian_can_wait(const struct host *h, uint64_t next_fast_ns)
 
     if (view.state == PAGE_STATE_FENCING || g->parent_dead)
         return false;
-    if (view.remaining_ns > 0)
+    if (view.until_fence_ns > 0)
         return true;
     /* The fence may begin M late. Count from the deadline: the page's due time may be wrong. */
     return next_fast_ns + TICK_NS < page_deadline_ns(view.word);

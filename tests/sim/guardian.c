@@ -44,7 +44,7 @@ static void attempt_fence(struct world *w, struct host *h)
 {
     h->guardian.phase = GUARDIAN_FENCE;
     /* Kill through the supervisors first. They are registered on the page and in run_dir. */
-    if (atomic_load(&h->page.promotes[0]) != 0)
+    if (atomic_load(&h->page.supervisors[0]) != 0)
         hook_kill_promote(w, h);
     controller_kill(w, h);
     hook_start(w, h, SLOT_GUARDIAN, HOOK_IS_FENCE, 0, atomic_load(&h->page.epoch));
@@ -83,7 +83,7 @@ static bool delay_fence(struct world *w, struct host *h)
     struct sim_guardian *g = &h->guardian;
     uint64_t duration_ns = w->options.timing.margin_ns / 100 * 95;
 
-    if (!w->options.profile->edge || w->healed || g->late || g->view.remaining_ns != 0)
+    if (!w->options.profile->edge || w->healed || g->late || g->view.until_fence_ns != 0)
         return false;
     g->late = true;
     g->paused_until = w->now + duration_ns;
@@ -109,7 +109,7 @@ static void poll_page(struct world *w, struct host *h)
             fence(w, h, "ordered");
             return;
         }
-        bool due = g->view.state == PAGE_STATE_ARMED && (g->parent_dead || g->view.remaining_ns == 0);
+        bool due = g->view.state == PAGE_STATE_ARMED && (g->parent_dead || g->view.until_fence_ns == 0);
 
         if (due && delay_fence(w, h))
             return;
@@ -124,10 +124,10 @@ static void poll_page(struct world *w, struct host *h)
             exit_guardian(h);
             return;
         }
-        uint64_t step = g->view.remaining_ns / 10 * 9;
+        uint64_t step = g->view.until_fence_ns / 10 * 9;
 
         h->timers[TIMER_GUARDIAN_WAKE].set = false;
-        if (g->view.remaining_ns != UINT64_MAX)
+        if (g->view.until_fence_ns != UINT64_MAX)
             clock_arm_timer(w, h, TIMER_GUARDIAN_WAKE, step > STEP_MIN_NS ? step : STEP_MIN_NS);
         return;
     }

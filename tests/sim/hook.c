@@ -39,7 +39,7 @@ void hook_start(struct world *w, struct host *h, enum slot slot, int kind, uint3
 
     *k = (struct sim_hook){.active = true, .gen = k->gen + 1, .id = id, .kind = kind, .epoch = epoch};
     if (kind == LEASE_HOOK_PROMOTE) {
-        page_clear_promotes(&h->page); /* any later fence finds what this hook starts */
+        page_clear_supervisors(&h->page); /* any later fence finds what this hook starts */
         h->promote = (struct sim_promote){.alive = true, .gen = h->promote.gen + 1, .epoch = epoch};
         simlog(w, host_name(h->index), "promote hook, epoch %" PRIu64, epoch);
     } else if (kind != LEASE_HOOK_CHECK) {

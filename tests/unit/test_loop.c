@@ -55,9 +55,9 @@ static void test_timer_fires_once(void **state)
     never.loop = b.loop;
     uint64_t start = now_ns();
 
-    assert_int_equal(loop_timer(b.loop, 0, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 10000000, count, &b), 0); /* replaces the hour */
-    assert_int_equal(loop_timer(b.loop, 1, 30000000, end, &b), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 3600000000000, count, &never), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 10000000, count, &b), 0); /* replaces the hour */
+    assert_int_equal(loop_set_timer(b.loop, 1, 30000000, end, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
     assert_true(now_ns() - start >= 30000000);
     assert_int_equal(b.count, 2); /* one-shot: once each */
@@ -89,7 +89,7 @@ static void on_next_iteration(void *userdata)
 
     strcat(order, "t");
     loop_unwatch(b->loop, b->fd);
-    loop_timer(b->loop, 3, 30000000, end, b);
+    loop_set_timer(b->loop, 3, 30000000, end, b);
 }
 
 /* The timer may fire 5 ms early or late. It shares a wake-up with another event, and causes no extra one. */
@@ -100,9 +100,9 @@ static void test_inexact_timer_shares_wake_up(void **state)
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
     assert_int_equal(loop_watch(b.loop, b.fd, on_next_iteration, &b), 0);
-    assert_int_equal(loop_timer_inexact(b.loop, 4, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_timer_inexact(b.loop, 1, 100000000, on_inexact_timer, NULL), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 97000000, wake_next_iteration, &b), 0);
+    assert_int_equal(loop_set_inexact_timer(b.loop, 4, 3600000000000, count, &never), 0);
+    assert_int_equal(loop_set_inexact_timer(b.loop, 1, 100000000, on_inexact_timer, NULL), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 97000000, wake_next_iteration, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
     /* On a busy machine both may be due when the loop runs: then either comes first. */
     assert_true(strcmp(order, "wnt") == 0 || strcmp(order, "nwt") == 0);
@@ -131,7 +131,7 @@ static void test_unwatched_descriptor_is_not_reported(void **state)
     assert_int_equal(loop_new(&b.loop), 0);
     exit_timer.loop = b.loop;
     assert_int_equal(loop_watch(b.loop, b.fd, drain, &b), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 20000000, end, &exit_timer), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 20000000, end, &exit_timer), 0);
     assert_int_equal(loop_run(b.loop), 42);
     assert_int_equal(b.count, 1);
     b.loop = loop_free(b.loop);
@@ -152,7 +152,7 @@ static void test_signal_is_delivered(void **state)
 
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_signal(b.loop, SIGUSR1, on_signal, &b), 0);
+    assert_int_equal(loop_watch_signal(b.loop, SIGUSR1, on_signal, &b), 0);
     kill(getpid(), SIGUSR1);
     assert_int_equal(loop_run(b.loop), 0);
     assert_int_equal(b.signal, SIGUSR1);
@@ -172,8 +172,8 @@ static void test_after_function_follows_timers_and_signals(void **state)
     (void)state;
     assert_int_equal(loop_new(&b.loop), 0);
     loop_after_callback(b.loop, count, &after);
-    assert_int_equal(loop_signal(b.loop, SIGUSR1, on_signal, &b), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 0, send_signal, NULL), 0);
+    assert_int_equal(loop_watch_signal(b.loop, SIGUSR1, on_signal, &b), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 0, send_signal, NULL), 0);
     assert_int_equal(loop_run(b.loop), 0);
     assert_int_equal(after.count, 2);
     b.loop = loop_free(b.loop);
@@ -226,12 +226,12 @@ static void stall_of(loop_fn fn, uint64_t *ret_whole, uint64_t *ret_own)
     struct context b = {0};
 
     assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_timer(b.loop, 0, 0, fn, &b), 0);
+    assert_int_equal(loop_set_timer(b.loop, 0, 0, fn, &b), 0);
     assert_int_equal(loop_run(b.loop), 42);
-    *ret_whole = loop_stall_ns(b.loop);
-    *ret_own = loop_stall_own_ns(b.loop);
-    assert_int_equal(loop_stall_ns(b.loop), 0);
-    assert_int_equal(loop_stall_own_ns(b.loop), 0);
+    *ret_whole = loop_take_stall_ns(b.loop);
+    *ret_own = loop_take_own_stall_ns(b.loop);
+    assert_int_equal(loop_take_stall_ns(b.loop), 0);
+    assert_int_equal(loop_take_own_stall_ns(b.loop), 0);
     b.loop = loop_free(b.loop);
 }
 

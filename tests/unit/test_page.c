@@ -68,17 +68,17 @@ static void test_states_follow_arm_fence_and_stop(void **state)
 
     (void)state;
     assert_int_equal(view.state, PAGE_STATE_DISARMED);
-    assert_true(view.remaining_ns == UINT64_MAX);
+    assert_true(view.until_fence_ns == UINT64_MAX);
     assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_DISARMED);
     assert_int_equal(page_arm(page, 7, deadline_in(20 * S), &sidecar_clock), PAGE_OK);
     view = read_page();
     assert_int_equal(view.state, PAGE_STATE_ARMED);
-    assert_true(view.remaining_ns <= 20 * S - K - M && view.remaining_ns > 16 * S);
+    assert_true(view.until_fence_ns <= 20 * S - K - M && view.until_fence_ns > 16 * S);
     assert_int_equal(page_extend(page, deadline_in(30 * S), &sidecar_clock), PAGE_OK);
-    assert_true(read_page().remaining_ns > 26 * S);
+    assert_true(read_page().until_fence_ns > 26 * S);
     assert_int_equal(page_extend(page, deadline_in(10 * S), &sidecar_clock),
                      PAGE_OK); /* a deadline can come nearer */
-    assert_true(read_page().remaining_ns <= 10 * S - K - M);
+    assert_true(read_page().until_fence_ns <= 10 * S - K - M);
     assert_false(page_fencing(page));
 
     view = read_page();
@@ -106,11 +106,11 @@ static void test_deadline_is_rounded_down(void **state)
         uint64_t deadline = deadline_in(20 * S) + odd;
 
         assert_int_equal(page_arm(page, 1, deadline, &sidecar_clock), PAGE_OK);
-        assert_true(read_page().remaining_ns <= deadline - sidecar_clock.fast_ns - K - M);
+        assert_true(read_page().until_fence_ns <= deadline - sidecar_clock.fast_ns - K - M);
     }
     assert_int_equal(page_arm(page, 1, 0, &sidecar_clock), PAGE_OK); /* past, not disarmed */
     assert_int_equal(read_page().state, PAGE_STATE_ARMED);
-    assert_int_equal(read_page().remaining_ns, 0);
+    assert_int_equal(read_page().until_fence_ns, 0);
 }
 
 static void test_fence_is_due_without_anchor(void **state)
@@ -118,7 +118,7 @@ static void test_fence_is_due_without_anchor(void **state)
     (void)state;
     page_arm(page, 1, deadline_in(20 * S), &sidecar_clock);
     atomic_store(&page->anchor_seq, 0);
-    assert_int_equal(read_page().remaining_ns, 0);
+    assert_int_equal(read_page().until_fence_ns, 0);
     assert_false(page_may_start(page, getpid(), 1));
 }
 
@@ -159,7 +159,7 @@ static void test_extended_page_is_not_fenced(void **state)
     (void)state;
     page_arm(page, 7, deadline_in(K + M), &sidecar_clock);
     view = read_page();
-    assert_int_equal(view.remaining_ns, 0);
+    assert_int_equal(view.until_fence_ns, 0);
     page_extend(page, deadline_in(20 * S), &sidecar_clock); /* just in time */
     assert_false(page_begin_fence(page, &view));
     assert_false(page_fencing(page));
@@ -171,14 +171,14 @@ static void test_only_armed_epoch_may_start(void **state)
 
     (void)state;
     assert_false(page_may_start(page, getpid(), 7));
-    assert_true(atomic_load(&page->promotes[0]) ==
+    assert_true(atomic_load(&page->supervisors[0]) ==
                 pidref_from_pid(getpid())); /* it registers before it reads */
     assert_false(page_may_start(page, getpid(), 7));
-    assert_true(atomic_load(&page->promotes[1]) ==
+    assert_true(atomic_load(&page->supervisors[1]) ==
                 pidref_from_pid(getpid())); /* each part beside those before it */
-    assert_true(atomic_load(&page->promotes[2]) == 0);
-    page_clear_promotes(page);
-    assert_true(atomic_load(&page->promotes[0]) == 0 && atomic_load(&page->promotes[1]) == 0);
+    assert_true(atomic_load(&page->supervisors[2]) == 0);
+    page_clear_supervisors(page);
+    assert_true(atomic_load(&page->supervisors[0]) == 0 && atomic_load(&page->supervisors[1]) == 0);
     page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
     assert_true(page_may_start(page, getpid(), 7));
     assert_false(page_may_start(page, getpid(), 6));
@@ -239,14 +239,14 @@ static void test_anchor_is_consistent_after_writer_is_killed(void **state)
 
         assert_true(clock.anchor_seq != 0);
         assert_int_equal(view.state, PAGE_STATE_ARMED);
-        assert_true(view.remaining_ns > 0);
+        assert_true(view.until_fence_ns > 0);
         /* The three readings belong together: what was added since is in all of them. */
         uint64_t t = atomic_load(&page->anchors[clock.anchor_seq % 2].fast_ns) - 5 * S;
 
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].boot_ns) == 2 * S + t);
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].raw_ns) == S + t);
         assert_true(page_may_start(page, getpid(), i));
-        page_clear_promotes(page);
+        page_clear_supervisors(page);
     }
 }
 

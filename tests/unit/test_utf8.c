@@ -53,14 +53,14 @@ static void test_truncation_keeps_characters_whole(void **state)
 
     (void)state;
     for (size_t max = 0; max < sizeof whole / sizeof whole[0]; max++) {
-        assert_int_equal(utf8_fit(text, max), whole[max]);
+        assert_int_equal(utf8_fit_length(text, max), whole[max]);
         assert_int_equal(utf8_copy(copy, max + 1, text), whole[max]);
         if (max >= 1) {
             log_quote(text, quoted, max + 4);
             assert_int_equal(strlen(quoted), whole[max] + 2);
         }
     }
-    assert_int_equal(utf8_fit("\x80\x80\x80\x80\x80\x80", 5), 5); /* no UTF-8: anywhere */
+    assert_int_equal(utf8_fit_length("\x80\x80\x80\x80\x80\x80", 5), 5); /* no UTF-8: anywhere */
 }
 
 int main(void)

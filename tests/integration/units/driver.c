@@ -87,7 +87,7 @@ static void test_scope_is_followed_after_first_process_ends(void **state)
     uint64_t first = spawn("session-1.scope", SLEEPER);
 
     record(RECORD_DAEMON, first);
-    unit_follow(run_dir);
+    unit_track_escaped(run_dir);
     uint64_t daemon = spawn("session-1.scope", SLEEPER);
 
     pidref_kill(first, SIGKILL);
@@ -139,7 +139,7 @@ static void test_detached_units_are_left_alone(void **state)
     uint64_t inside = spawn("a.service", SLEEPER), escaped = spawn("session-1.scope", SLEEPER);
 
     record(RECORD_DAEMON, escaped);
-    unit_follow(run_dir);
+    unit_track_escaped(run_dir);
     assert_int_equal(unit_gate_open(run_dir, 7), 0);
     assert_int_equal(unit_detach(run_dir), 0);
     unit_kill(run_dir);
@@ -180,7 +180,7 @@ static void test_hook_fences_by_the_old_record(void **state)
 {
     (void)state;
     uint64_t a =
-        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" UNIT_OLD_RECORD "; " SLEEPER);
+        spawn("a.service", "printf '%s\\n' $CGROUPS/a.service a+.service >" UNIT_LEGACY_RECORD "; " SLEEPER);
 
     assert_true(hook_exits_with("check", 0));
     assert_true(hook_exits_with("fence", 0));
@@ -194,7 +194,7 @@ static void test_check_fails_with_record_of_another_unit(void **state)
 {
     (void)state;
     assert_true(hook_exits_with("check", 1));
-    write_file(UNIT_OLD_RECORD, "/nowhere\nother.service\n");
+    write_file(UNIT_LEGACY_RECORD, "/nowhere\nother.service\n");
     assert_true(hook_exits_with("check", 1));
 }
 

@@ -44,12 +44,12 @@ static bool is_alive(pid_t pid)
 
 static void fence_now(uint64_t promote)
 {
-    atomic_store(&page->promotes[0], promote);
+    atomic_store(&page->supervisors[0], promote);
     page_order_fence(page, 7);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_int_equal(page_disarm(page), PAGE_OK);
-    page_clear_promotes(page);
+    page_clear_supervisors(page);
 }
 
 static void assert_ends(pid_t pid)
@@ -132,7 +132,7 @@ static void lose_tree(void)
     snprintf(record, sizeof record, "%s", in_dir(TREE_RECORD "0"));
     int fd = tree_record_open(record);
 
-    assert_int_equal(tree_record_running(fd, record, &(struct tree){.supervisor = pidref, .standby = pidref}),
+    assert_int_equal(tree_record_commit(fd, record, &(struct tree){.supervisor = pidref, .standby = pidref}),
                      0);
     close(fd);
     kill(gone, SIGKILL);
@@ -187,11 +187,11 @@ static void test_earlier_promote_parts_are_killed(void **state)
     start_guardian();
     pid_t first = start_session(sleeps), second = start_session(sleeps);
 
-    atomic_store(&page->promotes[1], pidref_from_pid(second));
+    atomic_store(&page->supervisors[1], pidref_from_pid(second));
     fence_now(pidref_from_pid(first));
     assert_ends(first);
     assert_ends(second);
-    assert_true(atomic_load(&page->promotes[1]) == 0);
+    assert_true(atomic_load(&page->supervisors[1]) == 0);
 }
 
 /* A real promote hook, started by the launcher, dies before the fence hook runs. */
@@ -223,7 +223,7 @@ static void test_running_promote_is_killed(void **state)
     for (int i = 0; i < 1000 && !exists("promoting"); i++)
         poll(NULL, 0, 5);
     assert_int_equal(hook_dispatch(&run), HOOK_RUNNING);
-    assert_true(run.child.supervisor != 0 && atomic_load(&page->promotes[0]) == run.child.supervisor);
+    assert_true(run.child.supervisor != 0 && atomic_load(&page->supervisors[0]) == run.child.supervisor);
     page_order_fence(page, 7);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
@@ -363,7 +363,7 @@ static pid_t start_unit(void)
     assert_int_equal(fsio_replace(in_dir("unit/cgroup.procs"), text, (size_t)length, 0644, false), 0);
     set_unit_events("populated 1\n");
     length = snprintf(text, sizeof text, "%s\n", in_dir("unit"));
-    assert_int_equal(fsio_replace(in_dir(UNIT_OLD_RECORD), text, (size_t)length, 0644, false), 0);
+    assert_int_equal(fsio_replace(in_dir(UNIT_LEGACY_RECORD), text, (size_t)length, 0644, false), 0);
     touch(UNIT_GATE);
     return controller;
 }

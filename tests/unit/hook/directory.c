@@ -89,11 +89,11 @@ static void test_failed_part_is_named(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(run_and_keep(rows[i].kind, rows[i].dir), rows[i].outcome);
         assert_string_equal(output, rows[i].output_text);
-        assert_string_equal(hook_step(&last_run), rows[i].step);
+        assert_string_equal(hook_step_name(&last_run), rows[i].step);
         assert_int_equal(last_run.mixed, rows[i].mixed);
         hook_deinit(&last_run);
     }
-    assert_string_equal(hook_step(&last_run), "-");
+    assert_string_equal(hook_step_name(&last_run), "-");
     assert_string_equal(hook_outcome_name(HOOK_TIMED_OUT), "timed-out");
 }
 

@@ -22,14 +22,14 @@ void append_output(void *userdata, const char *line)
 }
 
 /*
- * Stores the line with the name of the script that printed it. After the end, hook_step() names the script
- * that failed.
+ * Stores the line with the name of the script that printed it. After the end, hook_step_name() names the
+ * script that failed.
  */
 static void append_step_output(void *userdata, const char *line)
 {
     char text[HOOK_LINE_MAX + 64];
 
-    snprintf(text, sizeof text, "%s:%s", hook_step(&last_run), line);
+    snprintf(text, sizeof text, "%s:%s", hook_step_name(&last_run), line);
     append_output(userdata, text);
 }
 

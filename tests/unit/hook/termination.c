@@ -75,7 +75,7 @@ static void test_hanging_fence_part_uses_only_its_share(void **state)
 
     assert_int_equal(run_and_keep(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
     assert_true(clocks_boot_ns() - start < 4 * S);
-    assert_string_equal(hook_step(&last_run), "30-hangs");
+    assert_string_equal(hook_step_name(&last_run), "30-hangs");
     hook_deinit(&last_run);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);
     assert_true(second > 500 && second <= 5000 / 3); /* half of what a third has left, at most */

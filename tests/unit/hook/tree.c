@@ -248,7 +248,7 @@ static void test_lost_part_does_not_hide_running_part(void **state)
     snprintf(path, sizeof path, "%s/" TREE_RECORD "1", base_dir);
     int fd = tree_record_open(path);
 
-    assert_int_equal(tree_record_running(fd, path, &(struct tree){gone, gone}), 0);
+    assert_int_equal(tree_record_commit(fd, path, &(struct tree){gone, gone}), 0);
     close(fd);
     enum tree_state before = tree_probe_all(base_dir);
 

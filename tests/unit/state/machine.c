@@ -80,13 +80,13 @@ static void test_signed_nonce_is_recognised(void **state)
     (void)state;
     machine_sign(&nothing, nonce.bytes);
     assert_memory_equal(&nonce, &same, sizeof nonce);
-    assert_false(machine_signed(&nothing, &nonce));
-    assert_false(machine_signed(&mark, &nonce));
+    assert_false(machine_has_signed(&nothing, &nonce));
+    assert_false(machine_has_signed(&mark, &nonce));
     machine_sign(&mark, nonce.bytes);
-    assert_true(machine_signed(&mark, &nonce));
+    assert_true(machine_has_signed(&mark, &nonce));
     assert_int_equal(nonce.bytes[0], 0xaa);
     mark.bytes[7] = 9;
-    assert_false(machine_signed(&mark, &nonce));
+    assert_false(machine_has_signed(&mark, &nonce));
 }
 
 /* The nonce in a file from another boot is used only on the host that drew it. */
