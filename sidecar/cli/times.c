@@ -57,7 +57,7 @@ const size_t times_row_count = ARRAY_SIZE(times_rows);
 
 const struct times_rule times_rules[] = {
     {LEASE_TIMING_TTL_RANGE, "1s <= ttl <= 1h"},
-    {LEASE_TIMING_ZERO, "0s < every duration <= 24h"},
+    {LEASE_TIMING_DURATION_RANGE, "0s < every duration <= 24h"},
     {LEASE_TIMING_RENEW_TOO_SLOW, "renew <= ttl/3"},
     {LEASE_TIMING_NO_SILENCE, "silence >= renew"},
     {LEASE_TIMING_POLL_TOO_SLOW, "poll <= ttl/4"},

@@ -5,7 +5,7 @@
 static void promote(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
-        adoption_lead(l, out);
+        adoption_begin_leading(l, out);
         return;
     }
     deadline_arm(l, out, l->own.epoch, &l->own.nonce);
@@ -31,7 +31,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
                                          : LEASE_START_BUMP;
     }
     if (l->start_phase == LEASE_START_CHECK) {
-        resume_check(l, out);
+        resume_drive_check(l, out);
         if (l->role != LEASE_ACQUIRING)
             return;
     }
@@ -48,7 +48,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     if (l->start_phase == LEASE_START_VERIFY && send_allowed(l) && !l->writes.unsettled)
         send_read(l, out, READ_ON_CONTROLLER_NODE);
     if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
-        !l->writes.unsettled && !roster_delays_start(l, out))
+        !l->writes.unsettled && !roster_wait_before_start(l, out))
         promote(l, out);
 }
 
@@ -86,9 +86,9 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
-    bool adopts = l->adoption.state == LEASE_ADOPTION_CLAIMING;
+    bool adopting = l->adoption.state == LEASE_ADOPTION_CLAIMING;
 
-    if (adopts && deadline_unguarded(l)) {
+    if (adopting && deadline_unguarded(l)) {
         l->guardian.failures = 0;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
         return;
@@ -106,13 +106,13 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry);
-    bool late = (l->controller.stopped || adopts) && l->now.fast_ns >= give_up_fast_ns(l);
+    bool overdue = (l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l);
     bool guardian_unstable = l->guardian.failures >= GUARDIAN_DEATHS_MAX;
 
-    if (l->shutting_down || late || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
+    if (l->shutting_down || overdue || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
         enum lease_reason reason = l->shutting_down    ? LEASE_REASON_SHUTDOWN
                                    : guardian_unstable ? LEASE_REASON_GUARDIAN
-                                   : late              ? LEASE_REASON_UNVERIFIED
+                                   : overdue           ? LEASE_REASON_UNVERIFIED
                                                        : LEASE_REASON_DEADLINE;
 
         if (guardian_unstable)

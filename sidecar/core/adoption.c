@@ -13,10 +13,10 @@ uint64_t lease_adoption_wait_ns(const struct lease_timing *t)
     return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_timeout_ns(t);
 }
 
-void adoption_begin(struct lease *l, const struct lease_saved_state *m)
+void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
 {
     /* A controller of the previous sidecar has an old epoch, or is incomplete. R7 decides about it. */
-    if (!m->adopt || l->stop.required || m->unfinished)
+    if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
     l->adoption.until_fast_ns = from_now(l, lease_adoption_wait_ns(&l->config.timing));
@@ -86,7 +86,7 @@ static bool may_claim(const struct lease *l)
 }
 
 /* The claim may land although no result arrives. So the guardian gets its deadline first (R1, R5). */
-static void claim_running(struct lease *l, struct lease_commands *out)
+static void send_claim(struct lease *l, struct lease_commands *out)
 {
     follow_open_claim(l, out);
     l->adoption.state = LEASE_ADOPTION_CLAIMING;
@@ -115,7 +115,7 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
     if (!send_allowed(l))
         return true;
     if (may_claim(l) && l->watch.read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
-        claim_running(l, out);
+        send_claim(l, out);
     } else if (may_claim(l) || l->now.fast_ns >= l->election.poll_fast_ns) {
         l->election.poll_fast_ns = from_now(l, l->config.timing.poll_ns);
         send_read(l, out, READ_CAUSAL); /* causal: a lagging node would hide a holder */
@@ -124,7 +124,7 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
 }
 
 /* Takes the place of the promote hook. */
-void adoption_lead(struct lease *l, struct lease_commands *out)
+void adoption_begin_leading(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.epoch != l->own.epoch) /* raised since the claim (R8) */
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
@@ -134,7 +134,7 @@ void adoption_lead(struct lease *l, struct lease_commands *out)
 }
 
 /* Every other way out of ACQUIRING stops the controller. A later claim must start it again. */
-void adoption_check_failed(struct lease *l, struct lease_commands *out)
+void adoption_detect_failure(struct lease *l, struct lease_commands *out)
 {
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING && l->role != LEASE_ACQUIRING)
         refuse(l, out, l->shutting_down ? LEASE_ADOPTION_INTERRUPTED : LEASE_ADOPTION_UNCLAIMED);

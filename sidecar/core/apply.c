@@ -37,7 +37,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     }
     /* R7: maybe a resume. Whatever runs is fenced at the stored deadline in any case. */
     l->resume.pending = true;
-    l->resume.unfinished = m->unfinished;
+    l->resume.mid_promote = m->mid_promote;
     l->own.epoch = m->epoch;
     l->own.nonce = m->nonce;
     l->resume.next_nonce = m->next;
@@ -75,7 +75,7 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
         l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
     }
     if (e->read.result == LEASE_RESULT_OK)
-        watch_read(l, e, &op);
+        watch_apply_read(l, e, &op);
     settle_result(l, out, &op, e->read.result, &e->read.row);
 }
 
@@ -112,7 +112,7 @@ static void apply_guardian(struct lease *l, const struct lease_event *e, struct 
         l->guardian.armed = false;
         if (!l->controller.stopped)
             lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
-        stop_record(l);
+        stop_mark_confirmed(l);
         if (l->stop.phase != LEASE_STOP_NONE)
             l->stop.phase = LEASE_STOP_CONFIRMED;
         lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
@@ -206,7 +206,7 @@ static void apply_ended(struct lease *l, const struct lease_event *e)
     if (l->role != LEASE_LEADER)
         return;
     l->controller.check_fast_ns = l->now.fast_ns;
-    if (l->startup.active && !e->ended.left) { /* forget earlier bad answers; new bad answers count */
+    if (l->startup.active && !e->ended.parts_left) { /* forget earlier bad answers; new bad answers count */
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;
     }

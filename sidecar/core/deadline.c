@@ -52,7 +52,7 @@ void deadline_disarm(struct lease *l, struct lease_commands *out)
     }
 }
 
-static void notify_guardian(struct lease *l, struct lease_commands *out)
+static void emit_extend(struct lease *l, struct lease_commands *out)
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
@@ -60,13 +60,13 @@ static void notify_guardian(struct lease *l, struct lease_commands *out)
     c->guard.deadline_ns = l->deadline_ns;
 }
 
-void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until)
+void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns)
 {
-    if (l->deadline_ns == 0 || until >= l->deadline_ns)
+    if (l->deadline_ns == 0 || until_ns >= l->deadline_ns)
         return;
-    l->deadline_ns = until;
+    l->deadline_ns = until_ns;
     if (l->guardian.armed)
-        notify_guardian(l, out);
+        emit_extend(l, out);
 }
 
 /*
@@ -82,7 +82,7 @@ static bool disk_lags(const struct lease *l)
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save)
 {
     if (l->guardian.armed && !l->guardian.fencing)
-        notify_guardian(l, out);
+        emit_extend(l, out);
     /* Erased stays erased: a release may be on its way. */
     if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, SAVE_LAZY);

@@ -19,7 +19,7 @@ uint64_t follow_attempt_slow_ns(const struct lease *l)
     uint64_t at =
         add_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), rank * RANK_STEP_NS);
 
-    if (l->row.state == LEASE_ROW_FREE && peers_target_pending(l))
+    if (l->row.state == LEASE_ROW_FREE && peers_other_is_target(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
     return max_u64(at, rank_delay_after_bar_slow_ns(l, rank));
 }
@@ -92,18 +92,18 @@ void follow_open_claim(struct lease *l, struct lease_commands *out)
 
 static void claim(struct lease *l, struct lease_commands *out)
 {
-    bool free = l->row.state == LEASE_ROW_FREE;
+    bool was_free = l->row.state == LEASE_ROW_FREE;
 
     follow_open_claim(l, out);
     cancel_check(l, out);
-    lease_set_role(l, out, LEASE_ACQUIRING, free ? LEASE_REASON_FREE : LEASE_REASON_EXPIRED);
+    lease_set_role(l, out, LEASE_ACQUIRING, was_free ? LEASE_REASON_FREE : LEASE_REASON_EXPIRED);
     send_write(l, out, LEASE_WRITE_ACQUIRE);
 }
 
 /* R11: a stop may take a minute. Only the next leader needs to poll quickly during that time. */
 static bool is_next_leader(const struct lease *l)
 {
-    return lease_rank(l) == 0 && !peers_target_pending(l);
+    return lease_rank(l) == 0 && !peers_other_is_target(l);
 }
 
 /*
@@ -154,12 +154,12 @@ static bool late_claim_landed(const struct lease *l)
  * But our state file may be a copy. So we watch for an ordinary ttl: a live holder that reaches the database
  * renews within that time.
  */
-static bool rebooted_holder_expired(const struct lease *l)
+static bool abandoned_holder_gone(const struct lease *l)
 {
-    uint64_t watched = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
+    uint64_t watch_end_ns = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->config.timing.ttl_ns));
 
     return !nonce_equal(&l->abandoned.nonce, &l->abandoned.rebooted_nonce) ||
-           (l->now.slow_ns >= watched && watch_pulse_expired(l, watched));
+           (l->now.slow_ns >= watch_end_ns && watch_pulse_expired(l, watch_end_ns));
 }
 
 /*
@@ -170,7 +170,7 @@ static bool abandoned_lease_in_row(const struct lease *l)
 {
     return l->watch.row_known && l->row.state != LEASE_ROW_FREE && l->disk.erased &&
            !l->abandoned.release_sent && !nonce_is_zero(&l->abandoned.nonce) &&
-           nonce_equal(&l->row.version.nonce, &l->abandoned.nonce) && rebooted_holder_expired(l);
+           nonce_equal(&l->row.version.nonce, &l->abandoned.nonce) && abandoned_holder_gone(l);
 }
 
 void follow_decide(struct lease *l, struct lease_commands *out)
@@ -210,7 +210,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
         l->abandoned.release_sent = true; /* its answer may be lost, and a hold lasts for hours */
-        lease_forget(l);
+        lease_clear_holding(l);
         return;
     }
     if (send_allowed(l) && follow_may_compete(l) && l->now.slow_ns >= follow_attempt_slow_ns(l)) {

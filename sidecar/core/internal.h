@@ -89,7 +89,7 @@ void lease_emit_note(struct lease *l, struct lease_commands *out, enum lease_not
 uint32_t lease_next_id(struct lease *l);
 void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
                     enum lease_reason reason);
-void lease_forget(struct lease *l);
+void lease_clear_holding(struct lease *l);
 void lease_start_hook(struct lease *l, struct lease_commands *out, enum lease_hook hook, uint64_t budget_ns);
 void lease_start_check(struct lease *l, struct lease_commands *out);
 void lease_start_check_if_due(struct lease *l, struct lease_commands *out);
@@ -101,7 +101,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
 
 /* peers.c */
 void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out);
-bool peers_target_pending(const struct lease *l);
+bool peers_other_is_target(const struct lease *l);
 
 /* send.c */
 enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* and causal */ };
@@ -121,26 +121,26 @@ bool deadline_unguarded(const struct lease *l);
 void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
                   const struct lease_nonce *nonce);
 void deadline_disarm(struct lease *l, struct lease_commands *out);
-void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until);
+void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns);
 void deadline_publish(struct lease *l, struct lease_commands *out, bool must_save);
 
 /* settle.c */
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_result result, const struct lease_row *row);
 uint64_t settle_timeout_fast_ns(const struct lease *l);
-void settle_timeout(struct lease *l, struct lease_commands *out);
+void settle_expire_op(struct lease *l, struct lease_commands *out);
 
 /* resume.c */
 void resume_handover(struct lease *l);
-bool resume_accepts_nonce(struct lease *l, const struct lease_nonce *seen);
+bool resume_try_nonce(struct lease *l, const struct lease_nonce *seen);
 void resume_decide_boot(struct lease *l, struct lease_commands *out);
-void resume_check(struct lease *l, struct lease_commands *out);
+void resume_drive_check(struct lease *l, struct lease_commands *out);
 
 /* adoption.c */
-void adoption_begin(struct lease *l, const struct lease_saved_state *m);
+void adoption_begin(struct lease *l, const struct lease_saved_state *saved);
 bool adoption_decide(struct lease *l, struct lease_commands *out);
-void adoption_lead(struct lease *l, struct lease_commands *out);
-void adoption_check_failed(struct lease *l, struct lease_commands *out);
+void adoption_begin_leading(struct lease *l, struct lease_commands *out);
+void adoption_detect_failure(struct lease *l, struct lease_commands *out);
 
 /* follow.c */
 uint64_t follow_attempt_slow_ns(const struct lease *l);
@@ -154,7 +154,7 @@ bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
 uint64_t watch_distrust_ns(const struct lease *l);
 void watch_forget_held_ttl(struct lease *l);
-void watch_read(struct lease *l, const struct lease_event *e, const struct lease_op *op);
+void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op);
 uint64_t watch_trusted_slow_ns(const struct lease *l);
 uint64_t watch_takeable_slow_ns(const struct lease *l);
 uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
@@ -174,7 +174,7 @@ void lead_decide_promoting(struct lease *l, struct lease_commands *out);
 void stop_begin(struct lease *l, struct lease_commands *out);
 void stop_begin_fence(struct lease *l, struct lease_commands *out);
 uint64_t stop_fence_end_fast_ns(const struct lease *l);
-void stop_record(struct lease *l);
+void stop_mark_confirmed(struct lease *l);
 void stop_drive(struct lease *l, struct lease_commands *out);
 enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out);
 bool stop_is_fresh(const struct lease *l);
@@ -190,7 +190,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out);
 void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 
 /* roster.c */
-bool roster_marks(const struct lease *l);
+bool roster_should_mark(const struct lease *l);
 void roster_on_write_confirmed(struct lease *l, const struct lease_op *op);
 void roster_drop(struct lease *l);
 void roster_on_write_denied(struct lease *l);
@@ -200,10 +200,10 @@ uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
 void roster_expire_probe(struct lease *l);
 void roster_drive_survey(struct lease *l, struct lease_commands *out);
 uint64_t roster_survey_wait_fast_ns(const struct lease *l);
-bool roster_delays_start(struct lease *l, struct lease_commands *out);
+bool roster_wait_before_start(struct lease *l, struct lease_commands *out);
 
 /* stall.c */
-uint64_t stall_round_fast_ns(const struct lease *l);
+uint64_t stall_next_round_fast_ns(const struct lease *l);
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
 void stall_drive_probes(struct lease *l, struct lease_commands *out);

@@ -13,7 +13,7 @@ static void check_acting(const struct lease *l)
     lease_assert(l->disk.epoch >= l->own.epoch);             /* R8: remembered before promote */
 }
 
-static void check_idle(const struct lease *l)
+static void check_holding_and_stop(const struct lease *l)
 {
     if (l->role == LEASE_FOLLOWER)
         lease_assert(l->controller.stopped && !l->holding && l->stop.phase == LEASE_STOP_NONE);
@@ -54,7 +54,7 @@ void invariant_check(const struct lease *l, const struct lease_commands *out)
     struct lease_now wake = lease_next_wakeup(l);
 
     check_acting(l);
-    check_idle(l);
+    check_holding_and_stop(l);
     check_commands(l, out);
     lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no spinning */
     if (l->holding && l->deadline_ns != 0) /* R1: never later than the last send allows */

@@ -12,20 +12,20 @@ void lead_begin_handover(struct lease *l, enum lease_reason reason)
 }
 
 /* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
-static bool handover_due(struct lease *l)
+static bool advance_handover(struct lease *l)
 {
     if (!l->handover.active)
         return false;
     if (l->handover.announced) {
-        uint64_t noticed = add_ns(l->writes.renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+        uint64_t noticed_ns = add_ns(l->writes.renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 
-        l->handover.due_fast_ns = min_u64(l->handover.due_fast_ns, noticed);
+        l->handover.due_fast_ns = min_u64(l->handover.due_fast_ns, noticed_ns);
     }
     return l->now.fast_ns >= l->handover.due_fast_ns;
 }
 
 /* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
-static bool must_leave(struct lease *l, struct lease_commands *out)
+static bool leave_if_required(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
@@ -91,9 +91,9 @@ static void track_startup(struct lease *l, struct lease_commands *out)
 /* Check hook and health URL have separate counts. A success resets only its own count. */
 static bool failure_limit_reached(const struct lease *l)
 {
-    uint64_t most = max_u64(l->controller.check_failures, l->controller.health_failures);
+    uint64_t failures = max_u64(l->controller.check_failures, l->controller.health_failures);
 
-    return most > 0 && most >= l->config.check_failures;
+    return failures > 0 && failures >= l->config.check_failures;
 }
 
 /* True: the controller is stopped. */
@@ -115,7 +115,7 @@ static bool apply_check_result(struct lease *l, struct lease_commands *out)
     return false;
 }
 
-static bool controller_has_failed(struct lease *l, struct lease_commands *out)
+static bool detect_controller_failure(struct lease *l, struct lease_commands *out)
 {
     if (l->controller.dead || apply_check_result(l, out))
         return true;
@@ -139,15 +139,15 @@ static bool controller_has_failed(struct lease *l, struct lease_commands *out)
 
 void lead_decide_leader(struct lease *l, struct lease_commands *out)
 {
-    if (must_leave(l, out))
+    if (leave_if_required(l, out))
         return;
     if (l->shutting_down)
         lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
-    if (handover_due(l)) {
+    if (advance_handover(l)) {
         leave_demote(l, out, l->handover.reason);
         return;
     }
-    if (controller_has_failed(l, out)) {
+    if (detect_controller_failure(l, out)) {
         handle_controller_failure(l, out);
         return;
     }
@@ -170,7 +170,7 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
 
 void lead_decide_promoting(struct lease *l, struct lease_commands *out)
 {
-    if (must_leave(l, out))
+    if (leave_if_required(l, out))
         return;
     if (l->shutting_down || l->handover.active) {
         enum lease_reason reason = l->shutting_down ? LEASE_REASON_SHUTDOWN : l->handover.reason;

@@ -75,7 +75,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
 }
 
 /* We no longer hold the lease. */
-void lease_forget(struct lease *l)
+void lease_clear_holding(struct lease *l)
 {
     l->holding = false;
     l->writes.unsettled = false;
@@ -154,7 +154,7 @@ bool lease_reap_hook(struct lease *l, struct lease_commands *out)
 static void decide(struct lease *l, struct lease_commands *out)
 {
     enum lease_role before;
-    unsigned rounds = 0;
+    unsigned passes = 0;
 
     if (leave_may_exit_unconfirmed(l)) {
         leave_exit(l, out);
@@ -173,9 +173,9 @@ static void decide(struct lease *l, struct lease_commands *out)
         case LEASE_FENCED: leave_decide_fenced(l, out); break;
         case LEASE_ROLES: lease_assert(false);
         }
-        lease_assert(++rounds <= LEASE_ROLES);
+        lease_assert(++passes <= LEASE_ROLES);
     } while (l->role != before && !l->exited);
-    adoption_check_failed(l, out);
+    adoption_detect_failure(l, out);
     if (!l->exited)
         stall_drive_probes(l, out);
 }
@@ -215,7 +215,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     l->now.slow_ns = max_u64(l->now.slow_ns, event->now.slow_ns);
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
 
-    settle_timeout(l, out);
+    settle_expire_op(l, out);
     roster_expire_probe(l);
     apply_event(l, event, out);
     if (l->started)
@@ -236,9 +236,9 @@ static uint64_t earlier_wakeup(const struct lease *l, uint64_t wake, uint64_t at
 }
 
 /* Surveys need no timer: polls and renewals wake us often enough. */
-static uint64_t wake_probes(const struct lease *l)
+static uint64_t probe_wakeup_ns(const struct lease *l)
 {
-    uint64_t wake = earlier_wakeup(l, LEASE_NEVER, stall_round_fast_ns(l));
+    uint64_t wake = earlier_wakeup(l, LEASE_NEVER, stall_next_round_fast_ns(l));
 
     if (l->probe.id != 0)
         wake = earlier_wakeup(l, wake, roster_probe_timeout_fast_ns(l));
@@ -246,9 +246,9 @@ static uint64_t wake_probes(const struct lease *l)
 }
 
 /* The earliest timer on the fast clock. */
-static uint64_t wake_fast(const struct lease *l)
+static uint64_t fast_wakeup_ns(const struct lease *l)
 {
-    uint64_t wake = wake_probes(l);
+    uint64_t wake = probe_wakeup_ns(l);
     bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
     wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_timeout_fast_ns(l) : l->next_send_fast_ns);
@@ -287,7 +287,7 @@ struct lease_now lease_next_wakeup(const struct lease *l)
 
     if (!l->started || l->exited)
         return wake;
-    wake.fast_ns = wake_fast(l);
+    wake.fast_ns = fast_wakeup_ns(l);
     if (l->role == LEASE_FOLLOWER && l->op.id == 0 && follow_may_compete(l)) {
         uint64_t at = follow_attempt_slow_ns(l);
 

@@ -5,7 +5,7 @@
  * R13: a holder may wait hours for the database or the disk, and a rogue controller may start in that time.
  * False: the stop is no longer confirmed, and a new stop has begun.
  */
-static bool still_stopped(struct lease *l, struct lease_commands *out)
+static bool ensure_stopped(struct lease *l, struct lease_commands *out)
 {
     enum lease_reason original_reason = l->reason, stop_reason = stop_recheck(l, out);
 
@@ -63,7 +63,7 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
     lease_assert(l->controller.stopped);
     if (l->holding)
         l->abandoned.nonce = l->own.nonce;
-    lease_forget(l);
+    lease_clear_holding(l);
     l->stop.phase = LEASE_STOP_NONE;
     l->restart.wanted = false;
     l->resume.pending = false;
@@ -79,7 +79,7 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
  * has answered in this step. Without the deadline no sidecar can resume. If the release then failed, all
  * members would wait for the end of the hold.
  */
-static void release(struct lease *l, struct lease_commands *out)
+static void drive_release(struct lease *l, struct lease_commands *out)
 {
     if (l->save.id != 0 || !send_allowed(l))
         return;
@@ -114,7 +114,7 @@ static void back_off(struct lease *l)
  * unreachable, or the disk is not writable. Our controller is stopped. The next start can resume from the
  * state file (R7).
  */
-static bool give_up_release(struct lease *l, struct lease_commands *out)
+static bool give_up_release_if_due(struct lease *l, struct lease_commands *out)
 {
     bool answered = l->watch.read_fast_ns == l->now.fast_ns;
 
@@ -122,7 +122,7 @@ static bool give_up_release(struct lease *l, struct lease_commands *out)
         answered || !deadline_outlasts_ttl(l) || l->now.fast_ns < give_up_fast_ns(l))
         return false;
     send_save(l, out, SAVE_LAZY);
-    lease_forget(l);
+    lease_clear_holding(l);
     l->stop.phase = LEASE_STOP_NONE;
     l->restart.wanted = false;
     lease_set_role(l, out, LEASE_FOLLOWER, l->reason); /* the follower exits in this step */
@@ -159,7 +159,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         send_renewal_if_due(l, out); /* R6: no other member may start meanwhile */
         return;
     }
-    if (!still_stopped(l, out))
+    if (!ensure_stopped(l, out))
         return;
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_point(l);
 
@@ -183,8 +183,8 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     }
     l->restart.wanted = false;
-    if (!give_up_release(l, out))
-        release(l, out);
+    if (!give_up_release_if_due(l, out))
+        drive_release(l, out);
 }
 
 /* FENCED ends once the stop is confirmed and the lease is seen gone. */
@@ -194,17 +194,17 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out)
         send_renewal_if_due(l, out);
         return;
     }
-    if (!still_stopped(l, out))
+    if (!ensure_stopped(l, out))
         return;
-    bool over = l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns;
+    bool expired = l->deadline_ns == 0 || l->now.fast_ns >= l->deadline_ns;
 
     if (l->shutting_down && claim_under_way(l))
         return;
-    if (!l->holding || (l->shutting_down && over)) {
+    if (!l->holding || (l->shutting_down && expired)) {
         back_off(l);
         leave_to_follower(l, out);
         return;
     }
-    if (!give_up_release(l, out))
-        release(l, out);
+    if (!give_up_release_if_due(l, out))
+        drive_release(l, out);
 }

@@ -187,7 +187,7 @@ struct lease_saved_state {
     uint64_t epoch;                 /* of that nonce */
     uint64_t remaining_ns;          /* until the stored deadline, in this boot; 0: passed or erased */
     struct lease_nonce incarnation; /* of the sidecar before us on this host, in this boot; zero: not known */
-    bool unfinished;                /* that sidecar ended during a promote: a part may be missing (R9) */
+    bool mid_promote;               /* that sidecar ended during a promote: a part may be missing (R9) */
     bool rebooted; /* the nonce is from an earlier boot of this host: its controller is dead */
     bool adopt;    /* an operator asks to keep the running controller (R14) */
 };
@@ -277,8 +277,8 @@ struct lease_event {
             bool healthy;
         } health;
         struct {
-            bool left; /* other parts of the controller still run */
-            bool dead; /* the driver knows that the controller has died; repeat this while it holds */
+            bool parts_left; /* other parts of the controller still run */
+            bool dead;       /* the driver knows that the controller has died; repeat this while it holds */
         } ended;
     };
 };

@@ -3,7 +3,7 @@
 
 /* ------------------------------------------------------------------ our name */
 
-static const struct lease_member *own_row(const struct lease *l, const struct lease_event *e)
+static const struct lease_member *find_own_row(const struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++)
         if (is_our_name(l, e->members.list[i].name))
@@ -38,9 +38,9 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
  * or if the writer exited cleanly or was the previous sidecar on this host. We may also take it if its
  * heartbeat has stopped for long enough. If the heartbeat changes, another sidecar is alive.
  */
-static void check_own_name(struct lease *l, const struct lease_event *e, struct lease_commands *out)
+static void update_name_state(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    const struct lease_member *m = own_row(l, e);
+    const struct lease_member *m = find_own_row(l, e);
 
     if (nonce_is_zero(&l->config.incarnation) || l->name.state == LEASE_NAME_DUPLICATE)
         return;
@@ -72,7 +72,7 @@ enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *l)
 
 /* ------------------------------------------------------------------ the other members */
 
-static bool event_lists(const struct lease_event *e, const char *name)
+static bool event_has_member(const struct lease_event *e, const char *name)
 {
     for (size_t i = 0; i < e->members.count; i++)
         if (strncmp(e->members.list[i].name, name, sizeof e->members.list[i].name) == 0)
@@ -81,23 +81,23 @@ static bool event_lists(const struct lease_event *e, const char *name)
 }
 
 /* If the table is full, reuses the slot of a member that this event does not list. */
-static struct lease_peer *new_peer(struct lease *l, const struct lease_event *e)
+static struct lease_peer *take_peer_slot(struct lease *l, const struct lease_event *e)
 {
     if (l->peer_count < LEASE_MEMBERS_MAX)
         return &l->peers[l->peer_count++];
     for (uint32_t i = 0; i < l->peer_count; i++)
-        if (!event_lists(e, l->peers[i].member.name))
+        if (!event_has_member(e, l->peers[i].member.name))
             return &l->peers[i];
     return NULL;
 }
 
-static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e,
-                                    const struct lease_member *m)
+static struct lease_peer *find_or_add_peer(struct lease *l, const struct lease_event *e,
+                                           const struct lease_member *m)
 {
     for (uint32_t i = 0; i < l->peer_count; i++)
         if (strncmp(l->peers[i].member.name, m->name, sizeof m->name) == 0)
             return &l->peers[i];
-    struct lease_peer *p = new_peer(l, e);
+    struct lease_peer *p = take_peer_slot(l, e);
 
     if (!p)
         return NULL;
@@ -107,11 +107,11 @@ static struct lease_peer *find_peer(struct lease *l, const struct lease_event *e
 }
 
 /* R11: a member is alive if its heartbeat changed recently, on our clock. The first value is no change. */
-static void update_peers(struct lease *l, const struct lease_event *e)
+static void record_members(struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
         const struct lease_member *m = &e->members.list[i];
-        struct lease_peer *p = find_peer(l, e, m);
+        struct lease_peer *p = find_or_add_peer(l, e, m);
 
         if (is_our_name(l, m->name) && nonce_equal(&m->incarnation, &l->config.incarnation))
             l->election.drifted = m->drifted;
@@ -125,7 +125,7 @@ static void update_peers(struct lease *l, const struct lease_event *e)
 }
 
 /* R15: a member that cannot take a marked row could not replace us. */
-static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
+static bool all_read_pulse(const struct lease *l, const struct lease_event *e)
 {
     for (size_t i = 0; i < e->members.count; i++) {
         const struct lease_member *m = &e->members.list[i];
@@ -138,9 +138,9 @@ static bool peers_read_pulse(const struct lease *l, const struct lease_event *e)
 
 void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
-    l->peers_read_pulse = peers_read_pulse(l, e);
-    update_peers(l, e);
-    check_own_name(l, e, out);
+    l->all_read_pulse = all_read_pulse(l, e);
+    record_members(l, e);
+    update_name_state(l, e, out);
 }
 
 bool lease_peer_alive(const struct lease *l, const struct lease_peer *p)
@@ -167,8 +167,8 @@ unsigned lease_rank(const struct lease *l)
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
         /* The last holder has failed or wants to leave, unless a stop ended its term. */
-        bool left = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
-        bool other = !is_our_name(l, p->member.name) && !left;
+        bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
+        bool other = !is_our_name(l, p->member.name) && !last_holder;
 
         if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
             rank++;
@@ -177,7 +177,7 @@ unsigned lease_rank(const struct lease *l)
 }
 
 /* Does the row name another member as its next holder, and may that member be alive? */
-bool peers_target_pending(const struct lease *l)
+bool peers_other_is_target(const struct lease *l)
 {
     if (l->row.target[0] == '\0' || is_our_name(l, l->row.target))
         return false;

@@ -16,7 +16,7 @@ void resume_handover(struct lease *l)
  * Is @seen the previous sidecar's nonce, or the nonce of its unanswered resume? That sidecar is dead, so we
  * may resume in both cases, with a new nonce.
  */
-bool resume_accepts_nonce(struct lease *l, const struct lease_nonce *seen)
+bool resume_try_nonce(struct lease *l, const struct lease_nonce *seen)
 {
     if (!nonce_is_zero(&l->resume.next_nonce) && nonce_equal(seen, &l->resume.next_nonce))
         l->own.nonce = *seen;
@@ -51,7 +51,7 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
         send_read(l, out, l->resume.pending ? READ_CAUSAL : READ_PLAIN);
     }
     if (l->resume.pending) {
-        bool ours = l->watch.row_known && resume_accepts_nonce(l, &l->row.version.nonce);
+        bool ours = l->watch.row_known && resume_try_nonce(l, &l->row.version.nonce);
 
         if (!l->guardian.fencing && !deadline_demote_due(l) && !l->watch.row_known && !l->watch.row_missing &&
             !l->shutting_down)
@@ -72,15 +72,15 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
         stop_begin_fence(l, out);
     stop_drive(l, out);
     if (l->stop.phase == LEASE_STOP_CONFIRMED) {
-        struct lease_nonce left = l->abandoned.nonce;
+        struct lease_nonce abandoned_nonce = l->abandoned.nonce;
 
         leave_to_follower(l, out);
-        l->abandoned.nonce = left;
+        l->abandoned.nonce = abandoned_nonce;
     }
 }
 
 /* Resume (R7): the lease is ours again. Check whether the controller runs. */
-void resume_check(struct lease *l, struct lease_commands *out)
+void resume_drive_check(struct lease *l, struct lease_commands *out)
 {
     if (!lease_reap_hook(l, out)) {
         if (l->hook.id == 0)
@@ -91,13 +91,13 @@ void resume_check(struct lease *l, struct lease_commands *out)
      * The controller was started with the saved epoch. The row may have another epoch by now, after an
      * unsaved bump or a manual edit.
      */
-    bool of_this_epoch = l->guardian.armed && l->guardian.epoch == l->own.epoch;
+    bool same_epoch = l->guardian.armed && l->guardian.epoch == l->own.epoch;
 
-    if (l->hook.result == LEASE_HOOK_DONE && of_this_epoch && !l->resume.unfinished &&
+    if (l->hook.result == LEASE_HOOK_DONE && same_epoch && !l->resume.mid_promote &&
         l->epoch_seen <= l->own.epoch) {
         lead_begin(l, out, LEASE_REASON_RESUME);
     } else if (l->hook.result == LEASE_HOOK_STOPPED) {
-        stop_record(l);
+        stop_mark_confirmed(l);
         l->start_phase = LEASE_START_BUMP; /* every start has its own epoch */
         deadline_disarm(l, out);
         if (l->handover.active) { /* do not start a controller only to stop it */
@@ -106,7 +106,7 @@ void resume_check(struct lease *l, struct lease_commands *out)
         }
     } else {
         l->controller.stopped = false; /* this check overrides any earlier confirmation (R6, R13) */
-        l->resume.unfinished = false;
+        l->resume.mid_promote = false;
         l->restart.wanted = true;
         leave_demote(l, out, LEASE_REASON_UNHEALTHY);
     }

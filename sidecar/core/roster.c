@@ -9,16 +9,16 @@ static bool roster_equal(const struct lease_roster *a, const struct lease_roster
 
 static bool pulses_enabled(const struct lease *l)
 {
-    return l->config.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->peers_read_pulse;
+    return l->config.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->all_read_pulse;
 }
 
 /* Does the next write mark the row? */
-bool roster_marks(const struct lease *l)
+bool roster_should_mark(const struct lease *l)
 {
     return pulses_enabled(l) && l->survey.result.endpoints != 0;
 }
 
-static void set_result(struct lease *l, const struct lease_roster *roster)
+static void set_survey_result(struct lease *l, const struct lease_roster *roster)
 {
     if (!roster_equal(&l->survey.result, roster))
         l->op.confirms_roster = false; /* that write was sent before this roster was taken */
@@ -53,7 +53,7 @@ void roster_drop(struct lease *l)
 void roster_on_write_denied(struct lease *l)
 {
     roster_drop(l);
-    set_result(l, &(struct lease_roster){0});
+    set_survey_result(l, &(struct lease_roster){0});
 }
 
 void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
@@ -74,7 +74,7 @@ static void end_survey(struct lease *l, bool complete)
 {
     if (!complete && l->survey.result.endpoints != 0)
         l->survey.sent_fast_ns = 0; /* it asked only the known nodes: ask all endpoints now */
-    set_result(l, complete ? &l->survey.partial : &(struct lease_roster){0});
+    set_survey_result(l, complete ? &l->survey.partial : &(struct lease_roster){0});
     l->survey.partial = (struct lease_roster){0};
     l->probe = (struct lease_probe){0};
 }
@@ -170,12 +170,12 @@ uint64_t roster_survey_wait_fast_ns(const struct lease *l)
 }
 
 /* A lease that is released without notice is claimed at once. The start then waits for the roster. */
-bool roster_delays_start(struct lease *l, struct lease_commands *out)
+bool roster_wait_before_start(struct lease *l, struct lease_commands *out)
 {
     roster_drive_survey(l, out);
     if (l->now.fast_ns < roster_survey_wait_fast_ns(l))
         return true;
-    if (!roster_marks(l) || roster_equal(&l->roster, &l->survey.result))
+    if (!roster_should_mark(l) || roster_equal(&l->roster, &l->survey.result))
         return false;
     if (send_allowed(l))
         send_write(l, out, LEASE_WRITE_RENEW);

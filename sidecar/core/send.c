@@ -41,12 +41,12 @@ static uint64_t wanted_ttl_ns(const struct lease *l)
 }
 
 /* R7: a restarted sidecar relies on the deadline on disk, so the lease must not end before it. */
-static uint32_t ttl_now_ms(const struct lease *l)
+static uint32_t ttl_to_write_ms(const struct lease *l)
 {
-    uint64_t promised =
+    uint64_t saved_ttl_ns =
         l->disk.erased ? 0 : lease_timing_ttl_for_ns(sub_ns(l->disk.deadline_ns, l->now.fast_ns));
 
-    return (uint32_t)(max_u64(wanted_ttl_ns(l), promised) / LEASE_NS_PER_MS);
+    return (uint32_t)(max_u64(wanted_ttl_ns(l), saved_ttl_ns) / LEASE_NS_PER_MS);
 }
 
 static void fill_wanted(struct lease *l, enum lease_write kind, const struct lease_version *expected,
@@ -54,7 +54,7 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
 {
     w->version = *expected;
     w->version.counter++;
-    w->ttl_ms = ttl_now_ms(l);
+    w->ttl_ms = ttl_to_write_ms(l);
     w->hold_ms = (uint32_t)(lease_hold_left_ns(l) / LEASE_NS_PER_MS);
     w->hold_request = w->hold_ms != 0 ? l->hold.request : 0;
     w->state = l->handover.active ? LEASE_ROW_HANDOVER : LEASE_ROW_HELD;
@@ -78,7 +78,7 @@ static void fill_wanted(struct lease *l, enum lease_write kind, const struct lea
         w->hold_request = 0;
         break;
     }
-    w->marked = kind != LEASE_WRITE_RELEASE && roster_marks(l);
+    w->marked = kind != LEASE_WRITE_RELEASE && roster_should_mark(l);
     if (w->marked && w->ttl_ms > l->config.timing.ttl_ns / LEASE_NS_PER_MS)
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);
 }
@@ -97,12 +97,12 @@ static void shorten_deadline(struct lease *l, struct lease_commands *out, uint64
  */
 static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
-    uint64_t until = from_now(l, lease_timing_valid_ns(wanted_ttl_ns(l)));
+    uint64_t until_ns = from_now(l, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
-    if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until, LEASE_NS_PER_MS))
+    if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until_ns, LEASE_NS_PER_MS))
         return false;
     if (l->save.id == 0) {
-        deadline_lower(l, out, until);
+        deadline_lower(l, out, until_ns);
         send_save(l, out, SAVE_DURABLE);
     }
     return true;

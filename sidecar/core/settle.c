@@ -17,7 +17,7 @@ static void delay_next_send(struct lease *l)
  * that changed nothing does not: a live clone of this host writes the same next version, so we would be
  * reading the clone's write.
  */
-static void may_have_landed(struct lease *l, const struct lease_version *v)
+static void record_possible_write(struct lease *l, const struct lease_version *v)
 {
     l->writes.counter_max = max_u64(l->writes.counter_max, v->counter);
     l->writes.epoch_max = max_u64(l->writes.epoch_max, v->epoch);
@@ -27,7 +27,7 @@ static void may_have_landed(struct lease *l, const struct lease_version *v)
  * R1: an unknown write may have stayed on one node, where a challenger watches it. A retry writes the same
  * version, and does not restart that watch. So it gives no more time than the first try would have given.
  */
-static void limit_retry(struct lease *l, const struct lease_op *op)
+static void record_retry_limit(struct lease *l, const struct lease_op *op)
 {
     uint64_t until_ns = add_ns(op->sent_fast_ns, lease_timing_valid_ns(op->wanted.ttl_ms * LEASE_NS_PER_MS));
 
@@ -64,7 +64,7 @@ static void accept_version(struct lease *l, const struct lease_version *v)
     l->writes.unsettled = false;
     l->own = *v;
     l->resume.next_nonce = NO_NONCE;
-    may_have_landed(l, v);
+    record_possible_write(l, v);
 }
 
 static void handle_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
@@ -114,7 +114,7 @@ static void handle_release(struct lease *l, struct lease_commands *out)
     lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
     l->election.released_fast_ns = l->now.fast_ns;
     l->abandoned.nonce = NO_NONCE;
-    lease_forget(l);
+    lease_clear_holding(l);
     watch_forget_held_ttl(l);
 }
 
@@ -136,7 +136,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
     bool claim = is_claim(op->kind);
 
     if (result == LEASE_RESULT_UNKNOWN)
-        limit_retry(l, op);
+        record_retry_limit(l, op);
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
@@ -165,7 +165,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
     case LEASE_RESULT_MISMATCH: l->writes.unsettled = true; break;
     case LEASE_RESULT_UNKNOWN:
         if (!claim && l->holding)
-            may_have_landed(l, &op->wanted.version);
+            record_possible_write(l, &op->wanted.version);
         l->writes.unsettled = l->writes.unsettled || reads_next;
         delay_next_send(l);
         break;
@@ -180,36 +180,36 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
 /* Handles a causal read while we believe that we hold the lease (R2). */
 static void settle_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
 {
-    enum lease_reason lost = LEASE_REASON_LOST;
+    enum lease_reason reason = LEASE_REASON_LOST;
 
     if (row && nonce_equal(&row->version.nonce, &l->own.nonce)) {
-        bool back = row->version.counter < l->own.counter || row->version.epoch < l->own.epoch;
+        bool went_back = row->version.counter < l->own.counter || row->version.epoch < l->own.epoch;
 
-        if (!back && row->version.counter <= l->writes.counter_max &&
+        if (!went_back && row->version.counter <= l->writes.counter_max &&
             row->version.epoch <= l->writes.epoch_max) {
             accept_version(l, &row->version);
             return;
         }
-        lost = back ? LEASE_REASON_REGRESSION : LEASE_REASON_TWIN;
-        if (back)
+        reason = went_back ? LEASE_REASON_REGRESSION : LEASE_REASON_TWIN;
+        if (went_back)
             l->regression = true;
     } else if (!row) {
-        lost = LEASE_REASON_ROW_MISSING;
+        reason = LEASE_REASON_ROW_MISSING;
     }
-    lease_emit_note(l, out, LEASE_NOTE_LOST, lost);
-    if (lost == LEASE_REASON_REGRESSION)
-        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, lost);
-    if (lost == LEASE_REASON_REGRESSION || lost == LEASE_REASON_TWIN)
+    lease_emit_note(l, out, LEASE_NOTE_LOST, reason);
+    if (reason == LEASE_REASON_REGRESSION)
+        lease_emit_note(l, out, LEASE_NOTE_REGRESSION, reason);
+    if (reason == LEASE_REASON_REGRESSION || reason == LEASE_REASON_TWIN)
         l->abandoned.nonce = NO_NONCE;
-    lease_forget(l);
-    leave_fence(l, out, lost);
+    lease_clear_holding(l);
+    leave_fence(l, out, reason);
 }
 
 /* Handles a causal read during an open claim. The claim has won, may still land, or has failed (R3). */
 static void settle_claim(struct lease *l, const struct lease_row *row)
 {
     l->writes.unsettled = false;
-    if (row && l->claim.resume && resume_accepts_nonce(l, &row->version.nonce)) {
+    if (row && l->claim.resume && resume_try_nonce(l, &row->version.nonce)) {
         /*
          * A renewal or resume of the previous sidecar landed late. We may still resume. Writes that expect
          * the older version can no longer land.
@@ -279,7 +279,7 @@ uint64_t settle_timeout_fast_ns(const struct lease *l)
 }
 
 /* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
-void settle_timeout(struct lease *l, struct lease_commands *out)
+void settle_expire_op(struct lease *l, struct lease_commands *out)
 {
     if (l->op.id == 0 || l->now.fast_ns < settle_timeout_fast_ns(l))
         return;

@@ -22,7 +22,7 @@ static bool may_pulse(const struct lease *l)
 }
 
 /* LEASE_NEVER: no round is planned. */
-uint64_t stall_round_fast_ns(const struct lease *l)
+uint64_t stall_next_round_fast_ns(const struct lease *l)
 {
     return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
 }
@@ -92,7 +92,7 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
     }
     if (!may_pulse(l) || l->now.fast_ns < overdue_fast_ns(l)) {
         roster_drive_survey(l, out);
-    } else if (!l->probe.pulse && l->now.fast_ns >= stall_round_fast_ns(l)) {
+    } else if (!l->probe.pulse && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
         l->stall.next_fast_ns = from_now(l, l->config.timing.renew_ns);
         roster_send_probe(l, out, l->roster.endpoints, true);
     }

@@ -203,7 +203,7 @@ struct lease_disk {
 /* What the previous sidecar on this host has left (R7). */
 struct lease_resume {
     bool pending;                  /* BOOT: the state file gave us a nonce */
-    bool unfinished;               /* it ended during a promote */
+    bool mid_promote;              /* it ended during a promote */
     struct lease_nonce next_nonce; /* of its own unanswered resume; zero: none */
 };
 
@@ -314,7 +314,7 @@ struct lease {
     struct lease_restart restart;
 
     /* write stalls (R15) */
-    bool peers_read_pulse; /* all other members do */
+    bool all_read_pulse; /* all other members do */
     struct lease_survey survey;
     struct lease_roster roster; /* confirmed by a marked write: rounds use it */
     struct lease_probe probe;

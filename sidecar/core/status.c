@@ -76,7 +76,7 @@ enum lease_stall_cover lease_stall_cover(const struct lease *l)
         return LEASE_COVER_OFF;
     if (l->roster.endpoints != 0)
         return LEASE_COVER_READY;
-    if (!l->peers_read_pulse)
+    if (!l->all_read_pulse)
         return LEASE_COVER_MEMBERS;
     return l->holding ? LEASE_COVER_ROSTER : LEASE_COVER_NOT_HOLDER;
 }

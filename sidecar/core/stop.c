@@ -61,7 +61,7 @@ uint64_t stop_fence_end_fast_ns(const struct lease *l)
 }
 
 /* Records a confirmed stop. The confirmation is valid for one check interval. */
-void stop_record(struct lease *l)
+void stop_mark_confirmed(struct lease *l)
 {
     l->controller.stopped = true;
     l->stop.required = false;
@@ -72,7 +72,7 @@ void stop_record(struct lease *l)
 static void confirm_stop(struct lease *l, struct lease_commands *out)
 {
     l->stop.phase = LEASE_STOP_CONFIRMED;
-    stop_record(l);
+    stop_mark_confirmed(l);
     lease_emit_note(l, out, LEASE_NOTE_STOPPED, l->reason);
     deadline_disarm(l, out);
 }
@@ -111,7 +111,7 @@ static void extend_confirmation(struct lease *l)
         max_u64(l->controller.check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
-static bool check_contradicts_stop(struct lease *l)
+static bool apply_recheck_result(struct lease *l)
 {
     if (l->hook.result == LEASE_HOOK_STOPPED)
         extend_confirmation(l);
@@ -128,7 +128,7 @@ enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing)
         return LEASE_REASON_NONE;
-    if (lease_reap_hook(l, out) && check_contradicts_stop(l)) {
+    if (lease_reap_hook(l, out) && apply_recheck_result(l)) {
         l->controller.stopped = false;
         if (l->hook.result != LEASE_HOOK_DONE)
             return LEASE_REASON_UNHEALTHY;

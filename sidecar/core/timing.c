@@ -2,10 +2,10 @@
 
 #include "core/internal.h"
 
-#define TTL_MIN_NS (1 * LEASE_NS_PER_S)
-#define TTL_MAX_NS (3600 * LEASE_NS_PER_S)
-#define PROMOTE_NS (60 * LEASE_NS_PER_S)    /* a short ttl does not make a controller start faster */
-#define STALL_NS   (6500 * LEASE_NS_PER_MS) /* the write stall when a node dies, with Galera's defaults */
+#define TTL_MIN_NS     (1 * LEASE_NS_PER_S)
+#define TTL_MAX_NS     (3600 * LEASE_NS_PER_S)
+#define PROMOTE_MIN_NS (60 * LEASE_NS_PER_S)    /* a short ttl does not make a controller start faster */
+#define STALL_NS       (6500 * LEASE_NS_PER_MS) /* the write stall when a node dies, with Galera's defaults */
 
 /*
  * The defaults for these ttls. Values in between are interpolated linearly. Outside this range they are
@@ -38,7 +38,7 @@ static const struct lease_timing anchors[] = {
      .check_budget_ns = 2000 * LEASE_NS_PER_MS},
 };
 
-enum { ANCHORS = sizeof anchors / sizeof anchors[0] };
+enum { ANCHOR_COUNT = sizeof anchors / sizeof anchors[0] };
 
 /* Interpolates between (x0, y0) and (x1, y1), where y1 >= y0. Gives whole ms, which are easy to read. */
 static uint64_t interpolate(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t x1, uint64_t y1)
@@ -50,16 +50,16 @@ static uint64_t interpolate(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t 
 
 void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
 {
-    static const struct lease_timing none = {};
-    const struct lease_timing *low = &none, *high = &anchors[0];
+    static const struct lease_timing zero = {};
+    const struct lease_timing *low = &zero, *high = &anchors[0];
 
-    for (size_t i = 0; i < ANCHORS && ttl_ns > anchors[i].ttl_ns; i++) {
+    for (size_t i = 0; i < ANCHOR_COUNT && ttl_ns > anchors[i].ttl_ns; i++) {
         low = &anchors[i];
-        high = i + 1 < ANCHORS ? &anchors[i + 1] : NULL;
+        high = i + 1 < ANCHOR_COUNT ? &anchors[i + 1] : NULL;
     }
     if (!high) { /* the line from zero through the last anchor */
         high = low;
-        low = &none;
+        low = &zero;
     }
 #define INTERPOLATE(field) interpolate(ttl_ns, low->ttl_ns, low->field, high->ttl_ns, high->field)
     *ret_t = (struct lease_timing){
@@ -68,7 +68,7 @@ void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
         .demote_budget_ns = INTERPOLATE(demote_budget_ns),
         .kill_budget_ns = INTERPOLATE(kill_budget_ns),
         .margin_ns = INTERPOLATE(margin_ns),
-        .promote_budget_ns = max_u64(3 * ttl_ns, PROMOTE_NS),
+        .promote_budget_ns = max_u64(3 * ttl_ns, PROMOTE_MIN_NS),
         .poll_ns = INTERPOLATE(poll_ns),
         .check_interval_ns = INTERPOLATE(check_interval_ns),
         .check_budget_ns = INTERPOLATE(check_budget_ns),
@@ -81,9 +81,9 @@ uint64_t lease_timing_valid_ns(uint64_t ttl_ns)
     return ttl_ns - ttl_ns / LEASE_EPSILON_DIVISOR - (ttl_ns % LEASE_EPSILON_DIVISOR ? 1 : 0);
 }
 
-uint64_t lease_timing_ttl_for_ns(uint64_t hold_ns)
+uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns)
 {
-    return hold_ns + hold_ns / (LEASE_EPSILON_DIVISOR - 1);
+    return valid_ns + valid_ns / (LEASE_EPSILON_DIVISOR - 1);
 }
 
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns)
@@ -108,10 +108,10 @@ uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 
 uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t)
 {
-    uint64_t beat = lease_timing_heartbeat_ns(t), lost = 3 * beat + t->ttl_ns / 10;
+    uint64_t beat = lease_timing_heartbeat_ns(t), missed = 3 * beat + t->ttl_ns / 10;
     uint64_t stalled = 2 * beat + min_u64(STALL_NS, t->ttl_ns * 13 / 20);
 
-    return max_u64(lost, stalled);
+    return max_u64(missed, stalled);
 }
 
 uint64_t lease_timing_silent_ns(const struct lease_timing *t)
@@ -132,7 +132,7 @@ static bool duration_invalid(uint64_t ns)
     return ns == 0 || ns > 24 * TTL_MAX_NS;
 }
 
-static bool any_invalid(const struct lease_timing *t)
+static bool any_duration_invalid(const struct lease_timing *t)
 {
     return duration_invalid(t->renew_ns) || duration_invalid(t->demote_budget_ns) ||
            duration_invalid(t->kill_budget_ns) || duration_invalid(t->margin_ns) ||
@@ -144,7 +144,7 @@ bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_probl
 {
     switch (problem) {
     case LEASE_TIMING_TTL_RANGE: return t->ttl_ns < TTL_MIN_NS || t->ttl_ns > TTL_MAX_NS;
-    case LEASE_TIMING_ZERO: return any_invalid(t);
+    case LEASE_TIMING_DURATION_RANGE: return any_duration_invalid(t);
     case LEASE_TIMING_RENEW_TOO_SLOW: return t->renew_ns > t->ttl_ns / 3;
     case LEASE_TIMING_NO_SILENCE: return lease_timing_silent_ns(t) < t->renew_ns;
     case LEASE_TIMING_POLL_TOO_SLOW: return t->poll_ns > t->ttl_ns / 4;
@@ -170,7 +170,7 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem)
     switch (problem) {
     case LEASE_TIMING_OK: return "the times fit together";
     case LEASE_TIMING_TTL_RANGE: return "ttl must lie between 1s and 1h";
-    case LEASE_TIMING_ZERO: return "every duration must be above zero and below a day";
+    case LEASE_TIMING_DURATION_RANGE: return "every duration must be above zero and below a day";
     case LEASE_TIMING_NO_SILENCE:
         return "ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least one renew: "
                "otherwise a single lost renewal stops the controller";

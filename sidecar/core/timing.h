@@ -31,7 +31,7 @@ struct lease_timing {
 enum lease_timing_problem {
     LEASE_TIMING_OK = 0,
     LEASE_TIMING_TTL_RANGE,      /* ttl outside 1 s .. 1 h */
-    LEASE_TIMING_ZERO,           /* some duration is zero or above a day */
+    LEASE_TIMING_DURATION_RANGE, /* some duration is zero or above a day */
     LEASE_TIMING_RENEW_TOO_SLOW, /* R > ttl/3: fewer than two tries before the demote point */
     LEASE_TIMING_NO_SILENCE,     /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
     LEASE_TIMING_POLL_TOO_SLOW,  /* poll > ttl/4: fail-over would be dominated by polling */
@@ -56,7 +56,7 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem);
 uint64_t lease_timing_valid_ns(uint64_t ttl_ns);
 
 /* The inverse: the shortest ttl that is valid for this long, apart from rounding. */
-uint64_t lease_timing_ttl_for_ns(uint64_t hold_ns);
+uint64_t lease_timing_ttl_for_ns(uint64_t valid_ns);
 
 /* How long a challenger must see nothing change: ttl*(1+epsilon), from receipt (R4). Rounded up. */
 uint64_t lease_timing_watch_ns(uint64_t ttl_ns);

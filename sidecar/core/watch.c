@@ -30,7 +30,7 @@ bool watch_only_we_may_claim(const struct lease *l)
 }
 
 /* Call before @row replaces the last one. */
-static void watch_bar(struct lease *l, const struct lease_row *row)
+static void track_bar(struct lease *l, const struct lease_row *row)
 {
     if (row->state != LEASE_ROW_FREE)
         l->watch.unbarred_slow_ns = 0;
@@ -43,7 +43,7 @@ static void watch_bar(struct lease *l, const struct lease_row *row)
 #define ROW_TTL_MIN_NS (1 * LEASE_NS_PER_S)
 #define ROW_TTL_MAX_NS LEASE_HOLD_MAX_NS
 
-static uint64_t row_ttl(const struct lease_row *row)
+static uint64_t row_ttl_ns(const struct lease_row *row)
 {
     uint64_t ttl = (uint64_t)row->ttl_ms * LEASE_NS_PER_MS;
 
@@ -110,10 +110,10 @@ static bool other_member_led(const struct lease *l, const struct lease_row *row)
 void watch_forget_held_ttl(struct lease *l)
 {
     l->watch.held_ttl_ns = 0;
-    uint64_t watched = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+    uint64_t watch_end_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
 
-    l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watched);
-    l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watched);
+    l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watch_end_ns);
+    l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watch_end_ns);
 }
 
 /* R11: a new row can start quick polling, and end our back-off. */
@@ -143,7 +143,7 @@ static void discard_copied_state(struct lease *l)
     l->disk.erased = false;
 }
 
-static void watch_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
+static void apply_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
 {
     uint64_t now = l->now.slow_ns;
 
@@ -171,10 +171,10 @@ static void watch_row(struct lease *l, const struct lease_event *e, const struct
     if (l->watch.row_known && row->version.epoch > l->row.version.epoch &&
         row->version.epoch >= l->epoch_seen && row->state == LEASE_ROW_HELD)
         l->regression = false;
-    l->watch.ttl_ns = max_u64(l->watch.ttl_ns, row_ttl(row));
+    l->watch.ttl_ns = max_u64(l->watch.ttl_ns, row_ttl_ns(row));
     if (row->version.epoch >= l->epoch_seen && row->state != LEASE_ROW_FREE)
-        l->watch.held_ttl_ns = row_ttl(row);
-    watch_bar(l, row);
+        l->watch.held_ttl_ns = row_ttl_ns(row);
+    track_bar(l, row);
     l->row = *row;
     l->row.retired_by[LEASE_NAME_MAX] = '\0';
     l->row.holder[LEASE_NAME_MAX] = '\0';
@@ -211,19 +211,19 @@ uint64_t watch_trusted_slow_ns(const struct lease *l)
 uint64_t watch_takeable_slow_ns(const struct lease *l)
 {
     uint64_t trusted = watch_trusted_slow_ns(l);
-    uint64_t watched = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->watch.ttl_ns));
+    uint64_t watch_end_ns = add_ns(l->watch.since_slow_ns, lease_timing_watch_ns(l->watch.ttl_ns));
 
     if (l->row.version.epoch < l->epoch_seen)
-        return max_u64(trusted, watched);
+        return max_u64(trusted, watch_end_ns);
     if (l->row.state != LEASE_ROW_FREE)
-        return max_u64(trusted, watched);
+        return max_u64(trusted, watch_end_ns);
     return never_held(l) ? l->watch.since_slow_ns : trusted;
 }
 
 /* ------------------------------------------------------------------ the pulse */
 
 /* A challenger counts a pulse as a renewal. */
-static void watch_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+static void track_pulse(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
     const struct lease_row *row = &e->read.row;
     struct lease_pulse_watch *watch = &l->pulse;
@@ -274,9 +274,9 @@ bool watch_pulse_seen(const struct lease *l)
 }
 
 /* A read has returned the row. */
-void watch_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
+void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op)
 {
-    watch_pulse(l, e, op); /* first: it compares with the last row and its server */
-    watch_row(l, e, &e->read.row);
+    track_pulse(l, e, op); /* first: it compares with the last row and its server */
+    apply_row(l, e, &e->read.row);
     l->watch.may_lag = !op->causal && l->row.version.epoch < l->epoch_seen;
 }

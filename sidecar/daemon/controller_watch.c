@@ -29,8 +29,8 @@ static void on_output(void *userdata)
     struct node *n = t->node;
     uint64_t now = clocks_boot_ns();
 
-    if (now - n->controller.minute_ns >= MINUTE_NS) {
-        n->controller.minute_ns = now;
+    if (now - n->controller.output_since_ns >= MINUTE_NS) {
+        n->controller.output_since_ns = now;
         for (unsigned i = 0; i < TREE_MAX; i++)
             n->controller.trees[i].output.lines = 0;
     }
@@ -42,7 +42,7 @@ static void on_output(void *userdata)
         loop_watch(n->loop, t->child.out_fd, on_output, t);
 }
 
-static void drop(struct watched_tree *t)
+static void close_tree(struct watched_tree *t)
 {
     struct node *n = t->node;
 
@@ -74,32 +74,32 @@ void controller_watch_record_exit(const struct node *n)
 
 static void queue_ended(struct node *n)
 {
-    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.left = controller_watch_may_run(n)}};
+    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.parts_left = controller_watch_any_left(n)}};
 
     e.ended.dead = process_main_died(n->config->run_dir);
-    if (e.ended.dead || !e.ended.left)
+    if (e.ended.dead || !e.ended.parts_left)
         controller_watch_record_exit(n);
     event_queue_push(&n->events, &e);
 }
 
-static void on_end(void *userdata)
+static void on_tree_end(void *userdata)
 {
     struct watched_tree *t = userdata;
 
-    drop(t);
+    close_tree(t);
     queue_ended(t->node);
 }
 
-static void watch(struct watched_tree *t)
+static void watch_tree(struct watched_tree *t)
 {
     t->output = (struct hook_output){.line_fn = on_line, .userdata = t};
-    loop_watch(t->node->loop, t->child.pidfd, on_end, t);
+    loop_watch(t->node->loop, t->child.pidfd, on_tree_end, t);
     if (t->child.out_fd >= 0)
         loop_watch(t->node->loop, t->child.out_fd, on_output, t);
 }
 
 /* Takes over a tree of the previous sidecar. The tree's output is lost since that sidecar ended. */
-static void adopt(struct node *n, unsigned part)
+static void adopt_tree(struct node *n, unsigned part)
 {
     struct watched_tree *t = &n->controller.trees[part];
     struct tree tree;
@@ -111,7 +111,7 @@ static void adopt(struct node *n, unsigned part)
         return;
     t->child.supervisor = tree.supervisor;
     t->standby = tree.standby;
-    watch(t);
+    watch_tree(t);
     log_info("controller", "The controller of the previous sidecar still runs", NULL,
              "lease=%s supervisor=%d", n->config->name, (int)pidref_pid(tree.supervisor));
 }
@@ -128,17 +128,18 @@ static void unwatch_main(struct node *n)
 static void watch_main(void *userdata)
 {
     struct node *n = userdata;
-    uint64_t watched = process_read_main(n->config->run_dir);
+    uint64_t main_ref = process_read_main(n->config->run_dir);
 
     unwatch_main(n);
-    _cleanup_(closep) int fd = pidref_open(watched);
+    _cleanup_(closep) int fd = pidref_open(main_ref);
 
-    if (fd >= 0 && pidref_alive(watched) && loop_watch(n->loop, fd, watch_main, n) >= 0) {
+    if (fd >= 0 && pidref_alive(main_ref) && loop_watch(n->loop, fd, watch_main, n) >= 0) {
         n->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(n->config->run_dir)) {
         loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, n); /* only a leader reacts */
         queue_ended(n);
-    } else if ((fd >= 0 || process_read_main(n->config->run_dir) != watched) && controller_watch_may_run(n)) {
+    } else if ((fd >= 0 || process_read_main(n->config->run_dir) != main_ref) &&
+               controller_watch_any_left(n)) {
         loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, n);
     }
 }
@@ -148,7 +149,7 @@ void controller_watch_init(struct node *n)
     n->controller.main_fd = -1;
     for (unsigned i = 0; i < TREE_MAX; i++) {
         n->controller.trees[i] = (struct watched_tree){.node = n, .child = CHILD_NONE};
-        adopt(n, i);
+        adopt_tree(n, i);
     }
     loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, watch_main, n);
 }
@@ -156,7 +157,7 @@ void controller_watch_init(struct node *n)
 void controller_watch_reset(struct node *n)
 {
     for (unsigned i = 0; i < TREE_MAX; i++)
-        drop(&n->controller.trees[i]);
+        close_tree(&n->controller.trees[i]);
     tree_remove_records(n->config->run_dir);
     unwatch_main(n);
 }
@@ -183,7 +184,7 @@ void controller_watch_take(struct node *n, struct hook_run *run)
         t->child = run->trees[i];
         run->trees[i] = CHILD_NONE;
         t->standby = pidref_from_pid(t->child.pid);
-        watch(t);
+        watch_tree(t);
     }
     loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, n);
 }
@@ -199,7 +200,7 @@ struct controller_ref controller_watch_ref(const struct node *n)
     return ref;
 }
 
-bool controller_watch_may_run(const struct node *n)
+bool controller_watch_any_left(const struct node *n)
 {
     struct controller_ref ref = controller_watch_ref(n);
 

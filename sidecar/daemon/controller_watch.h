@@ -18,8 +18,8 @@ struct watched_tree {
 };
 
 struct controller_watch {
-    uint64_t minute_ns; /* output is counted from this time on */
-    int main_fd;        /* pidfd of the main process (controller/process.h); -1: none */
+    uint64_t output_since_ns; /* output is counted from this time on */
+    int main_fd;              /* pidfd of the main process (controller/process.h); -1: none */
     struct watched_tree trees[TREE_MAX];
 };
 
@@ -36,4 +36,4 @@ void controller_watch_take(struct node *node, struct hook_run *run);
 void controller_watch_record_exit(const struct node *node);
 
 struct controller_ref controller_watch_ref(const struct node *node); /* for the probe and the kill */
-bool controller_watch_may_run(const struct node *node);              /* may any process be left? */
+bool controller_watch_any_left(const struct node *node);             /* may any process be left? */

@@ -17,7 +17,7 @@
 #include "util/fsio.h"
 #include "util/log.h"
 
-#define END_NS LEASE_NS_PER_S /* far longer than the kill needs */
+#define KILL_WAIT_NS LEASE_NS_PER_S /* far longer than the kill needs */
 
 #define FENCE_REASON_MAX 31
 #define PROMOTE_MARKER   "promoting"
@@ -42,14 +42,14 @@ void crash_cleanup_unmark_promote(const struct node *n)
     unlink(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER));
 }
 
-bool crash_cleanup_kill(const struct node *n)
+bool crash_cleanup_kill_promote(const struct node *n)
 {
-    char boot[CLOCKS_BOOT_ID_SIZE], ours[CLOCKS_BOOT_ID_SIZE];
+    char boot[CLOCKS_BOOT_ID_SIZE], this_boot[CLOCKS_BOOT_ID_SIZE];
     int r = fsio_read(FSIO_PATH(n->config->run_dir, PROMOTE_MARKER), boot, sizeof boot, NULL);
 
     if (r == -ENOENT)
         return false;
-    if (r < 0 || clocks_boot_id(ours) < 0 || strcmp(boot, ours) != 0) {
+    if (r < 0 || clocks_boot_id(this_boot) < 0 || strcmp(boot, this_boot) != 0) {
         crash_cleanup_unmark_promote(n); /* from another boot, or never written: no process can be left */
         return false;
     }
@@ -61,7 +61,7 @@ bool crash_cleanup_kill(const struct node *n)
                                        .cgroup = n->cgroups.controller,
                                        .promoted = true};
 
-    controller_kill_wait(&ref, END_NS); /* the first check confirms the stop */
+    controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
     crash_cleanup_unmark_promote(n);
     return true;
 }

@@ -7,5 +7,5 @@ struct node;
 
 void crash_cleanup_mark_promote(const struct node *node);
 void crash_cleanup_unmark_promote(const struct node *node);
-bool crash_cleanup_kill(const struct node *node);   /* true: a promote was unfinished */
-void crash_cleanup_report_fence(struct node *node); /* adds an unreported fence to the history */
+bool crash_cleanup_kill_promote(const struct node *node); /* true: a promote was unfinished */
+void crash_cleanup_report_fence(struct node *node);       /* adds an unreported fence to the history */

@@ -61,20 +61,20 @@ static void load_state(const struct config *c, struct lease_saved_state *ret, st
  * Keeps the helper open, so that after a package upgrade the old build is used until the sidecar restarts. A
  * script keeps its path, because its interpreter opens it by that path.
  */
-static void pin_helper(char *path, size_t size, int as)
+static void pin_helper(char *path, size_t size, int target_fd)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    char begin[2] = "";
+    char magic[2] = "";
 
-    if (fd >= 0 && read(fd, begin, sizeof begin) == sizeof begin && memcmp(begin, "#!", 2) != 0 &&
-        dup3(fd, as, O_CLOEXEC) == as)
-        snprintf(path, size, "/proc/self/fd/%d", as);
+    if (fd >= 0 && read(fd, magic, sizeof magic) == sizeof magic && memcmp(magic, "#!", 2) != 0 &&
+        dup3(fd, target_fd, O_CLOEXEC) == target_fd)
+        snprintf(path, size, "/proc/self/fd/%d", target_fd);
     if (fd >= 0)
         close(fd);
 }
 
 /* Reports missing helpers at start. A member needs the guardian to lead, and the launcher to run hooks. */
-static bool find_helpers(struct node *n)
+static bool find_and_pin_helpers(struct node *n)
 {
     const struct config *c = n->config;
     const char *libexec = config_libexec_dir(c);
@@ -132,16 +132,16 @@ static int write_incarnation(const struct node *n, const char *path)
  * at once (R10). This is true only within one boot: a disk image may include run_dir, and the writer may then
  * be the live original of this cloned host.
  */
-static void hand_over_incarnation(const struct node *n, struct lease_saved_state *saved)
+static void swap_incarnation(const struct node *n, struct lease_saved_state *saved)
 {
     const char *path = FSIO_PATH(n->config->run_dir, "incarnation");
     char boot[CLOCKS_BOOT_ID_SIZE];
-    char old[INCARNATION_SIZE + 1];
+    char previous[INCARNATION_SIZE + 1];
     size_t length = 0;
 
-    if (fsio_read(path, old, sizeof old, &length) == 0 && length == INCARNATION_SIZE &&
-        clocks_boot_id(boot) == 0 && memcmp(old, boot, BOOT_ID_LENGTH) == 0)
-        memcpy(saved->incarnation.bytes, old + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
+    if (fsio_read(path, previous, sizeof previous, &length) == 0 && length == INCARNATION_SIZE &&
+        clocks_boot_id(boot) == 0 && memcmp(previous, boot, BOOT_ID_LENGTH) == 0)
+        memcpy(saved->incarnation.bytes, previous + BOOT_ID_LENGTH, LEASE_NONCE_SIZE);
     int r = write_incarnation(n, path);
 
     if (r < 0)
@@ -156,7 +156,7 @@ static int prepare(struct node *n, struct lease_saved_state *saved)
 {
     const struct config *c = n->config;
 
-    if (!find_helpers(n) || !confinement_allows_config(c))
+    if (!find_and_pin_helpers(n) || !confinement_allows_config(c))
         return EXIT_RUN_CONFIG;
     service_notify("READY=1\nSTATUS=it makes sure that no controller of an earlier run is left");
     int r = directories_acquire(c, &n->lock_fd);
@@ -164,11 +164,11 @@ static int prepare(struct node *n, struct lease_saved_state *saved)
     if (r != 0)
         return r;
     n->machine = machine_mark(MACHINE_SYS, c->state_dir);
-    load_state(c, saved, &n->loaded);
-    hand_over_incarnation(n, saved);
+    load_state(c, saved, &n->state_read_at);
+    swap_incarnation(n, saved);
     saved->adopt = adoption_take(c->run_dir);
     cgroups_init(&n->cgroups, c);
-    saved->unfinished = crash_cleanup_kill(n);
+    saved->mid_promote = crash_cleanup_kill_promote(n);
     r = guardian_init(n);
     if (r != 0)
         return r;
@@ -278,7 +278,7 @@ int daemon_run(struct config *c, const char *trace)
     r = loop_run(n->loop);
     end_run(n);
     if (n->lease.name.state == LEASE_NAME_DUPLICATE)
-        return EXIT_RUN_DOUBLE;
+        return EXIT_RUN_DUPLICATE;
     if (n->schema_foreign)
         return EXIT_RUN_CONFIG;
     return r < 0 || !n->lease.controller.stopped ? EXIT_RUN_FAILED : 0;

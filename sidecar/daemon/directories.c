@@ -31,7 +31,7 @@ int directories_log_start_error(const struct config *c, const char *path, const 
 }
 
 /* The previous guardian keeps the lock until it has confirmed the stop (R7). */
-static int take_lock(const struct config *c, int *ret_fd)
+static int wait_for_lock(const struct config *c, int *ret_fd)
 {
     bool logged = false;
     sigset_t stop, reload;
@@ -62,7 +62,7 @@ static int take_lock(const struct config *c, int *ret_fd)
 }
 
 /* Does a live sidecar or guardian have the lock in @state_dir? */
-static bool is_alive(const char *state_dir)
+static bool is_locked(const char *state_dir)
 {
     char path[PATH_MAX];
     int fd = -1;
@@ -76,7 +76,7 @@ static bool is_alive(const char *state_dir)
     return r == STATE_LOCKED;
 }
 
-static int open_owner(const char *path)
+static int lock_owner_file(const char *path)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
@@ -104,11 +104,11 @@ static int claim_run_dir(const struct config *c)
 
     if (!realpath(c->state_dir, own))
         return directories_log_start_error(c, c->state_dir, "state_dir cannot be found", -errno);
-    int fd = open_owner(path), r = fd < 0 ? fd : 0; /* open until this process ends */
+    int fd = lock_owner_file(path), r = fd < 0 ? fd : 0; /* open until this process ends */
 
     if (fd >= 0 && pread(fd, other, sizeof other - 1, 0) < 0)
         r = -errno;
-    if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && is_alive(other))) {
+    if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && is_locked(other))) {
         log_error(
             "lock",
             "The sidecar cannot start: this run_dir is used by the sidecar of another lease or database",
@@ -137,7 +137,7 @@ int directories_acquire(const struct config *c, int *ret_lock_fd)
     r = fsio_mkdir_p(c->run_dir, 0755);
     if (r < 0)
         return directories_log_start_error(c, c->run_dir, "run_dir cannot be made", r);
-    r = take_lock(c, ret_lock_fd);
+    r = wait_for_lock(c, ret_lock_fd);
     if (r < 0)
         return directories_log_start_error(c, c->state_dir, "the lock in it cannot be taken", r);
     if (r != STATE_OK) {

@@ -26,7 +26,7 @@ void errors_set_last(struct node *n, const char *format, ...)
     n->errors.last_at = (int64_t)time(NULL);
 }
 
-static bool logged_within(struct node *n, const char *text, uint64_t repeat_ns)
+static bool throttle(struct node *n, const char *text, uint64_t repeat_ns)
 {
     uint64_t now = clocks_boot_ns();
     unsigned oldest = 0;
@@ -42,20 +42,20 @@ static bool logged_within(struct node *n, const char *text, uint64_t repeat_ns)
     return false;
 }
 
-bool errors_logged_recently(struct node *n, const char *text)
+bool errors_throttle(struct node *n, const char *text)
 {
-    return logged_within(n, text, ERROR_REPEAT_NS);
+    return throttle(n, text, ERROR_REPEAT_NS);
 }
 
 /* In a stall every write times out. With pulses, the stall has its own log lines. */
-static bool should_log(struct node *n)
+static bool admit_to_log(struct node *n)
 {
     bool timeout = stall_status_is_stall_error(n->errors.database_code);
-    bool lasts = n->clocks.fast_ns - n->stall_status.written_fast_ns > ERROR_REPEAT_NS;
+    bool long_stall = n->clocks.fast_ns - n->stall_status.written_fast_ns > ERROR_REPEAT_NS;
 
     if (timeout && lease_stalled(&n->lease))
         return false;
-    return !logged_within(n, n->errors.last, timeout && lasts ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
+    return !throttle(n, n->errors.last, timeout && long_stall ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
 void errors_on_answer(struct node *n, const struct client_answer *a)
@@ -64,7 +64,7 @@ void errors_on_answer(struct node *n, const struct client_answer *a)
         return;
     n->errors.database_code = a->error;
     errors_set_last(n, "%s: %u %s", a->endpoint ? a->endpoint : "", a->error, a->text ? a->text : "");
-    if (should_log(n))
+    if (admit_to_log(n))
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""),
@@ -77,7 +77,7 @@ void errors_on_timeout(struct node *n, const char *endpoint)
         return;
     n->errors.database_code = CR_SERVER_LOST;
     errors_set_last(n, "%s: no answer in time", endpoint);
-    if (should_log(n))
+    if (admit_to_log(n))
         log_warning("database", "The endpoint is silent. Trying another one", NULL,
                     "lease=%s endpoint=%s error=0 text=\"no answer in time\"", n->config->name, endpoint);
 }

@@ -3,7 +3,7 @@
 #include "util/clocks.h"
 #include "util/log.h"
 
-static void answer_refused(struct node *n, uint32_t op, bool is_write)
+static void queue_refusal(struct node *n, uint32_t op, bool is_write)
 {
     struct lease_event e = {.type = is_write ? LEASE_EVENT_WRITE : LEASE_EVENT_READ};
 
@@ -36,12 +36,12 @@ static void save_record(struct node *n, const struct lease_command *c)
         event_queue_push(&n->events, &e);
 }
 
-static void perform(struct node *n, const struct lease_command *c)
+static void execute_command(struct node *n, const struct lease_command *c)
 {
     switch (c->type) {
     case LEASE_COMMAND_READ:
         if (client_read(n->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
-            answer_refused(n, c->read.op, false);
+            queue_refusal(n, c->read.op, false);
         break;
     case LEASE_COMMAND_WRITE:
         log_debug("write", "Writing the lease", NULL, "lease=%s kind=%s epoch=%llu counter=%llu",
@@ -51,7 +51,7 @@ static void perform(struct node *n, const struct lease_command *c)
         counters_write_sent(&n->counters, c->write.kind, clocks_boot_ns());
         if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
                          requests_hold_reason(n, &c->write.wanted)) < 0)
-            answer_refused(n, c->write.op, true);
+            queue_refusal(n, c->write.op, true);
         break;
     case LEASE_COMMAND_CANCEL:
         counters_write_timed_out(&n->counters);
@@ -78,5 +78,5 @@ static void perform(struct node *n, const struct lease_command *c)
 void execute_commands(struct node *n, const struct lease_commands *commands)
 {
     for (size_t i = 0; i < commands->count; i++)
-        perform(n, &commands->list[i]);
+        execute_command(n, &commands->list[i]);
 }

@@ -14,15 +14,15 @@ static bool start_blocked(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
 
-    return (f->start_awaited_ns != 0 || f->start_problem.reason[0]) && n->lease.adoption.until_fast_ns == 0;
+    return (f->start_wait_end_ns != 0 || f->start_problem.reason[0]) && n->lease.adoption.until_fast_ns == 0;
 }
 
 static bool is_fit(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
-    bool prechecked = !n->config->precheck[0] || (f->has_precheck_result && f->prechecked.ok);
+    bool precheck_ok = !n->config->precheck[0] || (f->has_precheck_result && f->precheck_result.ok);
 
-    return prechecked && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n);
+    return precheck_ok && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n);
 }
 
 /* Tells the core whether this member may be elected. */
@@ -38,13 +38,13 @@ static void report_fitness(struct node *n)
 
 void fitness_after_step(struct node *n)
 {
-    if (clocks_boot_ns() >= n->fitness.start_awaited_ns)
-        n->fitness.start_awaited_ns = 0;
+    if (clocks_boot_ns() >= n->fitness.start_wait_end_ns)
+        n->fitness.start_wait_end_ns = 0;
     if (!n->lease.exited && is_fit(n) != n->fitness.reported_fit)
         report_fitness(n);
 }
 
-void fitness_check_endpoint(struct node *n)
+void fitness_update_endpoint(struct node *n)
 {
     struct fitness *f = &n->fitness;
     const char *reason = client_unreachable_reason(n->client),
@@ -72,7 +72,7 @@ void fitness_check_endpoint(struct node *n)
     report_fitness(n);
 }
 
-void fitness_check_watchdog(struct node *n)
+void fitness_update_watchdog(struct node *n)
 {
     bool watchdog_missing = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
 
@@ -101,7 +101,7 @@ void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else
         snprintf(buf, size, "Its precheck does not let it lead: %s",
-                 f->has_precheck_result ? f->prechecked.text : "it has not answered yet");
+                 f->has_precheck_result ? f->precheck_result.text : "it has not answered yet");
 }
 
 const char *fitness_remedy(const struct node *n)
@@ -151,10 +151,10 @@ static void on_precheck(void *userdata)
     if (!poller_take(f->precheck, &result))
         return;
     counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
-    bool changed = !f->has_precheck_result || result.ok != f->prechecked.ok ||
-                   (!result.ok && strcmp(result.text, f->prechecked.text) != 0);
+    bool changed = !f->has_precheck_result || result.ok != f->precheck_result.ok ||
+                   (!result.ok && strcmp(result.text, f->precheck_result.text) != 0);
 
-    f->prechecked = result;
+    f->precheck_result = result;
     f->has_precheck_result = true;
     if (!changed)
         return;
@@ -176,7 +176,7 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     struct node *n = userdata;
     struct start_problem problem = {0};
 
-    ret->ok = !start_check_run(&n->fitness.start_check, n->config, &problem);
+    ret->ok = !start_check_fails(&n->fitness.start_check, n->config, &problem);
     if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
 }
@@ -210,7 +210,7 @@ static void on_start_check(void *userdata)
     start_problem_set(&problem, "%s", result.text);
     utf8_sanitise(problem.reason);
     utf8_sanitise(problem.remedy);
-    f->start_awaited_ns = 0;
+    f->start_wait_end_ns = 0;
     bool changed = strcmp(problem.reason, f->start_problem.reason) != 0;
 
     f->start_problem = problem;
@@ -229,7 +229,7 @@ void fitness_on_save_error(struct node *n)
 
 void fitness_start(struct node *n)
 {
-    n->fitness.start_awaited_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
+    n->fitness.start_wait_end_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
     monitors_start_poller(n, "start", run_start_check, on_start_check, &n->fitness.start);
     if (n->config->precheck[0])
         monitors_start_poller(n, "precheck", run_precheck, on_precheck, &n->fitness.precheck);

@@ -12,13 +12,13 @@ struct fitness {
     bool watchdog_missing;                     /* a watchdog is required, and cannot be used */
     bool endpoint_checked, endpoint_reachable; /* does the database node that the controller uses answer? */
     struct poller *precheck;                   /* NULL: none is configured */
-    struct poller_result prechecked;           /* the last result */
+    struct poller_result precheck_result;      /* the last result */
     bool has_precheck_result;
     bool reported_fit; /* as last reported to the core */
 
     struct poller *start;
     struct start_check start_check;     /* belongs to that poller */
-    uint64_t start_awaited_ns;          /* its first result is awaited until then; 0: no longer */
+    uint64_t start_wait_end_ns;         /* its first result is awaited until then; 0: no longer */
     struct start_problem start_problem; /* its last result */
 };
 
@@ -26,9 +26,9 @@ void fitness_start(struct node *node); /* if a configured precheck cannot start,
 void fitness_end(struct fitness *fitness);
 
 void fitness_after_step(struct node *node);
-void fitness_check_endpoint(struct node *node); /* after a database answer or a tick */
-void fitness_check_watchdog(struct node *node); /* after a report of the guardian */
-void fitness_on_save_error(struct node *node);  /* the state file could not be written */
+void fitness_update_endpoint(struct node *node); /* after a database answer or a tick */
+void fitness_update_watchdog(struct node *node); /* after a report of the guardian */
+void fitness_on_save_error(struct node *node);   /* the state file could not be written */
 
 /* Why this member cannot be elected: one sentence. */
 void fitness_unfit_reason(const struct node *node, char *buf, size_t size);

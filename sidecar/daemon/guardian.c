@@ -71,7 +71,7 @@ static void on_guardian_end(void *userdata)
 
     errors_set_last(n, "the guardian ended: %s %d", WIFEXITED(status) ? "exit" : "signal",
                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (!errors_logged_recently(n, n->errors.last))
+    if (!errors_throttle(n, n->errors.last))
         log_error("guardian",
                   "The guardian ended and is restarted. Until then only the sidecar can stop the controller. "
                   "If it dies repeatedly, the lease is released",
@@ -96,7 +96,7 @@ void guardian_start(void *userdata)
         guardian_process_kill(
             &n->guardian.process); /* its end would go unnoticed; the core does not know it yet */
         errors_set_last(n, "guardian: %s", strerror(-r));
-        if (!errors_logged_recently(n, n->errors.last))
+        if (!errors_throttle(n, n->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",
                       "Check libexec_dir and the limit on processes", "lease=%s path=%s error=\"%s\"",
                       n->config->name, n->guardian_path, strerror(-r));
@@ -143,7 +143,7 @@ void guardian_queue_fencing(struct node *n)
     queue_event(n, LEASE_GUARDIAN_FENCING, 0);
 }
 
-void guardian_queue_stopped(struct node *n)
+void guardian_queue_if_stopped(struct node *n)
 {
     uint64_t epoch;
 
@@ -152,7 +152,7 @@ void guardian_queue_stopped(struct node *n)
 }
 
 /* Fitness counts in elections only. A leader that has lost a required watchdog steps down. */
-static void leave_without_watchdog(struct node *n)
+static void step_down_if_no_watchdog(struct node *n)
 {
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
@@ -180,7 +180,7 @@ void guardian_tick(struct node *n)
 {
     uint64_t attempts = atomic_load(&n->guardian.page->attempts), epoch;
 
-    leave_without_watchdog(n);
+    step_down_if_no_watchdog(n);
     if (!page_fencing(n->guardian.page) || page_stopped(n->guardian.page, &epoch) ||
         n->guardian.process.pid == 0 || attempts != n->guardian.attempts) {
         n->guardian.attempts = attempts;

@@ -31,7 +31,7 @@ void guardian_start(void *node); /* a start that fails is retried */
 /* Call when the guardian's descriptor is readable. False: there was no report. */
 bool guardian_read_report(struct node *node);
 void guardian_queue_fencing(struct node *node);
-void guardian_queue_stopped(struct node *node); /* only if the page says so */
+void guardian_queue_if_stopped(struct node *node); /* only if the page says so */
 
 /*
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader

@@ -9,7 +9,7 @@
 
 void history_add(struct node *n, struct client_event *event)
 {
-    event->number = ++n->history.events;
+    event->number = ++n->history.last_number;
     if (!event->what)
         return;
     dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);

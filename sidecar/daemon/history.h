@@ -8,7 +8,7 @@
 struct node;
 
 struct history {
-    uint64_t events;      /* numbered so far */
+    uint64_t last_number; /* numbered so far */
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
 };

@@ -8,28 +8,28 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define HOOK_EVERY 12 /* checks of a follower: once a minute */
+#define HOOK_PERIOD 12 /* checks of a follower: once a minute */
 
 static void on_hook_ready(void *userdata);
 
-static bool stalled_leader(const struct node *n)
+static bool leads_in_stall(const struct node *n)
 {
     return n->lease.role == LEASE_LEADER && lease_stalled(&n->lease);
 }
 
 /* A check may fail throughout a stall. Only the first failure is logged. */
-static bool repeats_in_stall(const struct node *n)
+static bool follows_stall_failure(const struct node *n)
 {
-    return n->hooks.kind == LEASE_HOOK_CHECK && n->hooks.check_code != 0 && stalled_leader(n);
+    return n->hooks.kind == LEASE_HOOK_CHECK && n->hooks.bad_check_code != 0 && leads_in_stall(n);
 }
 
 static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
 
-    log_emit(repeats_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output", "The hook printed a line",
-             NULL, "lease=%s hook=%s step=%s line=%s", n->config->name, hook_kind_name(n->hooks.run.kind),
-             hook_step_name(&n->hooks.run), LOG_QUOTE(line));
+    log_emit(follows_stall_failure(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
+             "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s", n->config->name,
+             hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run), LOG_QUOTE(line));
 }
 
 static const struct {
@@ -41,7 +41,7 @@ static const struct {
     [LEASE_HOOK_CHECK] = {HOOK_CHECK, COUNTERS_CHECK},
 };
 
-static void count_end(struct node *n, bool failed)
+static void count_hook_end(struct node *n, bool failed)
 {
     counters_hook_ended(&n->counters, hook_kinds[n->hooks.kind].counter, failed, clocks_boot_ns());
 }
@@ -75,11 +75,11 @@ static void watch_hook(struct node *n)
         loop_watch(n->loop, n->hooks.out_fd, on_hook_ready, n);
 }
 
-static void log_outcome(struct node *n, enum hook_outcome outcome)
+static void record_outcome(struct node *n, enum hook_outcome outcome)
 {
-    bool checked = n->hooks.kind == LEASE_HOOK_CHECK;
-    bool quiet = checked && (outcome == HOOK_OK || outcome == HOOK_STOPPED || repeats_in_stall(n) ||
-                             (outcome == HOOK_TIMED_OUT && stalled_leader(n)));
+    bool is_check = n->hooks.kind == LEASE_HOOK_CHECK;
+    bool quiet = is_check && (outcome == HOOK_OK || outcome == HOOK_STOPPED || follows_stall_failure(n) ||
+                              (outcome == HOOK_TIMED_OUT && leads_in_stall(n)));
 
     log_emit(quiet                ? LOG_LEVEL_DEBUG
              : outcome == HOOK_OK ? LOG_LEVEL_INFO
@@ -88,9 +88,9 @@ static void log_outcome(struct node *n, enum hook_outcome outcome)
              n->config->name, hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
              hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
              n->hooks.run.mixed ? " why=\"one part of the folder says running, another stopped\"" : "",
-             checked && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
-    if (checked)
-        n->hooks.check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
+             is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
+    if (is_check)
+        n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
 }
 
 static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
@@ -99,13 +99,13 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 
     if (outcome == HOOK_OK || outcome == HOOK_STOPPED)
         e.hook.result = outcome == HOOK_OK ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
-    count_end(n, e.hook.result == LEASE_HOOK_FAILED);
+    count_hook_end(n, e.hook.result == LEASE_HOOK_FAILED);
     event_queue_push(&n->events, &e);
 }
 
-static void hook_ended(struct node *n, enum hook_outcome outcome)
+static void finish_hook(struct node *n, enum hook_outcome outcome)
 {
-    log_outcome(n, outcome);
+    record_outcome(n, outcome);
     queue_result(n, n->hooks.id, outcome);
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_watch_take(n, &n->hooks.run);
@@ -132,7 +132,7 @@ static void kill_leftovers(void *userdata)
 
     n->hooks.killing_leftovers = !controller_confirm_stop(&ref);
     if (!n->hooks.killing_leftovers) {
-        hook_ended(n, HOOK_STOPPED);
+        finish_hook(n, HOOK_STOPPED);
         return;
     }
     controller_kill(&ref);
@@ -155,7 +155,7 @@ static void on_hook_ready(void *userdata)
         n->hooks.killing_leftovers = true;
         kill_leftovers(n);
     } else {
-        hook_ended(n, outcome);
+        finish_hook(n, outcome);
     }
 }
 
@@ -233,12 +233,12 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
  * Nearly all checks are routine: the leader's controller runs, a demote has stopped it, or a follower has
  * none. A follower still runs the hook sometimes, because a member that cannot run the hook must not lead.
  */
-static bool is_routine(struct node *n, const struct lease_command *c)
+static bool choose_quick_check(struct node *n, const struct lease_command *c)
 {
     if (c->hook.hook != LEASE_HOOK_CHECK || !n->hooks.check_works)
         return false;
     if (n->lease.role == LEASE_FOLLOWER)
-        return n->lease.controller.check_failures == 0 && ++n->hooks.follower_checks % HOOK_EVERY != 0;
+        return n->lease.controller.check_failures == 0 && ++n->hooks.follower_checks % HOOK_PERIOD != 0;
     return n->lease.role == LEASE_LEADER || n->lease.role == LEASE_DEMOTING;
 }
 
@@ -247,7 +247,7 @@ void hooks_start(struct node *n, const struct lease_command *c)
     n->hooks.kind = c->hook.hook;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
-    if (is_routine(n, c)) {
+    if (choose_quick_check(n, c)) {
         bool scan_rogue =
             command_rogue_possible(lease_role_name(n->lease.role), lease_reason_name(c->hook.reason));
         enum hook_outcome expected = n->lease.role == LEASE_LEADER ? HOOK_OK : HOOK_STOPPED;
@@ -275,8 +275,8 @@ static void on_quick_check(void *userdata)
         return; /* too late: the check was cancelled */
     n->hooks.quick_check_running = false;
     n->hooks.id = 0;
-    if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_may_run(n))) {
-        n->hooks.check_code = 0;
+    if (outcome == HOOK_OK || (outcome == HOOK_STOPPED && !controller_watch_any_left(n))) {
+        n->hooks.bad_check_code = 0;
         queue_result(n, id, outcome);
         return;
     }
@@ -298,16 +298,16 @@ void hooks_kill(struct node *n, uint32_t id)
 {
     if (n->hooks.id == 0 || n->hooks.id != id)
         return;
-    bool late = n->lease.now.fast_ns >= n->hooks.until_fast_ns;
+    bool timed_out = n->lease.now.fast_ns >= n->hooks.until_fast_ns;
 
     if (n->hooks.kind != LEASE_HOOK_CHECK)
         log_warning("hook-kill", "The hook was killed", NULL,
                     "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
                     hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,
-                    late ? "its budget is used up" : "something else is more urgent");
+                    timed_out ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */
-    count_end(n, late);
+    count_hook_end(n, timed_out);
     if (!n->hooks.quick_check_running) {
         unwatch_hook(n);
         hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */

@@ -19,7 +19,7 @@ struct hooks {
     uint64_t until_fast_ns; /* the end of its budget */
     int end_fd, out_fd;
     bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
-    int check_code;         /* the last check's exit code if that was neither 0 nor 3; else 0 */
+    int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
 
     struct quick_check quick_check;
     bool check_works;              /* the check hook has run, and its last answer was running or stopped */

@@ -25,12 +25,12 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define REPORTS_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
-#define OUTCOMES_MAX 4    /* in a tick */
-#define STEADY_NS    (HTTP_RETRY_S * LEASE_NS_PER_S) /* after so long, it is restarted at once */
-#define HISTORY_NS   LEASE_NS_PER_S
-#define END_MS       200
-#define EXIT_NO_EXEC 127
+#define REPORTS_MAX      1000 /* in a tick; more than the socket collects while the loop hangs */
+#define OUTCOMES_MAX     4    /* in a tick */
+#define STABLE_NS        (HTTP_RETRY_S * LEASE_NS_PER_S) /* after so long, it is restarted at once */
+#define HISTORY_EVERY_NS LEASE_NS_PER_S
+#define EXIT_WAIT_MS     200
+#define EXIT_NO_EXEC     127
 
 /* ---------------------------------------------------------------- reports */
 
@@ -66,7 +66,7 @@ static void on_outcome(struct node *n, int error)
     }
 }
 
-static void on_gaps(struct node *n, int gaps)
+static void log_confine_gaps(struct node *n, int gaps)
 {
     if (n->http_child.gaps_logged)
         return;
@@ -84,9 +84,9 @@ static void on_viewer(struct node *n)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (n->exiting || now - n->http_child.history_ns < HISTORY_NS)
+    if (n->exiting || now - n->http_child.history_read_ns < HISTORY_EVERY_NS)
         return;
-    n->http_child.history_ns = now;
+    n->http_child.history_read_ns = now;
     client_read_history(n->client); /* a read that is already running is enough */
 }
 
@@ -100,7 +100,7 @@ static bool handle_report(struct node *n, const struct http_report *r)
     if (r->kind == HTTP_REPORT_VIEWER)
         on_viewer(n);
     else if (r->kind == HTTP_REPORT_GAPS)
-        on_gaps(n, r->value);
+        log_confine_gaps(n, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
              ++h->outcome_count <= OUTCOMES_MAX)
         on_outcome(n, r->value);
@@ -154,22 +154,22 @@ static _Noreturn void exec_http_process(const struct http_child *h, int report_f
 /* Unlike posix_spawn(), this does not wait for the exec. Returns the pid, or a negative errno. */
 static pid_t spawn(const struct http_child *h, int report_fd)
 {
-    static const char libraries[] = "LD_LIBRARY_PATH=";
+    static const char library_path[] = "LD_LIBRARY_PATH=";
     /* Not empty: a search for the controller would take that for a process in the middle of its exec. */
     char *envp[] = {(char *)"LANG=C.UTF-8", NULL, NULL};
-    sigset_t all, before;
+    sigset_t all, saved_mask;
 
     for (char **e = environ; *e; e++)
-        if (strncmp(*e, libraries, sizeof libraries - 1) == 0)
+        if (strncmp(*e, library_path, sizeof library_path - 1) == 0)
             envp[1] = *e;
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pthread_sigmask(SIG_SETMASK, &all, &saved_mask);
     pid_t pid = _Fork();
 
     if (pid == 0)
         exec_http_process(h, report_fd, envp);
     pid = pid < 0 ? -errno : pid;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_sigmask(SIG_SETMASK, &saved_mask, NULL);
     return pid;
 }
 
@@ -181,9 +181,9 @@ static void schedule_restart(struct node *n)
 
     close_watched(n, &h->report_fd);
     close_watched(n, &h->pidfd);
-    if (now - h->started_ns >= STEADY_NS)
+    if (now - h->started_ns >= STABLE_NS)
         h->pause_s = 0;
-    h->due_ns = now + h->pause_s * LEASE_NS_PER_S;
+    h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
     h->pause_s += h->pause_s + 1 < HTTP_RETRY_S; /* the next tick comes up to a second later */
     h->pid = 0;
     h->serves = false;
@@ -194,7 +194,7 @@ static void log_end(struct node *n, const char *how, const char *detail)
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "the HTTP process: %s %s", how, detail);
-    if (!errors_logged_recently(n, text))
+    if (!errors_throttle(n, text))
         log_error(
             "http",
             "The HTTP process has ended or cannot start, retrying. HTTP is off until then. The lease is "
@@ -246,7 +246,7 @@ static void start_if_due(struct node *n)
 {
     struct http_child *h = &n->http_child;
 
-    if (h->pid != 0 || clocks_boot_ns() < h->due_ns)
+    if (h->pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
     int r = start(n);
@@ -304,7 +304,7 @@ void http_child_end(struct node *n)
     if (h->pid == 0)
         return;
     kill(h->pid, SIGKILL);
-    poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, END_MS);
+    poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, EXIT_WAIT_MS);
     waitpid(h->pid, NULL, WNOHANG);
     schedule_restart(n);
 }

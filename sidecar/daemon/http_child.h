@@ -21,12 +21,12 @@ struct http_child {
     pid_t pid; /* 0: none runs */
     int pidfd, report_fd;
     bool serves;
-    uint64_t started_ns, due_ns;
+    uint64_t started_ns, restart_ns;
     unsigned pause_s;                     /* before the next start */
     unsigned report_count, outcome_count; /* since the last tick */
     int outcome;                          /* the last that was reported */
     bool gaps_logged;
-    uint64_t history_ns; /* the last read for a viewer */
+    uint64_t history_read_ns; /* the last read for a viewer */
 };
 
 /* Without http_listen all of these do nothing. */

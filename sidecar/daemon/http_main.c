@@ -33,12 +33,12 @@ struct process {
     struct keypair pair;
     struct dashboard_reader dashboard;
     uint64_t view_version, pair_version;
-    uint64_t opened_ns; /* the last try */
-    int outcome;        /* of the last try; above zero: there was none */
+    uint64_t tried_ns; /* the last try */
+    int outcome;       /* of the last try; above zero: there was none */
     bool serves;
 };
 
-static void report(enum http_report_kind kind, int value)
+static void send_report(enum http_report_kind kind, int value)
 {
     const struct http_report r = {.kind = kind, .value = value};
 
@@ -66,7 +66,7 @@ static bool on_request(void *userdata, const char *path, const struct http_count
         return true;
     }
     if (dashboard_claim_history_read(&p->dashboard))
-        report(HTTP_REPORT_VIEWER, 0);
+        send_report(HTTP_REPORT_VIEWER, 0);
     return dashboard_reply(&p->dashboard, p->double_buffer, &p->view, &now, reply);
 }
 
@@ -76,15 +76,15 @@ static void open_server_if_due(struct process *p)
     bool renewed =
         double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
     bool first = p->outcome > 0 && !p->view.site.tls;
-    bool again = p->outcome < 0 && clocks_boot_ns() - p->opened_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
+    bool retry = p->outcome < 0 && clocks_boot_ns() - p->tried_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
 
-    if (!renewed && !first && !again)
+    if (!renewed && !first && !retry)
         return;
     int r = http_server_open(p->server, p->view.site.tls ? p->pair.cert : NULL, p->pair.key);
 
     if (r == 0 || r != p->outcome)
-        report(HTTP_REPORT_OUTCOME, r);
-    p->opened_ns = clocks_boot_ns();
+        send_report(HTTP_REPORT_OUTCOME, r);
+    p->tried_ns = clocks_boot_ns();
     p->outcome = r;
     p->serves = p->serves || r == 0;
 }
@@ -120,7 +120,7 @@ static int prepare(struct process *p)
     if (r == 0)
         r = confine_self(p->view.site.pid);
     if (r > 0)
-        report(HTTP_REPORT_GAPS, r);
+        send_report(HTTP_REPORT_GAPS, r);
     return r < 0 ? r : http_server_new(&config, &p->server);
 }
 
@@ -132,7 +132,7 @@ void http_main(void)
     int r = prepare(&p);
 
     if (r < 0) {
-        report(HTTP_REPORT_OUTCOME, r);
+        send_report(HTTP_REPORT_OUTCOME, r);
         _exit(1);
     }
     p.outcome = 1;

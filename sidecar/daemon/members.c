@@ -9,7 +9,7 @@
 void members_send_heartbeat(struct node *n)
 {
     char reason[ROWS_TEXT_MAX + 1];
-    enum lease_heartbeat_mode right = lease_heartbeat_mode(&n->lease);
+    enum lease_heartbeat_mode mode = lease_heartbeat_mode(&n->lease);
     bool ended = n->lease.exited;
     struct client_heartbeat beat = {
         .heartbeat = ++n->members.heartbeat,
@@ -17,7 +17,7 @@ void members_send_heartbeat(struct node *n)
         .priority = lease_effective_priority(&n->lease),
         .port = (uint16_t)n->config->controller_port,
         .http_port = http_child_port(n),
-        .take_over = right == LEASE_HEARTBEAT_OVERWRITE && !ended,
+        .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
         .ended = ended,
         .address = n->config->address,
         .role = ended ? "ended" : lease_role_name(n->lease.role),
@@ -28,7 +28,7 @@ void members_send_heartbeat(struct node *n)
 
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
-    if (right != LEASE_HEARTBEAT_WAIT)
+    if (mode != LEASE_HEARTBEAT_WAIT)
         client_heartbeat(n->client, &beat);
 }
 

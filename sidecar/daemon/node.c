@@ -24,7 +24,7 @@ static void subtract_elapsed(const struct node *n, struct lease_saved_state *sav
     struct clocks_instant now;
 
     clocks_instant_now(&now);
-    saved->remaining_ns = clocks_left_ns(saved->remaining_ns, &n->loaded, &now);
+    saved->remaining_ns = clocks_left_ns(saved->remaining_ns, &n->state_read_at, &now);
 }
 
 static void step(struct node *n, struct lease_event *event)
@@ -48,7 +48,7 @@ static void step(struct node *n, struct lease_event *event)
 }
 
 /* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */
-static void set_wake(struct node *n)
+static void schedule_wake(struct node *n)
 {
     struct lease_now wake = lease_next_wakeup(&n->lease);
     uint64_t fast = wake.fast_ns == LEASE_NEVER ? LEASE_NEVER : wake.fast_ns - n->lease.now.fast_ns;
@@ -80,7 +80,7 @@ static void run_steps(void *userdata)
         members_after_step(n);
         unit_watch_after_step(n);
         stall_status_after_step(n);
-        set_wake(n);
+        schedule_wake(n);
     }
     if (n->heartbeat_due)
         members_send_heartbeat(n);
@@ -88,7 +88,7 @@ static void run_steps(void *userdata)
         status_write(n);
 }
 
-static void feed(struct node *n, const struct lease_event *event)
+static void push_and_step(struct node *n, const struct lease_event *event)
 {
     event_queue_push(&n->events, event);
     run_steps(n);
@@ -98,7 +98,7 @@ static void on_wake(void *userdata)
 {
     struct lease_event e = {.type = LEASE_EVENT_TICK};
 
-    feed(userdata, &e);
+    push_and_step(userdata, &e);
 }
 
 /* Asks systemd for more time: the controller's stop may take longer than the sidecar's unit allows. */
@@ -124,7 +124,7 @@ static void on_signal(void *userdata, int signal)
     if (!n->exiting)
         notify_stopping(n);
     n->exiting = true;
-    feed(n, &e);
+    push_and_step(n, &e);
 }
 
 static void on_saved(void *userdata)
@@ -138,7 +138,7 @@ static void on_saved(void *userdata)
         if (error < 0) {
             fitness_on_save_error(n);
             errors_set_last(n, "state file: %s", strerror(-error));
-            if (!errors_logged_recently(n, n->errors.last)) /* the write is retried */
+            if (!errors_throttle(n, n->errors.last)) /* the write is retried */
                 log_error(
                     "state",
                     "Cannot write the state file. Nothing is started or released until it can be written",
@@ -147,7 +147,7 @@ static void on_saved(void *userdata)
         }
         e.saved.id = id;
         e.saved.ok = error >= 0;
-        feed(n, &e);
+        push_and_step(n, &e);
     }
 }
 
@@ -157,7 +157,7 @@ static void on_saved(void *userdata)
  * At start, a wrong schema version is an installation error, and waiting does not help. Later it means that
  * the database was changed: this member logs that and does not compete until the schema is fixed.
  */
-static void check_schema(struct node *n, const struct client_answer *a)
+static void stop_if_schema_foreign(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
@@ -171,7 +171,7 @@ static void check_schema(struct node *n, const struct client_answer *a)
               "Install the galera-lease that made the schema, on every host",
               "lease=%s endpoint=%s what=\"%s\"", n->config->name, a->endpoint ? a->endpoint : "-",
               a->text ? a->text : "");
-    feed(n, &e);
+    push_and_step(n, &e);
 }
 
 /* A probe's error says nothing about the lease connection. check explains why a node refuses. */
@@ -188,7 +188,7 @@ static void on_probe(struct node *n, const struct client_answer *a)
     if (a->error)
         log_debug("probe", "A node refuses pulses", NULL, "lease=%s endpoint=%s error=%u", n->config->name,
                   a->endpoint, a->error);
-    feed(n, &e);
+    push_and_step(n, &e);
 }
 
 /* The member list is valid only during the client's callback, so the core steps here. */
@@ -196,11 +196,11 @@ static void on_members(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
                             .members = {.list = a->members, .count = a->member_count}};
-    bool overwrote = lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE;
+    bool could_overwrite = lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
     if (members_on_answer(n, a)) {
-        feed(n, &e);
-        if (!overwrote && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
+        push_and_step(n, &e);
+        if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
             members_send_heartbeat(n); /* so that the others see us at once */
         requests_query_unfinished(n);
     }
@@ -218,7 +218,7 @@ static void on_read(struct node *n, const struct client_answer *a)
                                      .instance_up_ns = a->instance_up_ns,
                                      .row = a->row}};
 
-    feed(n, &e);
+    push_and_step(n, &e);
 }
 
 static void on_write(struct node *n, const struct client_answer *a)
@@ -227,8 +227,8 @@ static void on_write(struct node *n, const struct client_answer *a)
                             .write = {.op = a->id, .result = a->answer, .denied = a->denied}};
 
     counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
-    feed(n, &e);
-    requests_on_renewal(n, a);
+    push_and_step(n, &e);
+    requests_on_write(n, a);
 }
 
 static void post_table(struct node *n, enum double_buffer_part part, const struct client_answer *a)
@@ -243,7 +243,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
 
     if (a->kind != CLIENT_PROBE) {
         errors_on_answer(n, a);
-        check_schema(n, a);
+        stop_if_schema_foreign(n, a);
     }
     if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_on_answer(n, a))
         members_read(n);
@@ -282,7 +282,7 @@ static void on_client(void *userdata)
     struct node *n = userdata;
 
     client_dispatch(n->client);
-    fitness_check_endpoint(n);
+    fitness_update_endpoint(n);
 }
 
 static void on_heartbeat_timer(void *userdata)
@@ -302,7 +302,7 @@ static void on_tick(void *userdata)
     struct node *n = userdata;
 
     client_tick(n->client, clocks_boot_ns());
-    fitness_check_endpoint(n);
+    fitness_update_endpoint(n);
     status_tick(n);
     http_child_tick(n);
     guardian_tick(n);
@@ -345,14 +345,14 @@ static void on_guardian_report(void *userdata)
 
     if (!guardian_read_report(n))
         return;
-    fitness_check_watchdog(n);
+    fitness_update_watchdog(n);
     run_steps(n);
     if (!page_fencing(n->guardian.page))
         return;
     if (!n->lease.guardian.fencing)
         guardian_queue_fencing(n);
     run_steps(n);
-    guardian_queue_stopped(n);
+    guardian_queue_if_stopped(n);
 }
 
 int node_start(struct node *n, const struct lease_saved_state *saved)
@@ -386,7 +386,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     status_tick(n);
     http_child_tick(n);
     crash_cleanup_report_fence(n);
-    feed(n, &e);
+    push_and_step(n, &e);
     guardian_start(n);
     run_steps(n);
     on_heartbeat_timer(n);

@@ -52,7 +52,7 @@ struct node {
     struct loop *loop;
     struct lease lease;
     struct clocks clocks;
-    struct clocks_instant loaded; /* just before the state file was read */
+    struct clocks_instant state_read_at; /* just before the state file was read */
     struct lease_nonce incarnation;
     struct machine_mark machine; /* of this host, for nonces */
 

@@ -125,7 +125,8 @@ static void on_failed(void *userdata, const struct notice *notice, unsigned trie
 
 /* ---------------------------------------------------------------- all receivers */
 
-static void add(struct node *n, struct receiver *r, const struct delivery_queue_config *delivery_queue)
+static void add_receiver(struct node *n, struct receiver *r,
+                         const struct delivery_queue_config *delivery_queue)
 {
     struct delivery_queue *c = NULL;
     int error = delivery_queue_new(delivery_queue, &c);
@@ -156,7 +157,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     return r;
 }
 
-static void start_notify(struct node *n)
+static void start_notify_hook(struct node *n)
 {
     struct receiver *r = receiver_new(n, "notify");
 
@@ -165,7 +166,8 @@ static void start_notify(struct node *n)
     r->hook = hooks_spec(n, HOOK_NOTIFY, n->config->notify, n->cgroups.notify, 0);
     r->budget_ns = n->config->notify_budget_ns;
     r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
-    add(n, r,
+    add_receiver(
+        n, r,
         &(struct delivery_queue_config){.deliver = run_hook, .failed = on_failed, .userdata = r, .tries = 1});
 }
 
@@ -180,19 +182,19 @@ static void start_webhook(struct node *n, size_t index)
         return;
     r->webhook = &n->config->webhooks.list[index];
     r->events = r->webhook->events;
-    add(n, r,
-        &(struct delivery_queue_config){.deliver = post_webhook,
-                                        .failed = on_failed,
-                                        .userdata = r,
-                                        .tries = (unsigned)r->webhook->tries,
-                                        .pause_ns = PAUSE_NS,
-                                        .pause_max_ns = PAUSE_MAX_NS});
+    add_receiver(n, r,
+                 &(struct delivery_queue_config){.deliver = post_webhook,
+                                                 .failed = on_failed,
+                                                 .userdata = r,
+                                                 .tries = (unsigned)r->webhook->tries,
+                                                 .pause_ns = PAUSE_NS,
+                                                 .pause_max_ns = PAUSE_MAX_NS});
 }
 
 void notifications_start(struct node *n)
 {
     if (n->config->notify[0])
-        start_notify(n);
+        start_notify_hook(n);
     for (size_t i = 0; i < n->config->webhooks.count; i++)
         start_webhook(n, i);
 }

@@ -45,7 +45,7 @@ static void *read_file(void *userdata)
 
 /* ---------------------------------------------------------------- in the loop's thread */
 
-static const void *field(const struct config *c, const struct option_row *o)
+static const void *option_value(const struct config *c, const struct option_row *o)
 {
     return (const char *)c + o->offset;
 }
@@ -57,7 +57,7 @@ static bool option_equal(const struct option_row *o, const struct config *a, con
     case OPTION_TEXT:
     case OPTION_URL:
     case OPTION_UNITS:
-    case OPTION_PATH: return strcmp(field(a, o), field(b, o)) == 0;
+    case OPTION_PATH: return strcmp(option_value(a, o), option_value(b, o)) == 0;
     case OPTION_ENDPOINTS:
         for (size_t i = 0; i < a->endpoint_count && i < b->endpoint_count; i++)
             if (strcmp(a->endpoints[i], b->endpoints[i]) != 0)
@@ -71,7 +71,7 @@ static bool option_equal(const struct option_row *o, const struct config *a, con
     case OPTION_PATTERNS:
     case OPTION_WEBHOOKS: break; /* memcmp is safe: both structs were zeroed first */
     }
-    return memcmp(field(a, o), field(b, o), o->size) == 0;
+    return memcmp(option_value(a, o), option_value(b, o), o->size) == 0;
 }
 
 static const char *format_option(const struct option_row *o, const struct config *c, char *buf, size_t size)
@@ -79,8 +79,8 @@ static const char *format_option(const struct option_row *o, const struct config
     uint64_t value = 0;
 
     if (o->type != OPTION_COUNT && o->type != OPTION_DURATION)
-        return log_quote(field(c, o), buf, size);
-    memcpy(&value, field(c, o), sizeof value);
+        return log_quote(option_value(c, o), buf, size);
+    memcpy(&value, option_value(c, o), sizeof value);
     if (o->type == OPTION_DURATION)
         format_duration(value, buf, size);
     else
@@ -96,20 +96,20 @@ static void apply_option(struct reload *r, size_t i)
     log_info("reload", "The option changed", NULL, "lease=%s option=%s from=%s to=%s", r->config->name,
              o->name, format_option(o, r->config, before, sizeof before),
              format_option(o, &r->loaded, after, sizeof after));
-    memcpy((char *)r->config + o->offset, field(&r->loaded, o), o->size);
+    memcpy((char *)r->config + o->offset, option_value(&r->loaded, o), o->size);
     r->config->origins[i] = r->loaded.origins[i];
 }
 
 /* Skips an option that neither file sets: it changed only because it derives from another option. */
 static bool warn_needs_restart(struct reload *r, size_t i)
 {
-    const struct config_origin *now = &r->loaded.origins[i];
+    const struct config_origin *origin = &r->loaded.origins[i];
 
-    if (now->line == 0 && r->config->origins[i].line == 0)
+    if (origin->line == 0 && r->config->origins[i].line == 0)
         return false;
     log_warning("reload", "The option cannot change while the sidecar runs, and keeps its value",
                 "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u", r->config->name,
-                option_rows[i].name, now->line ? now->file : r->loaded.file, now->line);
+                option_rows[i].name, origin->line ? origin->file : r->loaded.file, origin->line);
     return true;
 }
 
@@ -124,28 +124,28 @@ static void log_warnings(const struct reload *r)
                     "lease=%s what=%s", r->config->name, LOG_QUOTE(r->errors.warnings[i]));
 }
 
-static void apply(struct reload *r)
+static void apply_config(struct reload *r)
 {
     struct node *n = r->node;
-    unsigned taken = 0, waiting = 0;
+    unsigned applied = 0, waiting = 0;
     const struct config *c = r->config;
 
     r->status.waits_for_restart[0] = '\0';
     for (size_t i = 0; i < option_row_count; i++) {
         bool changed = !option_equal(&option_rows[i], c, &r->loaded),
-             may = option_rows[i].flags & OPTION_RELOAD;
+             reloadable = option_rows[i].flags & OPTION_RELOAD;
 
-        if (changed && !may && warn_needs_restart(r, i)) {
+        if (changed && !reloadable && warn_needs_restart(r, i)) {
             strbuf_append(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",
                           option_rows[i].name);
             waiting++;
         }
-        taken += changed && may;
-        if (changed && may)
+        applied += changed && reloadable;
+        if (changed && reloadable)
             apply_option(r, i);
     }
     log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%u waiting=%u",
-             c->name, c->file, taken, waiting);
+             c->name, c->file, applied, waiting);
     log_set_level_by_name(c->log_level);
     notifications_set_budget(&n->notifications, c->notify_budget_ns);
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
@@ -197,7 +197,7 @@ static void on_read(void *userdata)
     if (r->errors.count > 0)
         log_errors(r);
     else
-        apply(r);
+        apply_config(r);
     r->node->status_due = true;
     if (r->pending)
         start_reading(r);

@@ -84,7 +84,7 @@ static void get_host_names(const struct node *n, char *own_host, size_t size, co
 }
 
 /* Why, and who asked for it. */
-static void fill_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
+static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;
     bool requested =
@@ -181,14 +181,14 @@ void report_note(struct node *n, const struct lease_command *c)
     crashes_on_note(n, c, event.at_ms);
     log_note(n, c);
     counters_on_note(&n->counters, c->note.note, c->note.role, event.alarm);
-    fill_reason(n, c, reason, sizeof reason);
+    format_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
     notifications_on_note(n, c, &event);
-    bool starts = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
+    bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
-    if (role || starts)
+    if (role || startup)
         members_send_heartbeat(n);
-    if (role || starts || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
+    if (role || startup || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
         status_write(n); /* before the request is answered: its sender reads the status next */
     requests_on_note(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
@@ -203,5 +203,5 @@ void report_exit(const struct node *n)
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
                   "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED "\"",
-                  n->config->name, n->config->check, n->hooks.check_code);
+                  n->config->name, n->config->check, n->hooks.bad_check_code);
 }

@@ -20,7 +20,7 @@
 
 #define SLOW_POLL_FACTOR 4 /* poll less often while renewals announce the requests */
 
-static void requests_poll(void *userdata);
+static void poll_requests(void *userdata);
 
 static bool accepts_requests(const struct node *n)
 {
@@ -34,9 +34,9 @@ static bool accepts_requests(const struct node *n)
 static const struct rows_request *next_request(const struct node *n, const struct client_answer *a)
 {
     for (size_t i = 0; i < a->request_count; i++) {
-        bool leave = action_specs[a->requests[i].action].hands_over;
+        bool hands_over = action_specs[a->requests[i].action].hands_over;
 
-        if (leave || n->lease.role == LEASE_LEADER)
+        if (hands_over || n->lease.role == LEASE_LEADER)
             return &a->requests[i];
     }
     return NULL;
@@ -52,7 +52,7 @@ static void finish(struct node *n, const char *outcome)
  * The core sends no note for a hold that ended before the database confirmed it. Finish the request here,
  * because an open request blocks all others.
  */
-static void end_unconfirmed(struct node *n)
+static void finish_unconfirmed_hold(struct node *n)
 {
     bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
 
@@ -68,7 +68,7 @@ static void end_unconfirmed(struct node *n)
  * An unhold waits until the shorter lease is saved on disk (R1). That may never happen, and must not block
  * other requests.
  */
-static void end_overdue(struct node *n)
+static void finish_overdue_unhold(struct node *n)
 {
     if (n->requests.state == REQUEST_EXECUTED && n->requests.current.action == ACTION_UNHOLD &&
         clocks_boot_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
@@ -84,7 +84,7 @@ static void query_requests(struct node *n)
         client_read_requests(n->client);
 }
 
-void requests_on_renewal(struct node *n, const struct client_answer *a)
+void requests_on_write(struct node *n, const struct client_answer *a)
 {
     if (!a->requests_known)
         return;
@@ -103,19 +103,19 @@ static bool renewals_announce_requests(const struct node *n)
 
 static void schedule_poll(struct node *n, unsigned polls)
 {
-    loop_set_inexact_timer(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, requests_poll, n);
+    loop_set_inexact_timer(n->loop, NODE_TIMER_REQUESTS, polls * n->config->timing.poll_ns, poll_requests, n);
 }
 
-static void requests_poll(void *userdata)
+static void poll_requests(void *userdata)
 {
     struct node *n = userdata;
 
     if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claiming)
         n->requests.claiming = client_claim(n->client, n->requests.id) == 0;
     if (n->requests.id != 0)
-        end_unconfirmed(n);
+        finish_unconfirmed_hold(n);
     if (n->requests.id != 0)
-        end_overdue(n);
+        finish_overdue_unhold(n);
     if (!renewals_announce_requests(n))
         query_requests(n);
     if (n->requests.id != 0 || accepts_requests(n)) /* else requests_on_note() restarts the polling */
@@ -173,7 +173,7 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
  * procedure refuses only the certain cases. Only a sidecar can tell whether a heartbeat still changes,
  * because the nodes' clocks may differ.
  */
-static bool refuse_silent(struct node *n, const char *target)
+static bool refuse_if_silent(struct node *n, const char *target)
 {
     const struct lease_peer *p = find_peer(&n->lease, target);
     const struct rows_member *info = client_member_info(n->client, target);
@@ -220,7 +220,7 @@ static void execute_request(struct node *n)
     switch (q->action) {
     case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
     case ACTION_SWITCHOVER:
-        if (refuse_silent(n, q->target))
+        if (refuse_if_silent(n, q->target))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;
@@ -258,7 +258,7 @@ void requests_on_claim(struct node *n, const struct client_answer *a)
         return;
     n->requests.claiming = false;
     if (a->answer == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
-        n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by requests_poll() */
+        n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
     else if (a->answer == LEASE_RESULT_MISMATCH && claim_unknown)
         finish(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->answer != LEASE_RESULT_OK)
@@ -275,19 +275,19 @@ void requests_on_claim(struct node *n, const struct client_answer *a)
 void requests_on_note(struct node *n, const struct lease_command *c)
 {
     bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
-    bool follows = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
+    bool now_follower = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
     char outcome[ROWS_TEXT_MAX + 1];
 
     if (c->note.note == LEASE_NOTE_ROLE && accepts_requests(n))
-        requests_poll(n);
+        poll_requests(n);
     if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
         return;
     n->requests.released = n->requests.released || c->note.note == LEASE_NOTE_RELEASED;
-    if (follows && hold) {
+    if (now_follower && hold) {
         finish(n, "refused: the lease was given up before the database confirmed it");
-    } else if (follows && !n->requests.released) {
+    } else if (now_follower && !n->requests.released) {
         finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
-    } else if (follows) {
+    } else if (now_follower) {
         finish(n, "done: the controller is stopped and the lease is given back");
     } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.current.action == ACTION_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
@@ -314,18 +314,18 @@ void requests_query_unfinished(struct node *n)
  */
 void requests_on_unfinished(struct node *n, const struct client_answer *a)
 {
-    uint64_t left[CLIENT_REQUESTS_MAX];
+    uint64_t ids[CLIENT_REQUESTS_MAX];
     size_t count = 0;
 
     for (size_t i = 0; i < a->request_count; i++)
         if (a->requests[i].id != n->requests.id)
-            left[count++] = a->requests[i].id;
+            ids[count++] = a->requests[i].id;
     n->requests.none_unfinished = count == 0;
-    if (count == 0 || client_abandon(n->client, left, count, UNFINISHED_OUTCOME) < 0)
+    if (count == 0 || client_abandon(n->client, ids, count, UNFINISHED_OUTCOME) < 0)
         return;
     log_info("request", "Closing the requests that the previous sidecar left open", NULL,
              "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,
-             (unsigned long long)left[0], UNFINISHED_OUTCOME);
+             (unsigned long long)ids[0], UNFINISHED_OUTCOME);
 }
 
 /* NULL for a hold that a previous run began: the row already has its reason. */

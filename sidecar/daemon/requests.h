@@ -25,7 +25,7 @@ struct requests {
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
-void requests_on_renewal(struct node *node, const struct client_answer *answer); /* of a write of the lease */
+void requests_on_write(struct node *node, const struct client_answer *answer); /* of a write of the lease */
 void requests_on_read(struct node *node, const struct client_answer *answer);
 void requests_on_claim(struct node *node, const struct client_answer *answer);
 void requests_query_unfinished(struct node *node); /* after each read of the member table */

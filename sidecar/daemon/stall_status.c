@@ -33,9 +33,9 @@ static uint64_t holder_beat_ns(const struct node *n)
 void stall_status_on_answer(struct node *n, const struct client_answer *a)
 {
     struct stall_status *s = &n->stall_status;
-    bool writes = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
+    bool is_write = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
 
-    if (s->written_fast_ns == 0 || (writes && !stall_status_is_stall_error(a->error))) {
+    if (s->written_fast_ns == 0 || (is_write && !stall_status_is_stall_error(a->error))) {
         clocks_sample(&n->clocks);
         s->written_fast_ns = n->clocks.fast_ns;
     }
@@ -58,7 +58,7 @@ uint64_t stall_status_holder_seen_ns(const struct node *n)
 }
 
 /* A holder also pulses while it stops its controller. */
-static bool keeps_leading(const struct lease *l)
+static bool holder_leads_in_stall(const struct lease *l)
 {
     if (!lease_stalled(l))
         return false;
@@ -72,15 +72,15 @@ struct freshness stall_status_freshness(const struct node *n)
     const struct lease_timing *t = &l->config.timing;
     uint64_t overdue_ns = 2 * lease_timing_heartbeat_ns(t), written_ns = n->stall_status.written_fast_ns;
 
-    if (keeps_leading(l))
+    if (holder_leads_in_stall(l))
         return (struct freshness){.stale_ms = lease_stall_ns(l) / LEASE_NS_PER_MS,
                                   .evidence = EVIDENCE_PULSE};
 
     /* Reads answer, but neither our writes nor the holder's arrive. */
     uint64_t unseen_ns = l->now.slow_ns - stall_status_holder_seen_ns(n);
-    bool reads = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
+    bool reads_work = l->watch.row_known && l->now.fast_ns - l->watch.read_fast_ns < t->ttl_ns;
 
-    if (!l->holding && reads && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
+    if (!l->holding && reads_work && written_ns != 0 && l->watch.read_fast_ns > written_ns + overdue_ns &&
         unseen_ns > overdue_ns)
         return (struct freshness){.stale_ms = (l->now.fast_ns - written_ns) / LEASE_NS_PER_MS};
     return (struct freshness){0};
@@ -106,7 +106,7 @@ void stall_status_after_step(struct node *n)
 {
     struct stall_status *s = &n->stall_status;
     const struct lease *l = &n->lease;
-    bool pulsing = keeps_leading(l);
+    bool pulsing = holder_leads_in_stall(l);
     bool renewed = l->holding ? l->stall.since_fast_ns == 0 : l->pulse.seen_slow_ns == 0;
 
     if (l->stall.since_fast_ns != 0)

@@ -18,7 +18,7 @@
 
 #define AMPLE_BYTES (UINT64_C(1) << 20)
 #define AMPLE_FILES 16
-#define PLAIN       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+#define PLAIN_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
 /* ---------------------------------------------------------------- directories */
 
@@ -58,7 +58,7 @@ static bool test_write_fails(const char *option, const char *directory, struct s
 }
 
 /* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
-static bool state_dir_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
+static bool state_dir_broken(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
     if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
         return false;
@@ -68,7 +68,7 @@ static bool state_dir_fails(struct start_check *s, const struct config *c, struc
     return true;
 }
 
-static bool run_dir_fails(const struct config *c, struct start_problem *ret)
+static bool run_dir_broken(const struct config *c, struct start_problem *ret)
 {
     return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
@@ -84,7 +84,7 @@ static bool has_process_record(const struct config *c)
 
 /* ---------------------------------------------------------------- programs */
 
-static bool hook_file_fails(const char *path, struct start_problem *ret)
+static bool hook_file_unusable(const char *path, struct start_problem *ret)
 {
     const char *fault = executable_error(path);
     char reason[START_PROBLEM_TEXT_SIZE];
@@ -97,28 +97,28 @@ static bool hook_file_fails(const char *path, struct start_problem *ret)
 }
 
 /* In a directory of hooks, an earlier part may provide a later one. So only the first part counts. */
-static bool promote_fails(const struct config *c, struct start_problem *ret)
+static bool promote_would_fail(const struct config *c, struct start_problem *ret)
 {
     char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
     glob_t parts = {0};
     struct stat st;
 
     if (stat(c->promote, &st) < 0 || !S_ISDIR(st.st_mode))
-        return hook_file_fails(c->promote, ret);
+        return hook_file_unusable(c->promote, ret);
     snprintf(pattern, sizeof pattern, "%s/*", c->promote);
     bool fails = glob(pattern, 0, NULL, &parts) == 0 &&
                  !backup_parse_name(basename(parts.gl_pathv[0]), original) &&
-                 hook_file_fails(parts.gl_pathv[0], ret);
+                 hook_file_unusable(parts.gl_pathv[0], ret);
 
     globfree(&parts);
     return fails;
 }
 
 /* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
-static bool command_fails(const struct config *c, struct start_problem *ret)
+static bool command_would_fail(const struct config *c, struct start_problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");
-    size_t length = strspn(line, PLAIN);
+    size_t length = strspn(line, PLAIN_CHARS);
     const char *conf = FSIO_PATH(c->state_dir, "process.conf");
     char program[sizeof c->controller_command];
 
@@ -134,14 +134,14 @@ static bool command_fails(const struct config *c, struct start_problem *ret)
 }
 
 /* A custom hook may mount, install or unmask what it starts. So only shipped hooks are followed further. */
-bool start_check_run(struct start_check *s, const struct config *c, struct start_problem *ret)
+bool start_check_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
-    if (state_dir_fails(s, c, ret) || promote_fails(c, ret))
+    if (state_dir_broken(s, c, ret) || promote_would_fail(c, ret))
         return true;
     if (config_promotes_with(c, "systemd"))
-        return run_dir_fails(c, ret) || start_watch_check(&s->units, c->controller_unit, c->run_dir, ret);
+        return run_dir_broken(c, ret) || start_watch_check(&s->units, c->controller_unit, c->run_dir, ret);
     if (config_promotes_with(c, "process"))
-        return (!has_process_record(c) && run_dir_fails(c, ret)) || command_fails(c, ret);
+        return (!has_process_record(c) && run_dir_broken(c, ret)) || command_would_fail(c, ret);
     return false;
 }
 

@@ -25,13 +25,13 @@ _Static_assert(CONFIG_TEXT_MAX <= VIEW_TEXT_MAX && CONFIG_UNITS_SIZE <= VIEW_UNI
 static void collect_leadership(const struct node *n, struct view *v)
 {
     const struct lease *l = &n->lease;
-    uint64_t lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
+    uint64_t demote_lead_ns = lease_timing_demote_lead_ns(&l->config.timing);
 
     v->role = l->role;
     v->reason = l->reason;
     v->leads = l->role == LEASE_LEADER && !l->handover.active && !l->guardian.fencing;
     v->deadline_fast_ns = l->deadline_ns;
-    v->lead_until_fast_ns = sub_u64(l->deadline_ns, lead_ns);
+    v->lead_until_fast_ns = sub_u64(l->deadline_ns, demote_lead_ns);
     v->hold_left_ns = lease_hold_left_ns(l);
     v->epoch = l->own.epoch != 0 ? l->own.epoch : l->epoch_seen;
     v->epoch_seen = l->epoch_seen;
@@ -177,7 +177,7 @@ static void log_write_error(struct node *n, const char *path, int error)
     char text[ERRORS_TEXT_SIZE];
 
     snprintf(text, sizeof text, "status.json: %s", strerror(-error));
-    if (errors_logged_recently(n, text))
+    if (errors_throttle(n, text))
         return;
     errors_set_last(n, "%s", text);
     log_warning("status",

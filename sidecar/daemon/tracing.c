@@ -15,7 +15,7 @@
 #define LAST_WIDTH     512
 #define END_TIMEOUT_NS LEASE_NS_PER_S
 
-static struct node *running; /* for the assertion handler */
+static struct node *traced_node; /* for the assertion handler */
 
 static const char *error_text(int error)
 {
@@ -54,7 +54,7 @@ int tracing_start(struct node *n, const char *path)
     const char *lease = n->config->name;
 
     ring_init(&n->tracing.ring, lease, &n->lease);
-    running = n;
+    traced_node = n;
     if (!path)
         return 0;
     int r = trace_writer_new(path, TRACE_WRITER_MAX_SIZE, lease, &n->lease, &n->tracing.trace_writer);
@@ -79,7 +79,7 @@ void tracing_step(struct tracing *t, const struct lease *after, const struct lea
 
     t->current_event = NULL;
     if (length < 0)
-        ring_gap(&t->ring, after);
+        ring_put_gap(&t->ring, after);
     else
         ring_put(&t->ring, text, (size_t)length, after);
     if (t->trace_writer)
@@ -115,7 +115,7 @@ void tracing_end(struct tracing *t)
 /* ---------------------------------------------------------------- when the core stops */
 
 /* An armed guardian also fences when the sidecar dies. The order only makes it start sooner. */
-static void order_fence(struct node *n)
+static void order_fence_if_armed(struct node *n)
 {
     struct page_clock clock = {0};
 
@@ -129,7 +129,7 @@ static void log_last_steps(const struct node *n)
 {
     struct ring_line lines[LAST_LINES];
     char text[LAST_WIDTH];
-    unsigned count = ring_last(&n->tracing.ring, LAST_LINES, lines);
+    unsigned count = ring_last_lines(&n->tracing.ring, LAST_LINES, lines);
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);
@@ -141,7 +141,7 @@ static void log_last_steps(const struct node *n)
                   n->config->name, LOG_QUOTE(text));
 }
 
-static void save(const struct node *n, const char *expression, const char *file, int line)
+static void save_ring(const struct node *n, const char *expression, const char *file, int line)
 {
     struct ring_assertion a = {
         .event = n->tracing.current_event, .expression = expression, .file = file, .line = line};
@@ -158,17 +158,17 @@ static void save(const struct node *n, const char *expression, const char *file,
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
 {
-    struct node *n = running;
+    struct node *n = traced_node;
 
-    replay_assertion(expression, file, line); /* during `replay`: does not return */
-    running = NULL;                           /* prevents recursion */
+    replay_on_assertion(expression, file, line); /* during `replay`: does not return */
+    traced_node = NULL;                          /* prevents recursion */
     if (n)
-        order_fence(n);
+        order_fence_if_armed(n);
     log_error("assert", "An assertion failed. The sidecar aborts, and the guardian stops the controller",
               NULL, "expression=\"%s\" file=%s line=%d", expression, file, line);
     if (n) {
         log_last_steps(n);
-        save(n, expression, file, line);
+        save_ring(n, expression, file, line);
     }
     abort();
 }

@@ -66,10 +66,10 @@ static void on_message(void *userdata)
                     "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch, LOG_QUOTE(m.text));
     w->logged = true;
     event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_ENDED,
-                                                       .ended = {.left = m.dead, .dead = m.dead}});
+                                                       .ended = {.parts_left = m.dead, .dead = m.dead}});
 }
 
-static void stop(struct node *n)
+static void stop_thread(struct node *n)
 {
     loop_unwatch(n->loop, n->unit_watch.fd);
     close(n->unit_watch.fd);
@@ -77,7 +77,7 @@ static void stop(struct node *n)
 }
 
 /* If this fails, the next step tries again. Meanwhile the routine check sees a dead daemon. */
-static void start(struct node *n, uint64_t epoch)
+static void start_thread(struct node *n, uint64_t epoch)
 {
     struct task *t = calloc(1, sizeof *t);
     int fds[2];
@@ -93,7 +93,7 @@ static void start(struct node *n, uint64_t epoch)
     strcpy(t->run_dir, n->config->run_dir);
     if (loop_watch(n->loop, fds[0], on_message, n) < 0 ||
         thread_start_detached(run_task, t, STACK_SIZE) < 0) {
-        stop(n);
+        stop_thread(n);
         close(fds[1]);
         free(t);
     }
@@ -106,7 +106,7 @@ void unit_watch_after_step(struct node *n)
     if (epoch == n->unit_watch.epoch)
         return;
     if (n->unit_watch.epoch != 0)
-        stop(n);
+        stop_thread(n);
     if (epoch != 0)
-        start(n, epoch);
+        start_thread(n, epoch);
 }

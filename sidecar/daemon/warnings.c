@@ -22,7 +22,7 @@ void warnings_check_config(const struct config *c)
             NULL, "lease=%s endpoint=%s", c->name, c->endpoints[0]);
 }
 
-static void check_version(struct node *n, const char *endpoint, const char *version)
+static void warn_about_version(struct node *n, const char *endpoint, const char *version)
 {
     const char *wanted = "";
     enum version_result r = version_check(version, &wanted);
@@ -38,7 +38,7 @@ static void check_version(struct node *n, const char *endpoint, const char *vers
                     NULL, "lease=%s endpoint=%s version=%s", n->config->name, endpoint, LOG_QUOTE(version));
 }
 
-static void check_schema(struct node *n, const char *endpoint, uint32_t revision)
+static void warn_about_schema(struct node *n, const char *endpoint, uint32_t revision)
 {
     if (revision >= SCHEMA_REVISION || n->warnings.old_schema_logged)
         return;
@@ -58,10 +58,10 @@ void warnings_check_servers(struct node *n)
         const char *version = s->connections[role].version;
 
         if (s->connections[role].connected)
-            check_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
+            warn_about_schema(n, s->endpoints[endpoint].text, s->connections[role].revision);
         if (!s->connections[role].connected || strcmp(n->warnings.versions[endpoint], version) == 0)
             continue;
         snprintf(n->warnings.versions[endpoint], sizeof n->warnings.versions[endpoint], "%s", version);
-        check_version(n, s->endpoints[endpoint].text, version);
+        warn_about_version(n, s->endpoints[endpoint].text, version);
     }
 }

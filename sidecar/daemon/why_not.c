@@ -13,7 +13,7 @@
 /* Is a fence waiting on a check hook that returns an unexpected exit code? */
 static bool check_hook_misbehaves(const struct node *n)
 {
-    return n->hooks.check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
+    return n->hooks.bad_check_code != 0 && n->lease.stop.phase == LEASE_STOP_FENCE;
 }
 
 /* The row is unchanged, but the holder has given another sign of life. */
@@ -59,7 +59,7 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     if (check_hook_misbehaves(n)) {
         snprintf(buf, size,
                  "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".",
-                 reason, n->hooks.check_code);
+                 reason, n->hooks.bad_check_code);
         return buf;
     }
     if (status != LEASE_STATUS_UNFIT)

@@ -7,7 +7,7 @@
 
 #include "util/thread.h"
 
-#define GRACE_NS 150000000u /* time for a delivery to notice that it should abort */
+#define ABORT_WAIT_NS 150000000u /* time for a delivery to notice that it should abort */
 
 struct delivery_queue {
     struct delivery_queue_config config;
@@ -126,7 +126,7 @@ bool delivery_queue_end(struct delivery_queue *q, uint64_t timeout_ns)
     thread_stop(&q->thread);
     thread_await(&q->thread, timeout_ns);
     atomic_store(&q->abandoned, true);
-    if (!thread_end(&q->thread, GRACE_NS))
+    if (!thread_end(&q->thread, ABORT_WAIT_NS))
         return false;
     free(q);
     return true;

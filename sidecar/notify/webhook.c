@@ -32,14 +32,14 @@ char *webhook_body(const struct webhook *w, const struct notice *n)
 
 int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOOK_SIGNATURE_MAX + 1])
 {
-    unsigned char code[EVP_MAX_MD_SIZE];
+    unsigned char mac[EVP_MAX_MD_SIZE];
     unsigned length = 0;
 
-    if (!HMAC(EVP_sha256(), secret, (int)strlen(secret), (const unsigned char *)body, strlen(body), code,
+    if (!HMAC(EVP_sha256(), secret, (int)strlen(secret), (const unsigned char *)body, strlen(body), mac,
               &length))
         return -EIO;
     strcpy(ret_signature, "sha256=");
-    format_hex(code, length, ret_signature + strlen(ret_signature));
+    format_hex(mac, length, ret_signature + strlen(ret_signature));
     return 0;
 }
 

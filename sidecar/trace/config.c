@@ -14,7 +14,7 @@ static void add_times(struct strbuf *line, const struct lease_timing *t)
     lease_timing_defaults(t->ttl_ns, &defaults);
     const struct {
         const char *name;
-        uint64_t is, defaults;
+        uint64_t value, defaults;
     } times[] = {
         {"renew", t->renew_ns, defaults.renew_ns},
         {"demote_budget", t->demote_budget_ns, defaults.demote_budget_ns},
@@ -27,8 +27,8 @@ static void add_times(struct strbuf *line, const struct lease_timing *t)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(times); i++)
-        if (times[i].is != times[i].defaults)
-            strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].is / MS);
+        if (times[i].value != times[i].defaults)
+            strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].value / MS);
 }
 
 int trace_config_print(const struct lease_config *c, char *buf, size_t size)

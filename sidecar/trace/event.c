@@ -22,7 +22,7 @@ static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch
                                      {"epoch", FIELD_U64, EVENT(start.epoch)},
                                      {"remaining", FIELD_NS, EVENT(start.remaining_ns)},
                                      {"incarnation", FIELD_NONCE, EVENT(start.incarnation)},
-                                     {"unfinished", FIELD_BOOL, EVENT(start.unfinished)},
+                                     {"unfinished", FIELD_BOOL, EVENT(start.mid_promote)},
                                      {"rebooted", FIELD_BOOL, EVENT(start.rebooted)},
                                      {"adopt", FIELD_BOOL, EVENT(start.adopt)},
                                      {NULL}};
@@ -69,7 +69,7 @@ static const struct field settings[] = {{"priority", FIELD_U32, EVENT(settings.p
 static const struct field health[] = {
     {"epoch", FIELD_U64, EVENT(health.epoch)}, {"healthy", FIELD_BOOL, EVENT(health.healthy)}, {NULL}};
 static const struct field ended[] = {
-    {"left", FIELD_BOOL, EVENT(ended.left)}, {"dead", FIELD_BOOL, EVENT(ended.dead)}, {NULL}};
+    {"left", FIELD_BOOL, EVENT(ended.parts_left)}, {"dead", FIELD_BOOL, EVENT(ended.dead)}, {NULL}};
 static const struct field member_name[] = {{"name", FIELD_NAME, MEMBER(name)}, {NULL}};
 static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER(incarnation)},
                                              {"heartbeat", FIELD_U64, MEMBER(heartbeat)},

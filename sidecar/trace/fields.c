@@ -179,9 +179,9 @@ static void skip(struct field_parser *p, size_t length)
 }
 
 /* Does @word come next, followed by one of @ends or the end of the line? */
-static bool next_is(const struct field_parser *p, const char *word, const char *ends)
+static bool next_is(const struct field_parser *p, const char *word, const char *terminators)
 {
-    return !p->failed && starts_with(p->at, word) && strchr(ends, p->at[strlen(word)]);
+    return !p->failed && starts_with(p->at, word) && strchr(terminators, p->at[strlen(word)]);
 }
 
 bool fields_parse_word(struct field_parser *p, const char *word)

@@ -28,11 +28,11 @@ static int trim_partial_line(int fd, uint64_t *size)
 
     if (!nl && *size > length)
         return -EINVAL;
-    uint64_t whole = *size - length + (nl ? (size_t)(nl + 1 - tail) : 0);
+    uint64_t trimmed_size = *size - length + (nl ? (size_t)(nl + 1 - tail) : 0);
 
-    if (whole != *size && ftruncate(fd, (off_t)whole) < 0)
+    if (trimmed_size != *size && ftruncate(fd, (off_t)trimmed_size) < 0)
         return -errno;
-    *size = whole;
+    *size = trimmed_size;
     return 0;
 }
 
@@ -65,17 +65,17 @@ int trace_file_open(const char *path, uint64_t *ret_size)
 
     if (fd < 0)
         return -errno;
-    int s = check_is_own_trace(fd, ret_size);
+    int r = check_is_own_trace(fd, ret_size);
 
-    if (s < 0)
-        return s;
+    if (r < 0)
+        return r;
     if (flock(fd, LOCK_EX | LOCK_NB) < 0)
         return -errno;
-    s = *ret_size > 0 ? trim_partial_line(fd, ret_size) : 0;
-    return s < 0 ? s : steal_fd(&fd);
+    r = *ret_size > 0 ? trim_partial_line(fd, ret_size) : 0;
+    return r < 0 ? r : steal_fd(&fd);
 }
 
-int trace_file_check_old(const char *path)
+int trace_file_check_replaceable(const char *path)
 {
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     uint64_t size;
@@ -84,7 +84,7 @@ int trace_file_check_old(const char *path)
         return -EEXIST;
     if (fd < 0)
         return errno == ENOENT ? 0 : -errno;
-    int s = check_is_own_trace(fd, &size);
+    int r = check_is_own_trace(fd, &size);
 
-    return s == -EINVAL ? -EEXIST : s;
+    return r == -EINVAL ? -EEXIST : r;
 }

@@ -9,4 +9,4 @@
 int trace_file_open(const char *path, uint64_t *ret_size);
 
 /* May a trace be renamed to @path? 0 or negative errno; -EEXIST: an unrelated file is there. */
-int trace_file_check_old(const char *path);
+int trace_file_check_replaceable(const char *path);

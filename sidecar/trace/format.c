@@ -32,7 +32,7 @@ const char *trace_core_digest(void)
     return CORE_DIGEST;
 }
 
-static void own_digest(struct lease_nonce *ret)
+static void get_own_digest(struct lease_nonce *ret)
 {
     parse_hex(CORE_DIGEST, ret->bytes, sizeof ret->bytes);
 }
@@ -41,7 +41,7 @@ bool trace_same_core(const struct trace_header *h)
 {
     struct lease_nonce own;
 
-    own_digest(&own);
+    get_own_digest(&own);
     return memcmp(&own, &h->core, sizeof own) == 0;
 }
 
@@ -69,7 +69,7 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
     struct trace_header h = {.format = FORMAT_VERSION, .reason = reason, .dropped = dropped};
     struct strbuf line;
 
-    own_digest(&h.core);
+    get_own_digest(&h.core);
     snprintf(h.version, sizeof h.version, "%s", build_version);
     snprintf(h.lease, sizeof h.lease, "%s", lease);
     snprintf(h.member, sizeof h.member, "%s", state->config.member);
@@ -113,7 +113,7 @@ int trace_step_print(const struct lease_event *event, const struct lease_command
     return length;
 }
 
-static uint64_t reported_dropped(const char *line, size_t length)
+static uint64_t parse_dropped_count(const char *line, size_t length)
 {
     char copy[TRACE_HEADER_MAX];
     struct trace_header h;
@@ -132,7 +132,7 @@ void trace_count_loss(const char *text, size_t length, struct trace_loss *loss)
 
         next = nl ? nl + 1 : end;
         if (trace_is_header(text))
-            loss->reported += reported_dropped(text, (size_t)(next - text) - 1);
+            loss->reported += parse_dropped_count(text, (size_t)(next - text) - 1);
         else
             loss->steps += *text != ' ' && !starts_with(text, "state ") && !starts_with(text, "end\n");
     }

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static jmp_buf escape;
-static struct replay *stepping; /* NULL: no step is running */
+static jmp_buf assertion_jump;
+static struct replay *active_replay; /* NULL: no step is running */
 
 void replay_init(struct replay *r)
 {
@@ -13,15 +13,15 @@ void replay_init(struct replay *r)
 }
 
 /* Uses the same format as ring_save(). */
-void replay_assertion(const char *expression, const char *file, int line)
+void replay_on_assertion(const char *expression, const char *file, int line)
 {
     const char *slash = strrchr(file, '/');
 
-    if (!stepping)
+    if (!active_replay)
         return;
-    snprintf(stepping->assertion, sizeof stepping->assertion, "file=%s line=%d expression=%s",
+    snprintf(active_replay->assertion, sizeof active_replay->assertion, "file=%s line=%d expression=%s",
              slash ? slash + 1 : file, line, expression);
-    longjmp(escape, 1);
+    longjmp(assertion_jump, 1);
 }
 
 static enum replay_result report_damage(const char *what, size_t column, struct replay_error *e)
@@ -39,7 +39,7 @@ static enum replay_result report_difference(const char *what, const char *record
     return REPLAY_DIFFERS;
 }
 
-static void print_command(const struct replay *r, char *buf, size_t size)
+static void print_next_command(const struct replay *r, char *buf, size_t size)
 {
     if (trace_command_print(&r->commands.list[r->compared], buf, size) < 0)
         buf[0] = '\0';
@@ -58,7 +58,7 @@ static enum replay_result finish_step(struct replay *r, bool killed, struct repl
     if (r->assertion[0])
         return report_difference("the core stops on an assertion", "", r->assertion, e);
     if (r->compared < r->commands.count) {
-        print_command(r, now, sizeof now);
+        print_next_command(r, now, sizeof now);
         return report_difference("the core now issues more commands", "", now, e);
     }
     return REPLAY_OK;
@@ -118,12 +118,12 @@ static void step(struct replay *r)
 {
     r->assertion[0] = '\0';
     r->commands.count = 0;
-    stepping = r;
-    if (setjmp(escape) == 0)
+    active_replay = r;
+    if (setjmp(assertion_jump) == 0)
         lease_step(&r->lease, &r->event.event, &r->commands);
     else
         r->commands.count = 0;
-    stepping = NULL;
+    active_replay = NULL;
     r->in_step = true;
     r->compared = 0;
     r->steps++;
@@ -155,7 +155,7 @@ static enum replay_result handle_command(struct replay *r, const char *line, str
         return report_difference("the core stops on an assertion", line, r->assertion, e);
     if (r->compared == r->commands.count)
         return report_difference("the core no longer issues this command", line, "", e);
-    print_command(r, now, sizeof now);
+    print_next_command(r, now, sizeof now);
     if (strcmp(line, now) != 0)
         return report_difference("the core answers differently", line, now, e);
     r->compared++;

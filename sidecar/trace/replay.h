@@ -44,4 +44,4 @@ enum replay_result replay_end(struct replay *replay, struct replay_error *ret_er
  * Called by lease_assert_failed(). During a replayed step it does not return: the replay then compares the
  * assertion with the trace.
  */
-void replay_assertion(const char *expression, const char *file, int line);
+void replay_on_assertion(const char *expression, const char *file, int line);

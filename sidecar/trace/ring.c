@@ -25,7 +25,7 @@ void ring_init(struct ring *r, const char *lease, const struct lease *state)
     begin_half(r, 0, TRACE_SEGMENT_START, 0, state);
 }
 
-void ring_gap(struct ring *r, const struct lease *after)
+void ring_put_gap(struct ring *r, const struct lease *after)
 {
     begin_half(r, !r->newest, TRACE_SEGMENT_GAP, 1, after);
 }
@@ -35,7 +35,7 @@ void ring_put(struct ring *r, const char *text, size_t length, const struct leas
     size_t *at = &r->halves[r->newest].length;
 
     if (length > RING_HALF - *at) {
-        ring_gap(r, after);
+        ring_put_gap(r, after);
         return;
     }
     memcpy(r->halves[r->newest].text + *at, text, length);
@@ -52,7 +52,7 @@ static const char *line_before(const char *text, const char *end)
     return nl ? nl + 1 : text;
 }
 
-unsigned ring_last(const struct ring *r, unsigned count, struct ring_line *ret)
+unsigned ring_last_lines(const struct ring *r, unsigned count, struct ring_line *ret)
 {
     unsigned half = r->newest, found = 0;
     const char *text = r->halves[half].text, *end = text + r->halves[half].length;
@@ -84,15 +84,15 @@ int ring_save(const struct ring *r, const struct ring_assertion *a, const char *
 
     if (fd < 0)
         return -errno;
-    int s = fsio_write_all(fd, r->halves[!r->newest].text, r->halves[!r->newest].length);
+    int error = fsio_write_all(fd, r->halves[!r->newest].text, r->halves[!r->newest].length);
 
-    if (s == 0)
-        s = fsio_write_all(fd, r->halves[r->newest].text, r->halves[r->newest].length);
+    if (error == 0)
+        error = fsio_write_all(fd, r->halves[r->newest].text, r->halves[r->newest].length);
     int length = a->event ? trace_step_print(a->event, NULL, text, sizeof text) : 0;
 
-    if (s == 0 && length > 0)
-        s = fsio_write_all(fd, text, (size_t)length);
+    if (error == 0 && length > 0)
+        error = fsio_write_all(fd, text, (size_t)length);
     length = snprintf(text, sizeof text, "assert%s file=%s line=%d expression=%s\n",
                       a->event ? " in_step" : "", slash ? slash + 1 : a->file, a->line, a->expression);
-    return s < 0 ? s : fsio_write_all(fd, text, (size_t)length);
+    return error < 0 ? error : fsio_write_all(fd, text, (size_t)length);
 }

@@ -27,7 +27,7 @@ void ring_init(struct ring *ring, const char *lease, const struct lease *state);
 void ring_put(struct ring *ring, const char *text, size_t length, const struct lease *after);
 
 /* A step that has no text: it was too long. */
-void ring_gap(struct ring *ring, const struct lease *after);
+void ring_put_gap(struct ring *ring, const struct lease *after);
 
 /* A line of the ring, without its newline. */
 struct ring_line {
@@ -36,7 +36,7 @@ struct ring_line {
 };
 
 /* Gets up to @count last lines, oldest first. Returns their number. */
-unsigned ring_last(const struct ring *ring, unsigned count, struct ring_line *ret_lines);
+unsigned ring_last_lines(const struct ring *ring, unsigned count, struct ring_line *ret_lines);
 
 /* What stopped the core. */
 struct ring_assertion {

@@ -9,7 +9,7 @@
 #include "util/parse.h"
 
 /* The same program version has the same layout. A state from another version is refused. */
-#define LAYOUT FORMAT(256, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease))
+#define LINE_PREFIX FORMAT(256, "state build=%s size=%zu bytes=", build_version, sizeof(struct lease))
 
 int trace_state_print(const struct lease *l, char *buf, size_t size)
 {
@@ -17,7 +17,7 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
-    strbuf_add(&line, "%s", LAYOUT);
+    strbuf_add(&line, "%s", LINE_PREFIX);
     for (size_t i = 0; i < sizeof *l;) {
         size_t zeros = 0;
 
@@ -49,13 +49,13 @@ static bool skip_zeros(const char **text, size_t *at)
 int trace_state_parse(const char *line, struct lease *ret, struct trace_error *ret_error)
 {
     struct field_parser p = {.line = line, .at = line, .error = ret_error};
-    const char *layout = LAYOUT;
+    const char *prefix = LINE_PREFIX;
     size_t at = 0;
 
-    if (!starts_with(line, layout))
+    if (!starts_with(line, prefix))
         return fields_fail(&p, "this state is of another build");
     memset(ret, 0, sizeof *ret);
-    for (p.at += strlen(layout); *p.at && at < sizeof *ret;) {
+    for (p.at += strlen(prefix); *p.at && at < sizeof *ret;) {
         if (*p.at == '~') {
             if (!skip_zeros(&p.at, &at))
                 return fields_fail(&p, "more zeros than the state has bytes");

@@ -19,14 +19,14 @@ struct buffer {
 
 struct trace_writer {
     struct thread thread;
-    char *path, *old_path, *lease;
+    char *path, *rotated_path, *lease;
     uint64_t max_size;
 
     /* under the lock */
     struct buffer *filling;
-    bool broken;      /* steps were lost: a new segment must start */
-    bool must_rotate; /* the file is full: the next segment starts a new file */
-    uint64_t missing; /* lost steps, to report in the next segment header */
+    bool has_gap;       /* steps were lost: a new segment must start */
+    bool must_rotate;   /* the file is full: the next segment starts a new file */
+    uint64_t gap_steps; /* lost steps, to report in the next segment header */
     struct trace_writer_counts counts;
 
     /* used only by the thread, once it runs */
@@ -49,14 +49,14 @@ static int open_file(struct trace_writer *w)
 
 static int rotate_file(struct trace_writer *w)
 {
-    int r = trace_file_check_old(w->old_path);
+    int r = trace_file_check_replaceable(w->rotated_path);
 
     if (r < 0)
         return r;
     if (w->fd >= 0)
         close(w->fd);
     w->fd = -1;
-    if (rename(w->path, w->old_path) < 0 && errno != ENOENT)
+    if (rename(w->path, w->rotated_path) < 0 && errno != ENOENT)
         return -errno;
     return open_file(w);
 }
@@ -95,15 +95,15 @@ static int append(struct trace_writer *w, const char *text, size_t length)
 /* Returns 0, or negative errno with the lost steps in @ret_lost. */
 static int write_buffer(struct trace_writer *w, const struct buffer *b, struct trace_loss *ret_lost)
 {
-    size_t before = b->rotate_at < b->length ? b->rotate_at : b->length, done = 0;
-    int r = append(w, b->text, before);
+    size_t split = b->rotate_at < b->length ? b->rotate_at : b->length, done = 0;
+    int r = append(w, b->text, split);
 
     if (r == 0 && b->rotate_at != SIZE_MAX) {
-        done = before;
+        done = split;
         r = rotate_file(w);
     }
     if (r == 0)
-        r = append(w, b->text + before, b->length - before);
+        r = append(w, b->text + split, b->length - split);
     *ret_lost = (struct trace_loss){0};
     if (r < 0)
         trace_count_loss(b->text + done, b->length - done, ret_lost);
@@ -116,8 +116,8 @@ static int write_buffer(struct trace_writer *w, const struct buffer *b, struct t
 static void drop_queue(struct trace_writer *w, const struct buffer *failed, struct trace_loss *lost)
 {
     trace_count_loss(w->filling->text, w->filling->length, lost);
-    w->broken = true;
-    w->missing += lost->steps + lost->reported;
+    w->has_gap = true;
+    w->gap_steps += lost->steps + lost->reported;
     w->counts.dropped += lost->steps;
     w->must_rotate |= failed->rotate_at != SIZE_MAX || w->filling->rotate_at != SIZE_MAX;
     w->filling->length = 0;
@@ -163,7 +163,7 @@ static void open_segment(struct trace_writer *w, enum trace_segment_reason reaso
     size_t room = sizeof b->text - b->length;
     int n = room < TRACE_SEGMENT_HEAD_MAX
                 ? -ENOSPC
-                : trace_segment_print(w->lease, reason, w->missing, state, b->text + b->length, room);
+                : trace_segment_print(w->lease, reason, w->gap_steps, state, b->text + b->length, room);
 
     if (n < 0)
         return;
@@ -172,8 +172,8 @@ static void open_segment(struct trace_writer *w, enum trace_segment_reason reaso
         w->must_rotate = false;
     }
     b->length += (size_t)n;
-    w->broken = false;
-    w->missing = 0;
+    w->has_gap = false;
+    w->gap_steps = 0;
 }
 
 void trace_writer_put(struct trace_writer *w, const char *text, size_t length, const struct lease *after)
@@ -182,16 +182,16 @@ void trace_writer_put(struct trace_writer *w, const char *text, size_t length, c
     struct buffer *b = w->filling;
 
     w->counts.recorded++;
-    if (!text || w->broken || length > sizeof b->text - b->length) {
-        w->broken = true;
-        w->missing++;
+    if (!text || w->has_gap || length > sizeof b->text - b->length) {
+        w->has_gap = true;
+        w->gap_steps++;
         w->counts.dropped++;
     } else {
         memcpy(b->text + b->length, text, length);
         b->length += length;
     }
-    if (w->broken || w->must_rotate)
-        open_segment(w, w->broken ? TRACE_SEGMENT_GAP : TRACE_SEGMENT_SIZE, after);
+    if (w->has_gap || w->must_rotate)
+        open_segment(w, w->has_gap ? TRACE_SEGMENT_GAP : TRACE_SEGMENT_SIZE, after);
     thread_wake(&w->thread);
     thread_unlock(&w->thread);
 }
@@ -210,7 +210,7 @@ static void writer_free(struct trace_writer *w)
     if (w->fd >= 0)
         close(w->fd);
     free(w->path);
-    free(w->old_path);
+    free(w->rotated_path);
     free(w->lease);
     free(w->filling);
     free(w->writing);
@@ -236,11 +236,11 @@ static int writer_init(struct trace_writer *w, const char *path, uint64_t max_si
     w->lease = strdup(lease);
     w->filling = new_buffer();
     w->writing = new_buffer();
-    if (asprintf(&w->old_path, "%s.1", path) < 0)
-        w->old_path = NULL;
-    if (!w->path || !w->old_path || !w->lease || !w->filling || !w->writing)
+    if (asprintf(&w->rotated_path, "%s.1", path) < 0)
+        w->rotated_path = NULL;
+    if (!w->path || !w->rotated_path || !w->lease || !w->filling || !w->writing)
         return -ENOMEM;
-    int r = trace_file_check_old(w->old_path); /* fail now, not at the first rotation */
+    int r = trace_file_check_replaceable(w->rotated_path); /* fail now, not at the first rotation */
 
     if (r == 0)
         r = open_file(w);
@@ -273,7 +273,7 @@ void trace_writer_end(struct trace_writer *w, uint64_t timeout_ns)
     if (!w)
         return;
     thread_lock(&w->thread);
-    if (!w->broken && sizeof w->filling->text - w->filling->length >= sizeof end_line) {
+    if (!w->has_gap && sizeof w->filling->text - w->filling->length >= sizeof end_line) {
         memcpy(w->filling->text + w->filling->length, end_line, sizeof end_line - 1);
         w->filling->length += sizeof end_line - 1;
     }

@@ -394,7 +394,7 @@ static void begin(struct world *w, struct input *in)
         w->row.state = LEASE_ROW_HELD;
         w->nonces[0] = start.start.nonce;
     }
-    start.start.unfinished = b & 4;
+    start.start.mid_promote = b & 4;
     start.start.rebooted = b & 8;
     start.start.adopt = b & 16;
     lease_init(&w->lease, &w->config);

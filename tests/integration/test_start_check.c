@@ -66,7 +66,7 @@ static int teardown(void **state)
 static void expect(const char *expected)
 {
     struct start_problem o = {0};
-    bool found = start_check_run(&check, &config, &o);
+    bool found = start_check_fails(&check, &config, &o);
 
     if (expected ? !found || !strstr(o.reason, expected) || !o.remedy[0] : found)
         fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", o.reason, o.remedy);

@@ -294,7 +294,7 @@ static bool discover_old_sidecar(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];
 
-    if (!spec->has_old_sidecar || w->ticks == 0 || !h->alive || h->paused || !w->leases[i].peers_read_pulse)
+    if (!spec->has_old_sidecar || w->ticks == 0 || !h->alive || h->paused || !w->leases[i].all_read_pulse)
         return false;
     feed_members(w, i, true);
     return true;

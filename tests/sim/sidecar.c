@@ -314,7 +314,7 @@ void sidecar_on_controller_ended(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     bool dead = h->controller.alive && h->controller.dead;
-    struct lease_event event = {.type = LEASE_EVENT_ENDED, .ended = {.left = dead, .dead = dead}};
+    struct lease_event event = {.type = LEASE_EVENT_ENDED, .ended = {.parts_left = dead, .dead = dead}};
 
     if (h->sidecar.alive && h->sidecar.gen == e->gen)
         sidecar_feed(w, h, &event);
@@ -402,7 +402,7 @@ void sidecar_start(struct world *w, struct host *h)
     state_load(w, h, &e.start);
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
-    e.start.unfinished = h->promote.alive; /* recorded in run_dir */
+    e.start.mid_promote = h->promote.alive; /* recorded in run_dir */
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
     simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",

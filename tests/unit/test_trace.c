@@ -93,7 +93,7 @@ static void random_start(struct lease_event *e)
     e->start = (struct lease_saved_state){.epoch_seen = random_number(),
                                           .epoch = random_number(),
                                           .remaining_ns = random_number(),
-                                          .unfinished = random_below(2),
+                                          .mid_promote = random_below(2),
                                           .rebooted = random_below(2)};
     nonce(e->start.nonce.bytes);
     nonce(e->start.next.bytes);
@@ -197,7 +197,7 @@ static void random_event(struct trace_event *t)
         e->health.healthy = random_below(2);
         break;
     case LEASE_EVENT_ENDED:
-        e->ended.left = random_below(2);
+        e->ended.parts_left = random_below(2);
         e->ended.dead = random_below(2);
         break;
     case LEASE_EVENT_TICK:

@@ -14,7 +14,7 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
     struct ring_assertion a = {.expression = expression, .file = file, .line = line};
     struct lease_event e;
 
-    replay_assertion(expression, file, line);
+    replay_on_assertion(expression, file, line);
     /* in the child of test_failed_assertion_replays(): repeat the last event */
     member.steps--;
     member_event(&member, &e);
@@ -38,7 +38,7 @@ static void test_full_ring_replays(void **state)
             ring_put(&ring, text, length, &member.lease);
         }
         assert_int_equal(member.lease.role, LEASE_LEADER);
-        assert_int_equal(ring_last(&ring, 12, lines), 12);
+        assert_int_equal(ring_last_lines(&ring, 12, lines), 12);
         text[strlen(text) - 1] = '\0';
         const char *last = strrchr(text, '\n');
 
@@ -61,9 +61,9 @@ static void test_short_ring_with_gap_replays(void **state)
 
     (void)state;
     ring_init(&ring, "cmon", &member.lease);
-    assert_int_equal(ring_last(&ring, 12, lines), 2); /* header and state */
+    assert_int_equal(ring_last_lines(&ring, 12, lines), 2); /* header and state */
     ring_put(&ring, text, step(&member), &member.lease);
-    ring_gap(&ring, &member.lease); /* as if it had been too long */
+    ring_put_gap(&ring, &member.lease); /* as if it had been too long */
     ring_put(&ring, text, step(&member), &member.lease);
     assert_int_equal(ring_save(&ring, &a, path), 0);
     assert_as_recorded();
