@@ -11,7 +11,7 @@ struct departure_facts {
     bool detached; /* an earlier disable has retired the lease, and did not finish */
     bool leads;    /* the local sidecar holds the lease */
     bool may_lead; /* its priority is not 0, and the units are installed */
-    bool db_read;  /* the database; else @lease is zero */
+    bool db_read;  /* the database has answered; else @lease is zero */
     struct membership lease;
     enum liveness successors;
 };
@@ -21,7 +21,7 @@ enum departure {
     DEPARTURE_NONE,      /* the lease does not control the units: leave them as they are */
     DEPARTURE_LAST,      /* retire the lease, and keep the units running */
     /* The others stop and block the units. */
-    DEPARTURE_ALREADY_BLOCKED, /* already */
+    DEPARTURE_ALREADY_BLOCKED, /* by an earlier disable */
     DEPARTURE_SUCCESSOR,
     DEPARTURE_STOPPED,
     DEPARTURE_RETIRED,     /* by another member */

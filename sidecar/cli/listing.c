@@ -76,9 +76,8 @@ void listing_format_age(uint64_t ms, char *buf, size_t size)
         snprintf(buf, size, "%" PRIu64 "d", ms / 86400000);
 }
 
-/* The sign shares its column with the version: one space between those two, two everywhere else. A port
- * has room for five digits, so that the table keeps its shape (a width given to the library is only a wish).
- */
+/* The state shares its column with the version: one space between those two, two everywhere else. A port
+ * has room for five digits, so that the table keeps its shape (the library takes widths as hints). */
 enum { STATE_VERSION, NAME, ADDRESS, PORT, EPOCH, SEEN, COMMENT, COLUMNS };
 
 static const struct {
@@ -306,7 +305,7 @@ int listing_print_json(const struct listing *l, FILE *f)
                             (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", text,
                             "starting", member_status_starting(CONTEXT(l), m)));
     }
-    /* Takes the lists over, also when it fails. */
+    /* json_pack() takes ownership of the lists, even if it fails. */
     json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
                              "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",

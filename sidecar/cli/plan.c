@@ -35,7 +35,7 @@ void plan_free(struct plan *plan)
     *plan = (struct plan){0};
 }
 
-/* Takes the texts of @step. @complete: all of them could be allocated. */
+/* Takes ownership of the strings in @step. @complete: all of them could be allocated. */
 static void add_step(struct plan *plan, struct plan_step step, bool complete)
 {
     struct plan_step *steps = complete ? reallocarray(plan->steps, plan->count + 1, sizeof step) : NULL;

@@ -7,6 +7,6 @@
 
 #include "config/config.h"
 
-/* @whole false: the configuration was refused; its times only. 0, or -1: the output cannot be written. */
+/* @valid false: prints only the times of a refused configuration. Returns 0, or -1 on a write error. */
 int print_config_text(const struct config *config, bool valid, FILE *out);
 int print_config_json(const struct config *config, bool valid, FILE *out);

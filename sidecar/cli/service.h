@@ -36,7 +36,7 @@ bool service_plan_remove_files(struct plan *plan, const struct config *config);
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);
 
-/* The status of the local sidecar, or NULL if none runs. The first one also requires that it is recent. */
+/* The status of the local sidecar, or NULL if none runs. The first also returns NULL if it is stale. */
 json_t *service_fresh_status(const struct config *config);
 json_t *service_last_status(const struct config *config);
 

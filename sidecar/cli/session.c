@@ -60,7 +60,7 @@ int session_read_password(const struct cli_options *o, const struct config *c, c
     return CLI_USAGE;
 }
 
-/* @only: the index of the one endpoint to try; NULL: all. */
+/* @only_index: the one endpoint to try; NULL: all. */
 static int open_database(const struct cli_options *o, const struct config *c, bool writes,
                          const size_t *only_index, struct blocking **ret)
 {
@@ -221,7 +221,7 @@ int session_report(const char *what, int result, const struct blocking_error *e)
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 
-/* The connector's own codes mean that no server answered. */
+/* Client error codes (CR_*) mean that no server answered. */
 int session_report_connect(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);

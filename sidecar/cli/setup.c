@@ -66,8 +66,8 @@ static bool name_from_path(const struct cli_options *o, char *buf, size_t size)
 }
 
 /*
- * The password meets the server's rules: upper and lower case, digits, and a special character. A purge knows
- * it by this form.
+ * The password meets the server's rules: upper and lower case, digits, and a special character. A package
+ * purge recognises it by this form.
  */
 static int make_password(void *context)
 {

@@ -18,7 +18,7 @@ void setup_program_of(const char *command, char *buf, size_t size);
 /* The default lease name for --unit or --command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
 void setup_lease_name(const struct cli_options *options, char *buf, size_t size);
 
-/* What a configuration is made of. */
+/* The values for a new configuration. */
 struct setup {
     const char *name, *unit, *command; /* one of the last two is NULL */
     const char *excluded;              /* a list, like unit */

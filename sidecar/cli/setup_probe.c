@@ -26,7 +26,7 @@ bool setup_socket_is_trusted(const char *path)
     return lstat(path, &st) == 0 && (st.st_uid == 0 || (server && st.st_uid == server->pw_uid));
 }
 
-/* Where Debian and others have the socket of a server on this host. */
+/* Uses --endpoint or --socket, or else the first usual socket path that exists on this host. */
 static bool find_server(const struct cli_options *o, char *buf, size_t size)
 {
     static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
@@ -84,7 +84,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     return logins;
 }
 
-/* Every member can write its address, and root pastes the command. */
+/* The address is untrusted: any member can write it, and root pastes the printed command. */
 const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2])
 {
     bool plain = isalnum((unsigned char)address[0]) || address[0] == ':';

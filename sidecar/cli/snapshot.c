@@ -8,7 +8,7 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-/* The members come last: if a stall ends in between, they are newer than the freshness says, not older. */
+/* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
 {
     s->freshness = freshness_read(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS);

@@ -12,7 +12,7 @@
 void successor_await_candidate(struct blocking *db, const struct config *config, const struct lease_row *row,
                                const struct cli_options *options);
 
-/* One line on stdout. @before: who led until then. */
+/* One line on stdout. @previous: the previous leader. */
 void successor_print(const struct blocking_successor *successor, const char *previous);
 
 /* Adds leader, epoch and gap_ms, null where they are not known. 0 or -1. */

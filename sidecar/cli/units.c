@@ -28,7 +28,7 @@ static struct manager new_manager(void)
     return (struct manager){.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
 }
 
-/* After the set has changed. @r: the result of that. */
+/* Call this after a change of the set. @r: the result of that change. */
 static int update_names(struct units *units, const struct manager *m, int r)
 {
     if (r == 0 && unit_set_names(&units->set, units->names))

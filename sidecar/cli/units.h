@@ -13,7 +13,7 @@
 struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
-    bool legacy_accepted;            /* today's rules would refuse the units, but 0.1.0 has enabled them */
+    bool legacy_accepted;            /* 0.1.0 enabled the units; the current rules refuse them */
     const struct config *config;     /* for the steps of units_plan_gate() */
 };
 
@@ -35,7 +35,7 @@ const struct unit_info *units_find_in_configs(const struct units *units, const c
 /* Does any member run? */
 bool units_any_active(const struct units *units);
 
-/* Do all members run, but the jobs and the workers that may rest? */
+/* Do all members run? Jobs, workers and slices may be inactive. */
 bool units_all_running(const struct units *units);
 bool units_all_loaded(const struct units *units);
 
@@ -49,7 +49,7 @@ const char *units_block_path(const struct units *units, char ret[PATH_MAX]);
 /* Lists the members and former members that are not under another lease. */
 void units_list_own(const struct config *config, const struct units *units, char ret[UNIT_SET_NAMES_SIZE]);
 
-/* Units that run keep working. Also plans the reload, if the gates or an earlier step (@reload) need one. */
+/* Plans the gates, and a reload if they or an earlier step (@reload) need one. Running units keep running. */
 void units_plan_gate(struct plan *plan, const struct config *config, struct units *units, bool reload);
 
 /* These return true if systemd must reload. */

@@ -1,4 +1,4 @@
-/* Plans the drop-ins. Only they keep a second controller from starting on this host. */
+/* Plans the drop-ins. Nothing else keeps a second controller from starting on this host. */
 #include <string.h>
 
 #include "cli/service.h"

@@ -114,7 +114,7 @@ static void print_last_error(const json_t *s)
         print_line("last error:", "%s", error);
 }
 
-/* An old status file is no evidence that a member keeps leading. */
+/* A stale status file is no evidence that a member keeps leading. */
 static void print_stall(const json_t *stall, bool fresh)
 {
     char age[32];
@@ -185,7 +185,7 @@ static int show_status(const struct cli_options *o, const json_t *s)
     return r;
 }
 
-/* Explains why the status is old. */
+/* Explains why the status is stale. */
 static void explain_stale_status(const struct config *c, const json_t *s, long long age_s)
 {
     if (status_file_disk_full(c->run_dir))

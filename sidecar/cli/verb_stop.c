@@ -21,7 +21,7 @@ struct job {
     const struct config *config;
     uint64_t until_ns; /* CLOCK_BOOTTIME */
     bool changed;      /* by this call */
-    bool valid;        /* @seen was read after the call */
+    bool valid;        /* @latest was read after the call */
     struct snapshot latest;
     unsigned failures; /* of reads: each moves us to the next endpoint */
 };
@@ -181,7 +181,7 @@ static int check_stopped(const struct job *job, bool holder_alive)
                             row->holder);
 }
 
-/* They repeat their rejected claim, and that cuts off the check for a rogue controller (R13). */
+/* Earlier versions repeat their rejected claim, which interrupts the check for a rogue controller (R13). */
 static void warn_about_legacy_members(const struct job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);

@@ -22,7 +22,7 @@ static void check_secret(struct config_reader *r, const struct option_row *o, co
         config_warn(r, given, o->name, "%s %s", path, warning);
 }
 
-/* Certificates and keys are read by libraries that name neither the file nor what is wrong with it. */
+/* Checks the format here, because the libraries' errors name neither the file nor the cause. */
 static void check_pem(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
 {
     const char *path = config_field(r->base, o);

@@ -1,5 +1,5 @@
 #pragma once
-/* The one table of options: the only truth for the parser, the sample configuration and the manual. */
+/* The one table of options: the single source for the parser, the sample configuration and the manual. */
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,7 +15,7 @@ enum option_type {
     OPTION_EVENTS,    /* list of events to send: "role", "alarm", or a note's name */
     OPTION_PATHS,     /* list of at most max absolute paths */
     OPTION_PATTERNS,  /* list of at most max extended regular expressions */
-    OPTION_UNITS,     /* a unit's name, or a list of them; stored as util/wordlist.h has it */
+    OPTION_UNITS,     /* a unit's name, or a list of them; stored as a word list (util/wordlist.h) */
     OPTION_WEBHOOKS,  /* list of groups, with rows of their own */
 };
 

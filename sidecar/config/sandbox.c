@@ -31,7 +31,7 @@ const char *sandbox_custom_program(const struct config *c)
     return driver ? driver : c->precheck[0] ? "precheck" : c->notify[0] ? "notify" : NULL;
 }
 
-/* Follows symbolic links. A directory that does not exist yet is where its nearest parent is. */
+/* Follows symbolic links. For a directory that does not exist yet, checks its nearest parent. */
 static bool is_in_system(const char *directory)
 {
     static const char *const system_dirs[] = {"/usr", "/etc", "/boot", "/efi"};

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Which configurations fit the sandbox of the sidecar's unit (cli/sandbox.h). Every child of the sidecar
- * inherits the sandbox, and only for the shipped programs is it known what they need.
+ * inherits the sandbox, and we know the needs of the shipped programs only.
  */
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-/* Values that are valid, but are read in another way than they were probably meant. */
+/* Warns about valid values that probably do not mean what the user intended. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>

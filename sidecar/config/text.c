@@ -79,7 +79,7 @@ static bool skip_to(struct config_text *t, struct source *s, const char *end)
     return ok;
 }
 
-/* ---- one file as it was saved ---- */
+/* ---- reading one file ---- */
 
 /* Converts in place; the text never grows. Returns NULL or an error text. */
 static const char *decode(char *text, size_t length)
@@ -126,7 +126,7 @@ static const char *store_name(struct config_text *t, const char *name)
     return grown[t->file_count] ? grown[t->file_count++] : NULL;
 }
 
-/* ---- and those that it includes ---- */
+/* ---- included files ---- */
 
 /* NOLINTBEGIN(misc-no-recursion): CONFIG_DEPTH_MAX bounds it */
 

@@ -56,7 +56,7 @@ static void store_name(struct config_reader *r, const struct option_row *o, cons
                      text);
 }
 
-/* Where 0 turns something off, it needs neither a unit nor quotes. */
+/* True if 0 turns the option off. That 0 needs neither a unit nor quotes. */
 static bool may_be_zero(const struct option_row *o)
 {
     return o->type == OPTION_DURATION && o->min == 0 && o->max != 0;

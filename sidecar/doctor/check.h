@@ -26,7 +26,7 @@ void doctor_check_stall(const struct doctor_facts *facts, struct findings *f);
 /* Would the leader keep leading through a write stall? */
 void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f);
 
-/* The part of it that does not depend on the current leader. Returns the number of warnings. */
+/* The same, without the checks of the current leader. Returns the number of warnings. */
 size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f);
 
 /* All of the above. */

@@ -136,7 +136,7 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
                      "there is one endpoint only: when that node goes down, this host cannot lead");
 }
 
-/* ---- where writes go ---- */
+/* ---- replication of writes ---- */
 
 /* A wrong table engine is not included: the schema check reports it. */
 static bool is_not_replicated(const struct doctor_node *n)

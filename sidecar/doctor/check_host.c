@@ -15,7 +15,7 @@ static void check_executables(const struct doctor_facts *facts, struct findings 
                      h->guardian_executable ? "galera-lease-launch" : "galera-lease-guardian");
 }
 
-/* R7: what must survive a crash is written before a start, and erased before the lease is given back. */
+/* R7: the sidecar writes its state before a start, and erases it before it releases the lease. */
 static void check_state_dir(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -30,7 +30,7 @@ static void check_state_dir(const struct doctor_facts *facts, struct findings *f
                  h->state_read_only ? "read-only" : "full");
 }
 
-/* The status file is old. Do not advise a restart of a leader that only could not write the file. */
+/* The status file is stale. Do not advise a restart of a leader that only could not write the file. */
 static void report_unresponsive(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;

@@ -109,9 +109,7 @@ static bool needs_operator(const struct doctor_facts *facts, size_t alive_count)
            facts->database.unrenewed_s > TAKEOVER_TTLS * (ttl_s + 1);
 }
 
-/*
- * Reports each member's own reason. The local sidecar comes first: it may be unable to write to the database.
- */
+/* Reports each member's reason. The local sidecar comes first: it may be unable to write its row. */
 static void report_no_leader(const struct doctor_facts *facts, size_t alive_count, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -143,7 +141,7 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
     }
 }
 
-/* A stop is meant to end, so it is a warning. So is a retirement: no member takes over. */
+/* A stop should be temporary, so it gets a warning. So does a retirement, because no member takes over. */
 static void check_bar(const struct lease_row *row, struct findings *f)
 {
     char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
@@ -193,7 +191,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     if (d->freshness.stale_ms > 0)
-        return; /* old rows do not show who is alive: doctor_check_stall() reports that */
+        return; /* stale rows do not show who is alive: doctor_check_stall() reports that */
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,

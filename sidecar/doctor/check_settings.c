@@ -1,4 +1,4 @@
-/* How single nodes are set, and their clocks. */
+/* Checks the settings and the clock of each node. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,9 +69,7 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
     }
 }
 
-/*
- * Spare connections are used at least every few seconds. They are useless if the server closes them sooner.
- */
+/* Spare connections are used at least every few seconds. The server must not close them sooner. */
 static void check_wait_timeout(const struct doctor_facts *facts, const struct doctor_node *n,
                                struct findings *f)
 {

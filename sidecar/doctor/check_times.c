@@ -11,7 +11,7 @@
 
 #define TOPIC          "times"
 #define TTL_MAX_S      3600
-#define SUSPECT_MIN_NS (LEASE_NS_PER_S / 2) /* below that a busy network throws healthy nodes out */
+#define SUSPECT_MIN_NS (LEASE_NS_PER_S / 2) /* below that, a busy network evicts healthy nodes */
 
 static const char *const keys[] = {"evs.suspect_timeout",       "evs.inactive_timeout",
                                    "evs.inactive_check_period", "evs.keepalive_period",
@@ -60,7 +60,7 @@ uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
     return 0;
 }
 
-/* In the proportions that were measured: 1s, 0.25s, 0.25s, 3s, 3s and 0.3s survive with ttl 6s. */
+/* Scales measured values: with 1s, 0.25s, 0.25s, 3s, 3s and 0.3s, a ttl of 6s survives a node's death. */
 bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
 {
     const uint64_t tenth = LEASE_NS_PER_S / 10;

@@ -44,7 +44,7 @@ static bool needs_gate(const struct doctor_facts *facts)
     return config_promotes_with(facts->config, "systemd");
 }
 
-/* R11. A custom promote hook may remove the obstacle. */
+/* R11. Only a notice with a custom promote hook, which may fix the problem. */
 static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
     const struct start_problem *problem = &u->start_problem;

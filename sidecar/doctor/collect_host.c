@@ -45,7 +45,7 @@ static void read_status(struct doctor_facts *facts)
     json_decref(s);
 }
 
-/* The process hook writes down where its controller prints. */
+/* The process hook records the path of its controller's log. */
 static void find_log(const char *run_dir, char *buf, size_t size)
 {
     char path[CONFIG_PATH_MAX + 16];
@@ -58,7 +58,7 @@ static void find_log(const char *run_dir, char *buf, size_t size)
         snprintf(buf, size, "%s/controller.log", run_dir);
 }
 
-/* What the controller of the process hook printed last. */
+/* Reads the last line of the controller's log (process hook only). */
 static void read_last_output(struct doctor_facts *facts)
 {
     char text[4096];
@@ -98,8 +98,7 @@ static void probe_executables(struct doctor_facts *facts)
     h->launcher_executable = access(path, X_OK) == 0;
 }
 
-/* The sidecar writes to state_dir before each start of the controller. It creates a missing directory itself.
- */
+/* The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. */
 static void probe_state_dir(struct doctor_facts *facts)
 {
     struct statvfs v;

@@ -19,7 +19,7 @@
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
 #define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
 
-/* Endpoints of one server take turns with their test writes. Otherwise both could be admitted, and stay. */
+/* Serialises the test writes to one server. In parallel, two could pass db/admission.h and then hang. */
 struct server_mutex {
     _Atomic uint64_t instance; /* 0: unused */
     pthread_mutex_t lock;
@@ -129,9 +129,7 @@ static void query_clock(struct blocking *db, struct doctor_node *n)
     n->samples[n->sample_count++] = s;
 }
 
-/*
- * Accepts any node that allows a login, even without a quorum. Rights, schema and rules are checked later.
- */
+/* Unless @as_sidecar, accepts any node that allows a login, even without a quorum. */
 static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
 {

@@ -57,7 +57,7 @@ struct doctor_node {
     struct doctor_view view;
     struct freshness freshness;
     bool pulse_refused;
-    unsigned pulse_error; /* 0: the survey has answered no */
+    unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
     char pulse_error_text[DOCTOR_TEXT_MAX];
     /*
      * Why no member can lead through this node although it answers: a lease write is not replicated, is

@@ -31,7 +31,7 @@ json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret
         return NULL;
     }
     *ret_age_s = (long long)time(NULL) - status_integer(s, "written");
-    /* The file is old after three missed renewals. A wall clock that was set back does not make it old. */
+    /* The file is stale after three missed renewals. Setting the wall clock back does not make it stale. */
     *ret_fresh = *ret_age_s <= (long long)(3 * c->timing.renew_ns / LEASE_NS_PER_S) + 2;
     return s;
 }
