@@ -114,7 +114,7 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
 
     for (;;) {
         struct blocking_error error = {0};
-        int r = blocking_successor(*w->db, w->request, query_limit_ns(w), ret, &error);
+        int r = blocking_read_successor(*w->db, w->request, query_limit_ns(w), ret, &error);
         uint64_t now = clocks_boot_ns();
         bool leads = r == 0 && ret->member[0];
 

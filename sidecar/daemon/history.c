@@ -13,7 +13,7 @@ void history_add(struct node *n, struct client_event *event)
     if (!event->what)
         return;
     dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);
-    if (client_event(n->client, event) == -ENOBUFS)
+    if (client_send_event(n->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
                     NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
 }

@@ -29,7 +29,7 @@ void members_send_heartbeat(struct node *n)
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
     if (mode != LEASE_HEARTBEAT_WAIT)
-        client_heartbeat(n->client, &beat);
+        client_send_heartbeat(n->client, &beat);
 }
 
 /*

@@ -96,7 +96,7 @@ static void collect_details(struct node *n, struct view_details *d)
     guardian_watchdog_status(n, &d->watchdog);
     d->reload = *reload_status(n->reload);
     d->crash_loop = n->crashes.loop;
-    client_status(n->client, &d->database);
+    client_get_status(n->client, &d->database);
     d->loop_stall_max_ns = max_u64(d->loop_stall_max_ns, loop_take_stall_ns(n->loop));
     d->loop_stall_own_max_ns = max_u64(d->loop_stall_own_max_ns, loop_take_own_stall_ns(n->loop));
     d->lateness = *loop_lateness(n->loop);

@@ -134,5 +134,5 @@ struct blocking_successor {
     uint64_t gap_ms; /* from stop to start; each host uses its own wall clock */
 };
 /* @limit_ns as above. A member leads as soon as its promote hook has ended. */
-int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
-                       struct blocking_successor *ret, struct blocking_error *ret_error);
+int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                            struct blocking_successor *ret, struct blocking_error *ret_error);

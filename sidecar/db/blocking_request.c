@@ -83,8 +83,8 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
     "WHERE r.id = %" PRIu64
 
-int blocking_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
-                       struct blocking_successor *ret, struct blocking_error *ret_error)
+int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                            struct blocking_successor *ret, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[sizeof SUCCESSOR_SQL + 64];

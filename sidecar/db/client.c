@@ -374,14 +374,14 @@ const char *client_unreachable_reason(const struct client *client)
 
 const char *client_unusable_reason(const struct client *client)
 {
-    const struct route_unusable *unusable = route_unusable(&client->route);
+    const struct route_unusable *unusable = route_why_unusable(&client->route);
 
     return unusable ? unusable->text : NULL;
 }
 
 const char *client_advice(const struct client *client)
 {
-    const struct route_unusable *unusable = route_unusable(&client->route);
+    const struct route_unusable *unusable = route_why_unusable(&client->route);
 
     return unusable ? advice_for(unusable->error) : NULL;
 }
@@ -391,7 +391,7 @@ size_t client_pending_count(const struct client *client)
     return background_queue_pending_count(&client->background);
 }
 
-void client_status(const struct client *client, struct client_status *ret_status)
+void client_get_status(const struct client *client, struct client_status *ret_status)
 {
     route_get_status(&client->route, ret_status);
     ret_status->dropped = client->background.dropped;

@@ -208,7 +208,7 @@ const char *client_cancel(struct client *client, uint32_t id);
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
-int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);
+int client_send_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);
 int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client);
 int client_claim(struct client *client, uint64_t request); /* before acting on it */
@@ -218,7 +218,7 @@ int client_finish(struct client *client, uint64_t request, const char *outcome);
 int client_read_unfinished(struct client *client);
 /* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
 int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome);
-int client_event(struct client *client, const struct client_event *event);
+int client_send_event(struct client *client, const struct client_event *event);
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
 int client_read_history(struct client *client);                /* for display: see statement_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
@@ -249,7 +249,7 @@ const char *client_advice(const struct client *client);
 /* Entries of the history, and outcomes of requests, that the database does not have yet. */
 size_t client_pending_count(const struct client *client);
 
-void client_status(const struct client *client, struct client_status *ret_status);
+void client_get_status(const struct client *client, struct client_status *ret_status);
 
 /* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
 const struct rows_member *client_member_info(const struct client *client, const char *member);

@@ -14,7 +14,7 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
     return r;
 }
 
-int client_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
+int client_send_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
 {
     char sql[WORKER_SQL_MAX];
     struct client_heartbeat beat = *heartbeat;
@@ -70,7 +70,7 @@ int client_abandon(struct client *client, const uint64_t *requests, size_t count
     return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, false, sql);
 }
 
-int client_event(struct client *client, const struct client_event *event)
+int client_send_event(struct client *client, const struct client_event *event)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_event(sql, sizeof(sql), client->config.lease, client->config.member,

@@ -99,7 +99,7 @@ void route_take_spare(struct route *route);
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
 
 /* Why this member cannot lead; NULL: at least one endpoint may be usable. */
-const struct route_unusable *route_unusable(const struct route *route);
+const struct route_unusable *route_why_unusable(const struct route *route);
 
 /* Fills the fields that all answers share, for the callback. @answer points into @result. */
 void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,
@@ -108,7 +108,8 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
 bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
-/* Handles the test result of the first endpoint. @quiet: no lease statement is running or of unknown outcome.
+/* Handles the test result of the first endpoint. @can_move: no lease statement is running or of unknown
+ * outcome.
  */
 void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move);
 

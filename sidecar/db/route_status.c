@@ -63,7 +63,7 @@ void route_record_result(struct route *route, size_t endpoint, const struct work
     route->status.endpoints[endpoint].failures += result->error != 0;
 }
 
-const struct route_unusable *route_unusable(const struct route *route)
+const struct route_unusable *route_why_unusable(const struct route *route)
 {
     const struct route_unusable *first = NULL;
 

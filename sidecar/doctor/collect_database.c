@@ -125,7 +125,7 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
     d->connected = true;
     query_grants(db, d);
     query_tables(db, d);
-    schema_report(db, &d->schema);
+    schema_report_read(db, &d->schema);
     query_lease_summary(db, l->config->name, d);
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';

@@ -161,7 +161,8 @@ static int run_until_done(struct transfer *t, const struct http_client_request *
     return HTTP_CLIENT_OK;
 }
 
-static int transfer(struct transfer *t, const struct http_client_request *q, struct http_client_response *ret)
+static int transfer_run(struct transfer *t, const struct http_client_request *q,
+                        struct http_client_response *ret)
 {
     CURLcode code = set_options(t, q, ret);
     long status = 0;
@@ -234,7 +235,7 @@ int http_client_send(const struct http_client_request *q, struct http_client_res
         return r;
     *t = (struct transfer){.easy = curl_easy_init(), .multi = curl_multi_init(), .headers = header_list(q)};
     if (t->easy && t->multi && (t->headers || !q->headers || !q->headers[0]))
-        r = transfer(t, q, ret);
+        r = transfer_run(t, q, ret);
     transfer_end(t);
     return r;
 }

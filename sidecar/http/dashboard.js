@@ -134,7 +134,7 @@ function notices(s) {
 const STATES =
   { l: ["good", "leads"], f: ["unknown", "follows"], "-": ["bad", "not seen"], "?": ["warn", ""] };
 
-function member(s, m) {
+function memberRow(s, m) {
   let [kind, label] = STATES[m.state];
   if (m.role === "ended") [kind, label] = ["unknown", "ended"];
   const self = m.name === s.member;
@@ -154,16 +154,16 @@ function member(s, m) {
 // The leader first, then the members with a problem, then the others.
 const rank = (m) => "l?-f".indexOf(m.role === "ended" ? "f" : m.state);
 
-function members(s) {
+function showMembers(s) {
   const sorted = s.members.map((m, i) => [rank(m), i, m])
     .sort((a, b) => a[0] - b[0] || a[1] - b[1]).map((x) => x[2]);
-  patch($("members"), sorted.map((m) => member(s, m)));
+  patch($("members"), sorted.map((m) => memberRow(s, m)));
   const ready = s.members.filter((m) => m.state === "f" && m.priority > 0).length;
-  const old = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
+  const caveat = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
     : s.state === "unknown" ? `As the database said ${duration(s.members_read_s)} ago.`
       : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
   const takeover = s.hold ? "none takes over during the hold" : `${ready} could take over`;
-  patch($("members-note"), [old || `${s.members.length} in all; ${takeover}.`]);
+  patch($("members-note"), [caveat || `${s.members.length} in all; ${takeover}.`]);
 }
 
 const explained = (text, explanation) => (explanation ? `${text} (${explanation})` : text);
@@ -174,7 +174,7 @@ function reasonText(e) {
   return [reason, e.who && `asked by ${e.who}`].filter(Boolean).join(", ");
 }
 
-function events(s) {
+function showEvents(s) {
   const rows = [];
   let day = s.now.slice(0, 10);
   for (const e of s.events) {
@@ -194,7 +194,7 @@ function events(s) {
         : s.events.length ? "" : "There are none."]);
 }
 
-function sidecar(s) {
+function showSidecar(s) {
   const t = s.status, rows = [];
   const addRow = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, text]);
   if (t) {
@@ -217,7 +217,7 @@ function sidecar(s) {
 
 const COLOURS = { good: "#1a8a43", warn: "#d98200", bad: "#d3222f", unknown: "#78828d" };
 
-function headline(kind, text, detail) {
+function showHeadline(kind, text, detail) {
   if ($("verdict").className !== kind) $("verdict").className = kind;
   patch($("headline"), [text]);
   patch($("detail"), detail);
@@ -233,11 +233,11 @@ function show(s) {
   document.body.className = s.state === "unknown" ? "old-database" : "";
   patch($("lease"), [s.lease]);
   patch($("seen-from"), [`seen from ${s.member} at ${clock(s.now)} UTC`]);
-  headline(kind, text, detail);
+  showHeadline(kind, text, detail);
   patch($("notices"), notices(s));
-  members(s);
-  events(s);
-  sidecar(s);
+  showMembers(s);
+  showEvents(s);
+  showSidecar(s);
 }
 
 let last = null;
@@ -245,7 +245,7 @@ let last = null;
 function showNoAnswer() {
   document.body.className = "old-database old-sidecar";
   document.title = "No answer – " + (last ? last.lease : "galera-lease");
-  headline("bad", "This sidecar does not answer", [
+  showHeadline("bad", "This sidecar does not answer", [
     last ? `What stands below is from ${clock(last.now)} UTC. ` : null,
     "It is asked again and again. Look at the page of another member."]);
 }

@@ -13,7 +13,7 @@ struct metrics {
     const char *name; /* of the family being written */
 };
 
-static void family(struct metrics *m, const char *name, const char *type, const char *help)
+static void add_family(struct metrics *m, const char *name, const char *type, const char *help)
 {
     m->name = name;
     strbuf_add(m->out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", name, help, name, type);
@@ -35,8 +35,8 @@ static void add_label(struct strbuf *out, const char *name, const char *value)
 }
 
 /* Starts a sample with up to two extra labels; NULL: no label. */
-static void sample(struct metrics *m, const char *suffix, const char *label, const char *value,
-                   const char *label2, const char *value2)
+static void begin_sample(struct metrics *m, const char *suffix, const char *label, const char *value,
+                         const char *label2, const char *value2)
 {
     strbuf_add(m->out, PREFIX "%s%s{lease=\"%s\"", m->name, suffix, m->lease);
     add_label(m->out, label, value);
@@ -44,32 +44,33 @@ static void sample(struct metrics *m, const char *suffix, const char *label, con
     strbuf_add(m->out, "} ");
 }
 
-static void labelled(struct metrics *m, const char *label, const char *value, uint64_t number)
+static void add_sample(struct metrics *m, const char *label, const char *value, uint64_t number)
 {
-    sample(m, "", label, value, NULL, NULL);
+    begin_sample(m, "", label, value, NULL, NULL);
     strbuf_add(m->out, "%" PRIu64 "\n", number);
 }
 
-static void seconds(struct strbuf *out, uint64_t ns)
+static void add_seconds(struct strbuf *out, uint64_t ns)
 {
     strbuf_add(out, "%" PRIu64 ".%09" PRIu64 "\n", ns / LEASE_NS_PER_S, ns % LEASE_NS_PER_S);
 }
 
 /* A family of one sample. */
-static void number(struct metrics *m, const char *name, const char *type, uint64_t value, const char *help)
+static void add_metric(struct metrics *m, const char *name, const char *type, uint64_t value,
+                       const char *help)
 {
-    family(m, name, type, help);
-    labelled(m, NULL, NULL, value);
+    add_family(m, name, type, help);
+    add_sample(m, NULL, NULL, value);
 }
 
-static void duration(struct metrics *m, const char *name, uint64_t ns, const char *help)
+static void add_duration(struct metrics *m, const char *name, uint64_t ns, const char *help)
 {
-    family(m, name, "gauge", help);
-    sample(m, "", NULL, NULL, NULL, NULL);
-    seconds(m->out, ns);
+    add_family(m, name, "gauge", help);
+    begin_sample(m, "", NULL, NULL, NULL, NULL);
+    add_seconds(m->out, ns);
 }
 
-static void histogram(struct metrics *m, const struct histogram *h, const char *label, const char *value)
+static void add_histogram(struct metrics *m, const struct histogram *h, const char *label, const char *value)
 {
     uint64_t count = 0;
 
@@ -79,216 +80,218 @@ static void histogram(struct metrics *m, const struct histogram *h, const char *
         count += h->counts[i];
         if (i < HISTOGRAM_BOUNDS)
             snprintf(bound, sizeof bound, "%g", (double)histogram_bounds_ns[i] / LEASE_NS_PER_S);
-        sample(m, "_bucket", label, value, "le", bound);
+        begin_sample(m, "_bucket", label, value, "le", bound);
         strbuf_add(m->out, "%" PRIu64 "\n", count);
     }
-    sample(m, "_sum", label, value, NULL, NULL);
-    seconds(m->out, h->sum_ns);
-    sample(m, "_count", label, value, NULL, NULL);
+    begin_sample(m, "_sum", label, value, NULL, NULL);
+    add_seconds(m->out, h->sum_ns);
+    begin_sample(m, "_count", label, value, NULL, NULL);
     strbuf_add(m->out, "%" PRIu64 "\n", count);
 }
 
 /* ---------------------------------------------------------------- the families */
 
 /* No sample without a health URL, or if this member does not lead: neither 0 nor 1 would be true. */
-static void controller(struct metrics *m, const struct view *v)
+static void render_health(struct metrics *m, const struct view *v)
 {
-    family(m, "controller_healthy", "gauge",
-           "The last result of health_url for the controller that leads here.");
+    add_family(m, "controller_healthy", "gauge",
+               "The last result of health_url for the controller that leads here.");
     if (v->health != VIEW_HEALTH_UNKNOWN)
-        labelled(m, NULL, NULL, v->health == VIEW_HEALTHY);
-    family(m, "health_answers_total", "counter", "Answers of health_url by result.");
-    labelled(m, "outcome", "healthy", v->counters.healthy);
-    labelled(m, "outcome", "unhealthy", v->counters.unhealthy);
+        add_sample(m, NULL, NULL, v->health == VIEW_HEALTHY);
+    add_family(m, "health_answers_total", "counter", "Answers of health_url by result.");
+    add_sample(m, "outcome", "healthy", v->counters.healthy);
+    add_sample(m, "outcome", "unhealthy", v->counters.unhealthy);
 }
 
-static void crashes(struct metrics *m, const struct crash_loop *loop)
+static void render_crashes(struct metrics *m, const struct crash_loop *loop)
 {
-    number(m, "crash_loop", "gauge", crash_loop_active(loop),
-           "1: the controller is in a crash loop, on any members.");
-    family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
+    add_metric(m, "crash_loop", "gauge", crash_loop_active(loop),
+               "1: the controller is in a crash loop, on any members.");
+    add_family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
     if (crash_loop_active(loop)) {
-        sample(m, "", "member", loop->member, "reason", loop->reason);
+        begin_sample(m, "", "member", loop->member, "reason", loop->reason);
         strbuf_add(m->out, "1\n");
     }
 }
 
-static void lease(struct metrics *m, const struct view *v, const struct view_now *now)
+static void render_lease(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     uint64_t fast = now->clocks.fast_ns;
 
-    family(m, "role", "gauge", "The member's role: 1 for the one it has.");
+    add_family(m, "role", "gauge", "The member's role: 1 for the one it has.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
-        labelled(m, "role", lease_role_name((enum lease_role)i), v->role == i);
-    number(m, "leader", "gauge", view_is_leader(v, now), "1: this member leads, as /leader says.");
-    number(m, "healthy", "gauge", view_unhealthy_reason(v, now) == NULL,
-           "1: the sidecar is healthy, as /health says.");
-    number(m, "stopped", "gauge", v->row.stopped && !view_database_is_silent(v, now),
-           "1: an operator has stopped the lease, so no member may lead.");
-    number(m, "unstopped", "gauge", v->unstopped,
-           "1: the controller must be stopped, but its check hook does not confirm it.");
-    number(m, "epoch", "gauge", v->epoch,
-           "The epoch that this member leads with, or the highest it has seen.");
-    number(m, "epoch_seen", "gauge", v->epoch_seen, "The highest epoch that any member remembers.");
-    number(m, "regression", "gauge", v->regression, "Alarm: the epoch in the database went back.");
-    number(m, "drifted", "gauge", v->drifted, "1: the controller's files differ from the leader's.");
-    duration(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
-    duration(m, "remaining_seconds", sub_u64(v->deadline_fast_ns, fast),
-             "Remaining time of the lease held here.");
-    duration(m, "hold_remaining_seconds", v->hold_left_ns,
-             "Remaining time of a hold that an operator asked for.");
+        add_sample(m, "role", lease_role_name((enum lease_role)i), v->role == i);
+    add_metric(m, "leader", "gauge", view_is_leader(v, now), "1: this member leads, as /leader says.");
+    add_metric(m, "healthy", "gauge", view_unhealthy_reason(v, now) == NULL,
+               "1: the sidecar is healthy, as /health says.");
+    add_metric(m, "stopped", "gauge", v->row.stopped && !view_database_is_silent(v, now),
+               "1: an operator has stopped the lease, so no member may lead.");
+    add_metric(m, "unstopped", "gauge", v->unstopped,
+               "1: the controller must be stopped, but its check hook does not confirm it.");
+    add_metric(m, "epoch", "gauge", v->epoch,
+               "The epoch that this member leads with, or the highest it has seen.");
+    add_metric(m, "epoch_seen", "gauge", v->epoch_seen, "The highest epoch that any member remembers.");
+    add_metric(m, "regression", "gauge", v->regression, "Alarm: the epoch in the database went back.");
+    add_metric(m, "drifted", "gauge", v->drifted, "1: the controller's files differ from the leader's.");
+    add_duration(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
+    add_duration(m, "remaining_seconds", sub_u64(v->deadline_fast_ns, fast),
+                 "Remaining time of the lease held here.");
+    add_duration(m, "hold_remaining_seconds", v->hold_left_ns,
+                 "Remaining time of a hold that an operator asked for.");
 }
 
-static void renewals(struct metrics *m, const struct view *v)
+static void render_renewals(struct metrics *m, const struct view *v)
 {
     const struct counters *c = &v->counters;
 
-    family(m, "renewals_total", "counter", "Renewals of the lease by outcome.");
+    add_family(m, "renewals_total", "counter", "Renewals of the lease by outcome.");
     for (unsigned i = 0; i < COUNTERS_OUTCOMES; i++)
-        labelled(m, "outcome", counters_outcome_name((enum counters_outcome)i), c->renewals[i]);
-    family(m, "renewal_duration_seconds", "histogram", "Confirmed renewals: from sending to the answer.");
-    histogram(m, &c->renewal, NULL, NULL);
-    number(m, "elections_total", "counter", c->elections, "Times that this member won the lease.");
-    family(m, "role_changes_total", "counter", "Role changes by new role.");
+        add_sample(m, "outcome", counters_outcome_name((enum counters_outcome)i), c->renewals[i]);
+    add_family(m, "renewal_duration_seconds", "histogram", "Confirmed renewals: from sending to the answer.");
+    add_histogram(m, &c->renewal, NULL, NULL);
+    add_metric(m, "elections_total", "counter", c->elections, "Times that this member won the lease.");
+    add_family(m, "role_changes_total", "counter", "Role changes by new role.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
-        labelled(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
+        add_sample(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
 }
 
-static void write_stalls(struct metrics *m, const struct view *v, const struct view_now *now)
+static void render_write_stalls(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct freshness stall = view_write_stall(v, now);
 
-    duration(m, "write_stall_seconds", stall.stale_ms * LEASE_NS_PER_MS,
-             "For how long writes have been stalled, or the database node has been behind.");
-    family(m, "write_stall_leader_info", "gauge", "Writes are stalled, and this leader keeps leading.");
+    add_duration(m, "write_stall_seconds", stall.stale_ms * LEASE_NS_PER_MS,
+                 "For how long writes have been stalled, or the database node has been behind.");
+    add_family(m, "write_stall_leader_info", "gauge", "Writes are stalled, and this leader keeps leading.");
     if (stall.evidence == EVIDENCE_PULSE)
-        labelled(m, "leader", v->row.holder, 1);
-    number(m, "write_stalls_total", "counter", v->counters.write_stalls,
-           "Write stalls in which this member extended its lease by pulses.");
-    duration(m, "stall_timeout_seconds", v->stall_timeout_ns,
-             "How long a leader keeps leading in a write stall.");
-    family(m, "stall_protected", "gauge", "1: this leader would keep leading through a write stall.");
+        add_sample(m, "leader", v->row.holder, 1);
+    add_metric(m, "write_stalls_total", "counter", v->counters.write_stalls,
+               "Write stalls in which this member extended its lease by pulses.");
+    add_duration(m, "stall_timeout_seconds", v->stall_timeout_ns,
+                 "How long a leader keeps leading in a write stall.");
+    add_family(m, "stall_protected", "gauge", "1: this leader would keep leading through a write stall.");
     if (view_is_leader(v, now) && v->stall_cover != LEASE_COVER_OFF)
-        labelled(m, NULL, NULL, v->stall_cover == LEASE_COVER_READY);
-    number(m, "pulse_unreadable", "gauge", v->pulse_unreadable,
-           "1: this member cannot read the pulse, so it cannot take over from a dead leader.");
+        add_sample(m, NULL, NULL, v->stall_cover == LEASE_COVER_READY);
+    add_metric(m, "pulse_unreadable", "gauge", v->pulse_unreadable,
+               "1: this member cannot read the pulse, so it cannot take over from a dead leader.");
 }
 
 /* Alarms are counters, because a scrape could miss a short alarm in a gauge. */
-static void alarms(struct metrics *m, const struct view *v)
+static void render_alarms(struct metrics *m, const struct view *v)
 {
     static const enum lease_note notes[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,
                                             LEASE_NOTE_NO_ROW, LEASE_NOTE_DUPLICATE};
 
-    family(m, "alarms_total", "counter", "Alarms that this member raised.");
+    add_family(m, "alarms_total", "counter", "Alarms that this member raised.");
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++)
-        labelled(m, "alarm", lease_note_name(notes[i]), v->counters.alarms[notes[i]]);
+        add_sample(m, "alarm", lease_note_name(notes[i]), v->counters.alarms[notes[i]]);
 }
 
-static void hooks(struct metrics *m, const struct view *v)
+static void render_hooks(struct metrics *m, const struct view *v)
 {
     const struct counters *c = &v->counters;
 
-    family(m, "hook_duration_seconds", "histogram", "Hooks that ended; fence: until the stop is confirmed.");
+    add_family(m, "hook_duration_seconds", "histogram",
+               "Hooks that ended; fence: until the stop is confirmed.");
     for (unsigned i = 0; i < COUNTERS_HOOKS; i++)
-        histogram(m, &c->hooks[i].duration, "hook", counters_hook_name((enum counters_hook)i));
-    family(m, "hook_failures_total", "counter", "Hooks that failed, ran out of time or could not be run.");
+        add_histogram(m, &c->hooks[i].duration, "hook", counters_hook_name((enum counters_hook)i));
+    add_family(m, "hook_failures_total", "counter",
+               "Hooks that failed, ran out of time or could not be run.");
     for (unsigned i = 0; i < COUNTERS_HOOKS; i++)
-        labelled(m, "hook", counters_hook_name((enum counters_hook)i), c->hooks[i].failures);
+        add_sample(m, "hook", counters_hook_name((enum counters_hook)i), c->hooks[i].failures);
 }
 
-static void guardian_and_loop(struct metrics *m, const struct view *v, const struct view_now *now)
+static void render_guardian_and_loop(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct counters *c = &v->counters;
 
-    number(m, "guardian_up", "gauge", v->guardian_up, "1: the guardian runs.");
-    number(m, "guardian_restarts_total", "counter", c->guardian_starts > 0 ? c->guardian_starts - 1 : 0,
-           "Times that the guardian had to be started again.");
-    number(m, "guardian_fences_total", "counter", counters_fence_count(c),
-           "Times that the guardian stopped the controller.");
-    duration(m, "clock_seconds", now->clocks.fast_ns,
-             "The clock that times leases. It must run at the same rate as other clocks.");
-    number(m, "watchdog_armed", "gauge", v->details.watchdog.armed, "1: a kernel watchdog is armed.");
-    family(m, "watchdog_fault", "gauge", "1: the configured watchdog cannot be used.");
+    add_metric(m, "guardian_up", "gauge", v->guardian_up, "1: the guardian runs.");
+    add_metric(m, "guardian_restarts_total", "counter", c->guardian_starts > 0 ? c->guardian_starts - 1 : 0,
+               "Times that the guardian had to be started again.");
+    add_metric(m, "guardian_fences_total", "counter", counters_fence_count(c),
+               "Times that the guardian stopped the controller.");
+    add_duration(m, "clock_seconds", now->clocks.fast_ns,
+                 "The clock that times leases. It must run at the same rate as other clocks.");
+    add_metric(m, "watchdog_armed", "gauge", v->details.watchdog.armed, "1: a kernel watchdog is armed.");
+    add_family(m, "watchdog_fault", "gauge", "1: the configured watchdog cannot be used.");
     if (v->details.watchdog.fault_name[0])
-        labelled(m, "fault", v->details.watchdog.fault_name, 1);
-    duration(m, "loop_stall_max_seconds", v->details.loop_stall_max_ns,
-             "The longest time that one callback blocked the event loop.");
-    family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");
-    histogram(m, &v->details.lateness, NULL, NULL);
+        add_sample(m, "fault", v->details.watchdog.fault_name, 1);
+    add_duration(m, "loop_stall_max_seconds", v->details.loop_stall_max_ns,
+                 "The longest time that one callback blocked the event loop.");
+    add_family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");
+    add_histogram(m, &v->details.lateness, NULL, NULL);
 }
 
-static void database(struct metrics *m, const struct view *v, const struct view_now *now)
+static void render_database(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct client_status *s = &v->details.database;
 
-    family(m, "database_heard_age_seconds", "gauge",
-           "Time since the database last answered about the lease.");
-    sample(m, "", NULL, NULL, NULL, NULL);
+    add_family(m, "database_heard_age_seconds", "gauge",
+               "Time since the database last answered about the lease.");
+    begin_sample(m, "", NULL, NULL, NULL, NULL);
     if (v->answered_fast_ns == 0)
         strbuf_add(m->out, "+Inf\n");
     else
-        seconds(m->out, sub_u64(now->clocks.fast_ns, v->answered_fast_ns));
-    family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
+        add_seconds(m->out, sub_u64(now->clocks.fast_ns, v->answered_fast_ns));
+    add_family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
     for (size_t i = 0; i < s->endpoint_count; i++)
-        labelled(m, "endpoint", s->endpoints[i].text, view_endpoint_in_use(v, i));
-    family(m, "endpoint_failures_total", "counter", "Failures of an endpoint.");
+        add_sample(m, "endpoint", s->endpoints[i].text, view_endpoint_in_use(v, i));
+    add_family(m, "endpoint_failures_total", "counter", "Failures of an endpoint.");
     for (size_t i = 0; i < s->endpoint_count; i++)
-        labelled(m, "endpoint", s->endpoints[i].text, s->endpoints[i].failures);
-    number(m, "endpoint_switches_total", "counter", s->switches,
-           "Times that the lease switched to another endpoint.");
-    number(m, "statements_total", "counter", s->statements, "Statements sent to the database.");
-    number(m, "bookkeeping_dropped_total", "counter", s->dropped,
-           "Heartbeats, history and similar writes that were dropped: queue full or no answer.");
+        add_sample(m, "endpoint", s->endpoints[i].text, s->endpoints[i].failures);
+    add_metric(m, "endpoint_switches_total", "counter", s->switches,
+               "Times that the lease switched to another endpoint.");
+    add_metric(m, "statements_total", "counter", s->statements, "Statements sent to the database.");
+    add_metric(m, "bookkeeping_dropped_total", "counter", s->dropped,
+               "Heartbeats, history and similar writes that were dropped: queue full or no answer.");
 }
 
-static void notices(struct metrics *m, const struct view_details *d)
+static void render_notices(struct metrics *m, const struct view_details *d)
 {
-    family(m, "notices_total", "counter", "Notices by receiver and outcome.");
+    add_family(m, "notices_total", "counter", "Notices by receiver and outcome.");
     for (size_t i = 0; i < d->receiver_count; i++) {
         const char *const outcomes[] = {"delivered", "failed", "dropped"};
         const uint64_t counts[] = {d->receivers[i].delivered, d->receivers[i].failed,
                                    d->receivers[i].dropped};
 
         for (unsigned k = 0; k < 3; k++) {
-            sample(m, "", "receiver", d->receivers[i].name, "outcome", outcomes[k]);
+            begin_sample(m, "", "receiver", d->receivers[i].name, "outcome", outcomes[k]);
             strbuf_add(m->out, "%" PRIu64 "\n", counts[k]);
         }
     }
-    family(m, "notice_retries_total", "counter", "Notices that were tried again, by receiver.");
+    add_family(m, "notice_retries_total", "counter", "Notices that were tried again, by receiver.");
     for (size_t i = 0; i < d->receiver_count; i++)
-        labelled(m, "receiver", d->receivers[i].name, d->receivers[i].retries);
-    family(m, "notices_waiting", "gauge", "Notices that wait, by receiver.");
+        add_sample(m, "receiver", d->receivers[i].name, d->receivers[i].retries);
+    add_family(m, "notices_waiting", "gauge", "Notices that wait, by receiver.");
     for (size_t i = 0; i < d->receiver_count; i++)
-        labelled(m, "receiver", d->receivers[i].name, d->receivers[i].waiting);
+        add_sample(m, "receiver", d->receivers[i].name, d->receivers[i].waiting);
 }
 
-static void server(struct metrics *m, const struct view_now *now)
+static void render_server(struct metrics *m, const struct view_now *now)
 {
-    number(m, "http_requests_total", "counter", now->requests, "Requests answered here.");
-    number(m, "http_connections", "gauge", now->connections, "Connections that are open.");
-    number(m, "http_connections_dropped_total", "counter", now->dropped,
-           "Connections closed for being idle or slow, some to make room for others.");
+    add_metric(m, "http_requests_total", "counter", now->requests, "Requests answered here.");
+    add_metric(m, "http_connections", "gauge", now->connections, "Connections that are open.");
+    add_metric(m, "http_connections_dropped_total", "counter", now->dropped,
+               "Connections closed for being idle or slow, some to make room for others.");
 }
 
 void metrics_render(const struct view *v, const struct view_now *now, struct strbuf *out)
 {
     struct metrics m = {.out = out, .lease = v->site.lease};
 
-    family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
-    sample(&m, "", "version", v->site.version, "member", v->site.member);
+    add_family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
+    begin_sample(&m, "", "version", v->site.version, "member", v->site.member);
     strbuf_add(out, "1\n");
-    number(&m, "old_build", "gauge", now->old_build,
-           "1: another build was installed; the old one runs until the sidecar is restarted.");
-    lease(&m, v, now);
-    renewals(&m, v);
-    write_stalls(&m, v, now);
-    alarms(&m, v);
-    hooks(&m, v);
-    controller(&m, v);
-    crashes(&m, &v->details.crash_loop);
-    guardian_and_loop(&m, v, now);
-    database(&m, v, now);
-    notices(&m, &v->details);
-    server(&m, now);
+    add_metric(&m, "old_build", "gauge", now->old_build,
+               "1: another build was installed; the old one runs until the sidecar is restarted.");
+    render_lease(&m, v, now);
+    render_renewals(&m, v);
+    render_write_stalls(&m, v, now);
+    render_alarms(&m, v);
+    render_hooks(&m, v);
+    render_health(&m, v);
+    render_crashes(&m, &v->details.crash_loop);
+    render_guardian_and_loop(&m, v, now);
+    render_database(&m, v, now);
+    render_notices(&m, &v->details);
+    render_server(&m, now);
 }

@@ -73,7 +73,7 @@ static int survey_unguarded(struct blocking *db, struct schema_survey *ret, stru
                : r;
 }
 
-int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
     int r = blocking_query(db, false, DIGESTS_SQL OTHER_OBJECTS_SQL, &ret->objects, error);
@@ -114,14 +114,14 @@ static size_t find_row(const struct table *t, const char *name)
     return i;
 }
 
-static bool has(const struct table *t, const char *name)
+static bool has_row(const struct table *t, const char *name)
 {
     return t && find_row(t, name) < t->rows;
 }
 
 bool schema_survey_has(const struct schema_survey *s, const char *object)
 {
-    return has(s->objects, object);
+    return has_row(s->objects, object);
 }
 
 bool schema_survey_has_column(const struct schema_survey *s, const struct schema_part *table,
@@ -129,7 +129,7 @@ bool schema_survey_has_column(const struct schema_survey *s, const struct schema
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    return has(s->columns, ret_name);
+    return has_row(s->columns, ret_name);
 }
 
 static bool has_all_columns(const struct schema_survey *s, const struct schema_part *table)
@@ -143,7 +143,7 @@ static bool has_all_columns(const struct schema_survey *s, const struct schema_p
 }
 
 /* True if the object differs from our text, according to schema_code, and is not from a later revision. */
-static bool outdated(const struct table *code, const struct schema_part *part, const char *shown)
+static bool is_outdated(const struct table *code, const struct schema_part *part, const char *shown)
 {
     size_t row = find_row(code, part->name);
     uint64_t revision;
@@ -156,7 +156,7 @@ static bool outdated(const struct table *code, const struct schema_part *part, c
 
 enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part)
 {
-    bool exists = has(s->objects, part->name);
+    bool exists = has_row(s->objects, part->name);
     const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
 
     switch (part->kind) {
@@ -164,7 +164,7 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
     case SCHEMA_PART_CODE:
         if (!exists)
             return SCHEMA_MISSING;
-        return outdated(s->code, part, shown) ? SCHEMA_DIFFERS : SCHEMA_PRESENT;
+        return is_outdated(s->code, part, shown) ? SCHEMA_DIFFERS : SCHEMA_PRESENT;
     case SCHEMA_PART_INDEX:
     case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
@@ -239,7 +239,7 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *co
     return statement_end(&s);
 }
 
-void schema_report(struct blocking *db, struct schema_report *ret)
+void schema_report_read(struct blocking *db, struct schema_report *ret)
 {
     _cleanup_(table_freep) struct table *objects =
         blocking_select(db, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')");
@@ -261,7 +261,7 @@ void schema_report(struct blocking *db, struct schema_report *ret)
         if (!exists && !ret->behind)
             strbuf_append(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
                           part->name);
-        else if (!exists || (part->kind == SCHEMA_PART_CODE && outdated(code, part, NULL)))
+        else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL)))
             strbuf_append(ret->outdated, sizeof ret->outdated, "%s%s", ret->outdated_count++ ? ", " : "",
                           part->name);
     }

@@ -22,7 +22,7 @@ enum schema_need {
 };
 
 /* Returns enum blocking_result. Always call schema_survey_deinit() afterwards. */
-int schema_survey(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
+int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *ret_error);
 void schema_survey_deinit(struct schema_survey *survey);
 
 /* Does the object exist, like "TABLE lease"? */
@@ -68,4 +68,4 @@ struct schema_report {
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* as many names as fit */
 };
-void schema_report(struct blocking *db, struct schema_report *ret);
+void schema_report_read(struct blocking *db, struct schema_report *ret);

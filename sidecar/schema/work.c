@@ -22,7 +22,7 @@
 static void list_missing_privileges(const struct table *grants, const struct table *facts, char *buf,
                                     size_t size)
 {
-    bool old = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
+    bool v10 = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
          exists = table_equals(facts, 0, 2, "1");
     static const char ours[] = "galera_lease";
     const struct {
@@ -34,7 +34,7 @@ static void list_missing_privileges(const struct table *grants, const struct tab
         {"CREATE USER", NULL, true},  {"CREATE VIEW", ours, true},
         {"DELETE", ours, true},       {"DROP", ours, true},
         {"GRANT OPTION", ours, true}, {"INSERT", ours, true},
-        {"SELECT", ours, true},       {"SET USER", NULL, !old || !schema_grants_allow("SUPER", NULL, grants)},
+        {"SELECT", ours, true},       {"SET USER", NULL, !v10 || !schema_grants_allow("SUPER", NULL, grants)},
         {"SUPER", NULL, needs_super}, {"TRIGGER", ours, true},
         {"UPDATE", "mysql", !exists}, /* for the default role of the account */
     };
@@ -54,7 +54,7 @@ int schema_work_survey(struct schema_work *w)
         if (r != BLOCKING_OK)
             sink_pause();
         schema_survey_deinit(&w->survey);
-        r = schema_survey(w->sink->db, &w->survey, w->sink->error);
+        r = schema_survey_read(w->sink->db, &w->survey, w->sink->error);
     } while (r == BLOCKING_FAILED && blocking_is_conflict(w->sink->error));
     if (r != BLOCKING_OK)
         return sink_result(r);

@@ -29,7 +29,7 @@ static bool entry_survives_hour_of_errors(unsigned error)
         queue.sent = true;
         background_queue_on_result(&queue, &result);
     }
-    assert_null(route_unusable(&route));
+    assert_null(route_why_unusable(&route));
     bool kept = background_queue_pending_count(&queue) == 1;
 
     background_queue_deinit(&queue);

@@ -462,7 +462,7 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
         poll(&fd, 1, 10);
         client_dispatch(client);
     }
-    client_status(client, status);
+    client_get_status(client, status);
     for (size_t i = 0; i < 3; i++)
         failures += (unsigned)status->endpoints[i].failures;
     assert_int_equal(answers, 1);

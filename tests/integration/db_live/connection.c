@@ -27,7 +27,7 @@ static void test_missing_table_causes_no_switch(void **state)
     assert_int_equal(client_read(client, 10, false, false), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
-    client_status(client, &status);
+    client_get_status(client, &status);
     assert_int_equal(status.switches, 0);
     client_free(client);
     blocking_close(db);
@@ -141,7 +141,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     do { /* without a spare the quicker of two new connections would serve */
         poll(NULL, 0, 5);
         client_dispatch(client);
-        client_status(client, &status);
+        client_get_status(client, &status);
     } while (!status.connections[CLIENT_SPARE].connected || status.connections[CLIENT_SPARE].busy);
     kill(server, SIGSTOP);
     assert_int_equal(client_write(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
@@ -151,7 +151,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     wait_answer(client, &answers);
     assert_int_equal(answers.last.id, 3);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
-    client_status(client, &status);
+    client_get_status(client, &status);
     assert_int_equal(status.connections[CLIENT_LEASE].endpoint, 1);
     assert_int_equal(status.switches, 1);
     client_free(client);
@@ -161,7 +161,7 @@ static bool controller_probe_open(const struct client *client)
 {
     struct client_status status;
 
-    client_status(client, &status);
+    client_get_status(client, &status);
     return status.connections[CLIENT_CONTROLLER].open;
 }
 
@@ -180,14 +180,14 @@ static void test_heartbeats_replace_the_controller_probe(void **state)
     do { /* a first answer that came late in the test's time would restart the idle time */
         poll(NULL, 0, 5);
         client_dispatch(client);
-        client_status(client, &status);
+        client_get_status(client, &status);
     } while (!status.connections[CLIENT_CONTROLLER].connected || status.connections[CLIENT_CONTROLLER].busy);
     uint64_t now = now_ns();
 
     for (unsigned second = 0; second < 40; second++, now += LEASE_NS_PER_S) {
         if (second % 2 == 0) {
             beat.heartbeat++;
-            assert_int_equal(client_heartbeat(client, &beat), 0);
+            assert_int_equal(client_send_heartbeat(client, &beat), 0);
             wait_answer(client, &answers);
             assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
         }

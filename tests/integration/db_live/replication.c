@@ -205,10 +205,10 @@ static void test_binlog_filter_refuses_all_writes(void **state)
         struct client *client = client_open(&answers, 2);
 
         refuse_claim(client, &answers, "binlog_ignore_db or binlog_do_db");
-        assert_int_equal(client_heartbeat(client, &beat), 0);
+        assert_int_equal(client_send_heartbeat(client, &beat), 0);
         wait_answer(client, &answers);
         assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
-        assert_int_equal(client_event(client, &event), 0);
+        assert_int_equal(client_send_event(client, &event), 0);
         client_flush(client);
         client_free(client);
         assert_true(count("member") == members && count("event") == events);

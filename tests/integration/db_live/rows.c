@@ -61,12 +61,12 @@ static void test_write_applies_only_to_the_expected_version(void **state)
 
     /* bookkeeping while held */
     struct client_heartbeat beat = {.heartbeat = 1, .epoch_seen = 43, .priority = 100, .role = "leader"};
-    assert_int_equal(client_heartbeat(client, &beat), 0);
+    assert_int_equal(client_send_heartbeat(client, &beat), 0);
     beat.role = "follower";
-    assert_int_equal(client_heartbeat(client, &beat), 0); /* replaces the first */
-    client_dispatch(client);                              /* it is under way ... */
+    assert_int_equal(client_send_heartbeat(client, &beat), 0); /* replaces the first */
+    client_dispatch(client);                                   /* it is under way ... */
     beat.role = "ended";
-    assert_int_equal(client_heartbeat(client, &beat), 0); /* ... and this comes after it */
+    assert_int_equal(client_send_heartbeat(client, &beat), 0); /* ... and this comes after it */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     wait_answer(client, &answers);
@@ -109,10 +109,10 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_string_equal(claimed, "n1");
     assert_string_equal(outcome, "done");
     blocking_close(op);
-    assert_int_equal(client_event(client, &acquired), 0);
+    assert_int_equal(client_send_event(client, &acquired), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
-    assert_int_equal(client_event(client, &acquired), 0); /* as after a lost answer: it is stored once */
+    assert_int_equal(client_send_event(client, &acquired), 0); /* as after a lost answer: it is stored once */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_read_members(client, false), 0);
@@ -135,11 +135,11 @@ static void test_heartbeat_keeps_the_row_of_a_twin(void **state)
     exec_expect(db, "UPDATE galera_lease.member SET incarnation = x'11111111111111111111111111111111'", 0);
     struct client *client = client_open(&answers, 1);
     struct client_heartbeat beat = {.heartbeat = 9};
-    assert_int_equal(client_heartbeat(client, &beat), 0);
+    assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     beat.take_over = true;
-    assert_int_equal(client_heartbeat(client, &beat), 0);
+    assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     client_free(client);
@@ -191,7 +191,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     struct blocking *db = open_as("root", NULL, true, &error);
     struct client *client = client_open(&answers, 1);
     exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
-    assert_int_equal(client_event(client, &event), 0);
+    assert_int_equal(client_send_event(client, &event), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_REFUSED);
     assert_int_equal(answers.last.error, ER_NO_SUCH_TABLE);
@@ -199,16 +199,16 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
 
     /* A lock is temporary: the event is retried, and the heartbeat does not wait for it. */
     exec_expect(db, "LOCK TABLES galera_lease.event WRITE", 0);
-    while (pushed < CLIENT_QUEUE_MAX && client_event(client, &event) == 0) {
+    while (pushed < CLIENT_QUEUE_MAX && client_send_event(client, &event) == 0) {
         pushed++;
         event.number++;
     }
     assert_true(pushed > 0 && pushed < CLIENT_QUEUE_MAX);
     assert_int_equal(client_dispatch(client), 0); /* the first is under way */
-    assert_int_equal(client_heartbeat(client, &beat), 0);
+    assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.kind == CLIENT_HEARTBEAT && answers.last.answer == LEASE_RESULT_OK);
-    client_status(client, &status);
+    client_get_status(client, &status);
     assert_int_equal(status.queued, pushed);
     exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());

@@ -95,7 +95,7 @@ static uint64_t heartbeat_bytes(struct blocking *root)
         struct table *t = NULL;
 
         beat.heartbeat++;
-        assert_int_equal(client_heartbeat(client, &beat), 0);
+        assert_int_equal(client_send_heartbeat(client, &beat), 0);
         wait_answer(client, &answers);
         assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
         assert_int_equal(blocking_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
