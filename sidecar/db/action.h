@@ -1,6 +1,5 @@
 #pragma once
-/* The requests that an operator can make. The command line, the SQL calls and the daemon all read this table.
- */
+/* The requests that an operator can make. The command line, the SQL calls and the daemon use this table. */
 #include <stdbool.h>
 
 enum action { ACTION_STEP_DOWN, ACTION_SWITCHOVER, ACTION_HOLD, ACTION_UNHOLD, ACTION_ACK, ACTION_RELEASE };

@@ -38,7 +38,7 @@ enum answer_stage {
 };
 
 /*
- * An UPDATE of the lease was answered OK: did it change a row, and did it leave its node? Galera answers OK
+ * An UPDATE of the lease was answered OK: did it change a row, and was it replicated? Galera answers OK
  * also to a write that it does not replicate. Such a write may still be found on that node, so it is UNKNOWN.
  */
 static inline enum lease_result answer_classify_ok(bool changed, bool left_node)

@@ -150,7 +150,7 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
             store_and_unlock(fd, NULL);
             return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED_TEXT : "");
         }
-        p->since_ns = now_ns; /* after a failure, one connection tries for all */
+        p->since_ns = now_ns; /* after a failure, only one connection tries at a time */
         p->trying = true;
         p->files_hash = ret_attempt->files_hash[kind];
         ret_attempt->failures[kind] = p->failures;

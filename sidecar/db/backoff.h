@@ -40,7 +40,7 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
 void backoff_end(const struct worker_config *config, uint64_t now_ns, const struct backoff_attempt *attempt,
                  enum backoff_kind failed, const struct worker_result *result);
 
-/* Allows one try: the server may be restarting with a new certificate. Each such try had a good login. */
+/* Allows one try: the server may restart with a new certificate. Call only after a successful login. */
 void backoff_on_disconnect(const struct worker_config *config);
 
 /* Ends the current pauses of all endpoints. */

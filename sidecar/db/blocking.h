@@ -25,7 +25,7 @@ struct blocking_config {
     const struct access_endpoint *endpoints;
     size_t endpoint_count;
     const char *user;
-    const char *lease, *member;    /* whose server threads these are (admission.h); NULL: no limit */
+    const char *lease, *member;    /* for the admission tag (admission.h); NULL: no limit */
     struct access_endpoint local;  /* see struct worker_config */
     const char *run_dir;           /* for backoff.h; NULL: no back-off */
     const char *password;          /* NULL: none (unix_socket authentication) */

@@ -180,7 +180,7 @@ static void on_spare_result(struct client *client, struct worker_result *result)
     }
 }
 
-/* No lease statement is running or of unknown outcome, and another server would restart no watch (R15). */
+/* No lease statement runs or has an unknown outcome, and no marked row is being watched (R15). */
 static bool can_switch_safely(const struct client *client)
 {
     return !client->op.active && !client->outcome_unknown && !is_watching_mark(client);

@@ -41,7 +41,7 @@ bool link_run(struct link *link, enum answer_stage stage, const char *sql, struc
 /* The same for the worker's own statements around an operation. Their errors are REFUSED. */
 bool link_query(struct link *link, const char *sql, struct worker_result *result, struct table **ret_table);
 
-/* Exchanges two new connections to one server. A cancel of @link stays in effect. @other is private. */
+/* Exchanges two new connections to one server. A cancel of @link stays in effect. Only we use @other. */
 void link_exchange(struct link *link, struct link *other);
 
 /* Aborts the running call, and refuses to connect until link_clear_cancel(). */

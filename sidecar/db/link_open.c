@@ -173,8 +173,8 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
 }
 
 /*
- * A handshake has failed if the server has greeted us, and one side then broke off. A timeout is no such
- * failure, nor is a lost connection without TLS. Servers block only other hosts.
+ * A handshake has failed if the server has greeted us, and one side then broke off. A timeout does not
+ * count, nor does a lost connection without TLS. A server never blocks its own host.
  */
 static enum backoff_kind failure_kind(const struct link *link, unsigned error, uint64_t took_ns)
 {

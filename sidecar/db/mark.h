@@ -1,5 +1,5 @@
 #pragma once
-/* Tracks mark and stall from the answers on the lease connection (R15). Pure. */
+/* Tracks the lease row's mark, and lockouts, from the answers on the lease connection (R15). Pure. */
 #include "db/client.h"
 
 struct mark_state {
@@ -7,12 +7,12 @@ struct mark_state {
     bool marked;          /* the last answer was a read of a marked row ... */
     uint64_t counter;     /* ... with this counter ... */
     uint64_t counter_ns;  /* ... since then */
-    uint64_t admitted_ns; /* when a node last served us, or was only too busy for that */
+    uint64_t admitted_ns; /* when a statement last succeeded, or failed only because of a stall */
 };
 
 void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
 
-/* A marked row is unchanged. A change of server would start its watch again. */
+/* True while a marked row stays unchanged. Switching servers would restart the wait for its expiry. */
 bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
 
 /*

@@ -9,7 +9,7 @@ struct member_context {
     struct freshness freshness;
 };
 
-/* Does the lease row name this member? A silent member's own row may be older than its lease. */
+/* Does the lease row name this member as holder? The role in its member row may be outdated. */
 bool member_status_is_holder(const struct member_context *member_context, const struct rows_member *member);
 
 /* l leader, f follower, - not seen lately, ? in transition, or unknown because the rows are old. */
@@ -22,7 +22,7 @@ bool member_status_starting(const struct member_context *member_context, const s
 void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
                            char *buf, size_t size);
 
-/* The holder of a marked row is silent, and all candidates are of a version that cannot take it (R15). */
+/* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
 bool member_status_mark_blocks(const struct member_context *member_context, const struct rows_member *members,
                                size_t count);
 

@@ -44,7 +44,7 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
         return;
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
-        /* The background connection is on that server. Its next commit ends this. */
+        /* The background connection is on that server. Its next commit replaces the test. */
         if (route->now_ns - reach->committed_ns > COMMITTED_NS + route->config->silence_ns)
             record_timeout(reach);
         return;

@@ -136,7 +136,7 @@ static bool is_established(const struct route *route, enum client_connection_rol
 /* Opens the spare, if possible not on the lease connection's endpoint. */
 static void open_spare(struct route *route, size_t endpoint)
 {
-    bool replaces_suspect = route->racing && is_established(route, CLIENT_LEASE); /* which may be dead */
+    bool replaces_suspect = route->racing && is_established(route, CLIENT_LEASE); /* it may be dead */
 
     if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
         endpoint = route_next(route, endpoint);

@@ -28,7 +28,7 @@ struct route_unusable {
     char text[ACCESS_ENDPOINT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
-/* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: not so. */
+/* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: never. */
 struct route_server {
     uint64_t instance; /* equal for endpoints that lead to one server */
     uint64_t stalled_ns;
@@ -108,9 +108,7 @@ void route_answer_fill(const struct route *route, size_t endpoint, const struct 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
 bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
-/* Handles the test result of the first endpoint. @can_move: no lease statement is running or of unknown
- * outcome.
- */
+/* Handles the first endpoint's test result. @can_move: no lease statement runs or has an unknown outcome. */
 void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move);
 
 /*

@@ -75,7 +75,7 @@ static bool decode_state(const char *text, enum lease_row_state *ret_state)
     return false;
 }
 
-/* Three digits and a name. An older schema has NULL. No value makes the row malformed. */
+/* Three digits and a name. An older schema has NULL. A bad value does not make the row malformed. */
 static void decode_bar(const char *text, struct lease_row *row)
 {
     if (strlen(text) < 3)

@@ -35,7 +35,7 @@ struct rows_member {
     uint16_t port;                   /* the controller's */
     uint16_t http_port;              /* 0: none */
     char role[ROWS_WORD_MAX + 1];    /* lease_role_name() */
-    char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; of a leader: empty, or the text above */
+    char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; a leader: empty, or ROWS_STARTING_TEXT */
     char version[ROWS_WORD_MAX + 1]; /* of the controller */
     char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */

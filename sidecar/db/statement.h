@@ -31,9 +31,7 @@ int statement_vformat(char *buffer, size_t size, const char *format, va_list arg
 int statement_format(char *buffer, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The lease row, for rows_lease_decode(). @has_columns: the schema is known to have the columns of R15 and
- * R16.
- */
+/* The lease row, for rows_lease_decode(). @has_columns: the columns of R15 and R16 are known to exist. */
 int statement_read(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {

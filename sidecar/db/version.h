@@ -10,11 +10,11 @@
 #define SCHEMA_REVISION    7
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
-#define VERSION_MINIMUM "10.5.28" /* the first floor */
+#define VERSION_MINIMUM "10.5.28" /* for the oldest supported series */
 
 enum version_result {
     VERSION_OK = 0,
-    VERSION_TOO_OLD, /* MariaDB, below the floor of its series */
+    VERSION_TOO_OLD, /* MariaDB, below the minimum of its series */
     VERSION_FOREIGN, /* another product, or a text that cannot be read */
 };
 

@@ -50,8 +50,7 @@ struct worker_config {
     bool standalone;  /* ... but accept a single server without Galera */
     bool dirty_reads; /* read also where there is no quorum, for the doctor */
     bool bookkeeping; /* background connection: never writes the lease */
-    char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write; empty: none
-                                                 */
+    char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
     char tag[WORKER_TAG_SIZE];         /* from admission_tag(); empty: every statement is sent at once */
     uint64_t admission_wait_ns;        /* then a statement is refused; 0: it waits until it is cancelled */
     uint64_t admission_valid_ns;       /* a successful write admits the next one for this long */
@@ -89,7 +88,7 @@ enum worker_kind {
     WORKER_CONNECT, /* only connect */
     WORKER_READ,
     WORKER_WRITE,
-    WORKER_LEASE_WRITE, /* a write that counts only when it left its node (R3) */
+    WORKER_LEASE_WRITE, /* a write that counts only if it was replicated (R3) */
     WORKER_CALL,        /* classed like a write, but answers with rows */
     WORKER_CLOSE,       /* close the connection; the thread stays */
 };

@@ -15,7 +15,7 @@ enum counters_outcome {
     COUNTERS_MISMATCH,
     COUNTERS_REFUSED,
     COUNTERS_UNKNOWN,
-    COUNTERS_TIMED_OUT, /* timed out */
+    COUNTERS_TIMED_OUT,
     COUNTERS_OUTCOMES
 };
 

@@ -88,7 +88,7 @@ bool dashboard_claim_history_read(struct dashboard_reader *d)
     return true;
 }
 
-/* A first view with no history, or with that of the last viewer, would show the wrong alarms. */
+/* The first reply waits for a fresh history: a missing or stale one would show the wrong alarms. */
 static bool awaits_history(const struct dashboard_reader *d, const struct view *v, const struct view_now *now)
 {
     uint64_t read_ns = d->data.history.at_fast_ns;

@@ -59,8 +59,7 @@ void dashboard_post_event(struct double_buffer *buffer, struct dashboard_events 
 /* For the HTTP process, on each request. True: the sidecar should read the history now. */
 bool dashboard_claim_history_read(struct dashboard_reader *reader);
 
-/* For the HTTP process. False: no reply yet, because the history is being read. That lasts a second at most.
- */
+/* For the HTTP process. False: no reply yet, because the history is being read (for at most a second). */
 bool dashboard_reply(struct dashboard_reader *reader, const struct double_buffer *buffer,
                      const struct view *view, const struct view_now *now, struct handler_reply *ret_reply);
 

@@ -21,13 +21,13 @@ struct context {
     size_t history_rows; /* 0 if that table has the wrong columns */
     const struct view *v;
     const struct view_now *now;
-    struct rows_member *list; /* as last read, this member as it is now */
+    struct rows_member *list; /* as last read, but with this member's current state */
     size_t count;
     struct freshness stall;
     struct member_context member_context;
 };
 
-/* JSON would leave 8-bit control characters and changes of direction as they are. */
+/* Sanitises @text: JSON does not escape 8-bit control characters or bidirectional overrides. */
 static json_t *text_json(const char *text)
 {
     char clean[TABLE_CELL_MAX + 1];
@@ -83,7 +83,7 @@ static void decode_members(struct context *s)
         }
         s->count++;
     }
-    /* This member is alive. If its own row is old, the table is. */
+    /* This member is alive, so a stale row of its own means that the whole table is stale. */
     if (stale && newest_ms > s->member_context.freshness.stale_ms)
         s->member_context.freshness.stale_ms = newest_ms;
     if (!has_self) /* the table was never read, or this member has only begun */

@@ -29,7 +29,7 @@ struct http_counts {
     uint64_t requests, connections, dropped;
 };
 
-/* Must not block. @ret_reply: see handler(). False: there is no reply yet; it is called again soon. */
+/* Must not block. @ret_reply: see handler_respond(). False: no reply yet; it is called again soon. */
 typedef bool (*http_handler_fn)(void *userdata, const char *path, const struct http_counts *counts,
                                 struct handler_reply *ret_reply);
 

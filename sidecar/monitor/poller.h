@@ -20,7 +20,7 @@ typedef void (*poller_check_fn)(void *userdata, struct poller_result *ret_result
 
 struct poller;
 
-/* Asks at once and then every @interval_ns, counted from the end of the last answer. */
+/* Runs @check at once and then every @interval_ns, counted from the end of the last run. */
 int poller_new(poller_check_fn check, void *userdata, uint64_t interval_ns, struct poller **ret);
 
 /* Readable when there is an answer. */

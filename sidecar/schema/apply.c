@@ -101,7 +101,7 @@ static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
             found);
 }
 
-/* It comes before the lease row, so that the first leader has it. */
+/* The pulse table is created before the lease row, so that the first leader can use it. */
 static int create_pulse(struct schema_work *w)
 {
     if (w->skip_schema || schema_pulse_ready(w->sink, w->plan))

@@ -12,7 +12,7 @@
 #include "util/utf8.h"
 
 /*
- * Query this, and never try: only the node that we talk to would refuse a hash. The others would apply the
+ * Check this before sending a hash. Only the connected node would refuse it. The others would apply the
  * statement, and then vote that node out of the cluster.
  */
 #define HASH_REFUSED                                                                                         \

@@ -1,7 +1,7 @@
 /*
- * What init tests by running it. Before: that its rows are replicated. The lock is such a row. Without
- * replication each node has its own lock, and several inits could change the schema at once.
- * After: that guard() works. A server accepts a procedure that calls a function which it does not have.
+ * Before installing, init tests that its rows are replicated. Otherwise each node has its own lock row, and
+ * several inits could change the schema at once. Afterwards it tests guard(), because a server accepts a
+ * procedure even if that calls a missing function.
  */
 #include <stdio.h>
 #include <string.h>

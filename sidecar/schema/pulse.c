@@ -5,7 +5,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* The leader marks the row once it may insert. By then the other members must be able to read. */
+/* SELECT is granted first: the leader marks the row once it may insert, and followers must then read. */
 static const struct {
     const char *before, *after;
 } steps[] = {
@@ -41,6 +41,6 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
         r = sink_runf(sink, "the pulse table",
                       "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')", steps[i].before,
                       plan->lease, steps[i].after);
-    /* An administrator who may only add a lease gets one that works without pulses. check reports that. */
+    /* Without the privileges for this table, the lease still works, but has no pulses. check reports that. */
     return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
 }

@@ -36,7 +36,7 @@
     "'galera_lease'" NO_PULSE
 
 /* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
-#define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* no writer: no protected table */
+#define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
 #define UNGUARDED_SQL                                                                                        \
     "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
     "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \

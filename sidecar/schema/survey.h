@@ -54,7 +54,7 @@ int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *cod
 
 /*
  * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
- * @shown false: the account may not read mysql.proc. The next init that may replaces the code again.
+ * @shown false: the account may not read mysql.proc. The next init with that right replaces the code.
  */
 int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *code, bool shown);
 
