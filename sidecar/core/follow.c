@@ -90,7 +90,7 @@ void follow_open_claim(struct lease *l, struct lease_commands *out)
     memcpy(l->claim.previous, l->row.holder, sizeof l->claim.previous);
 }
 
-static void claim(struct lease *l, struct lease_commands *out)
+static void begin_claim(struct lease *l, struct lease_commands *out)
 {
     bool was_free = l->row.state == LEASE_ROW_FREE;
 
@@ -220,7 +220,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
          */
         if (l->watch.read_fast_ns == l->now.fast_ns && !l->watch.may_lag &&
             watch_pulse_expired(l, watch_takeable_slow_ns(l))) {
-            claim(l, out);
+            begin_claim(l, out);
             return;
         }
         l->election.poll_fast_ns = l->now.fast_ns;

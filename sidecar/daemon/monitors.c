@@ -66,12 +66,12 @@ static void on_health(void *userdata)
 
     if (!poller_take(m->health, &result) || result.tag == 0)
         return;
-    bool changed = result.tag != m->healthy.tag || result.ok != m->healthy.ok ||
-                   strcmp(result.text, m->healthy.text) != 0;
+    bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
+                   strcmp(result.text, m->last_health.text) != 0;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,
                             .health = {.epoch = result.tag, .healthy = result.ok}};
 
-    m->healthy = result;
+    m->last_health = result;
     if (result.ok)
         n->counters.healthy++;
     else
@@ -98,9 +98,9 @@ enum view_health monitors_health(const struct node *n)
 {
     const struct monitors *m = &n->monitors;
 
-    if (!m->health || n->lease.role != LEASE_LEADER || m->healthy.tag != n->lease.own.epoch)
+    if (!m->health || n->lease.role != LEASE_LEADER || m->last_health.tag != n->lease.own.epoch)
         return VIEW_HEALTH_UNKNOWN;
-    return m->healthy.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
+    return m->last_health.ok ? VIEW_HEALTHY : VIEW_UNHEALTHY;
 }
 
 /* ---------------------------------------------------------------- files */
@@ -132,9 +132,9 @@ void monitors_set_drift(struct node *n, const char *drift)
 {
     struct monitors *m = &n->monitors;
 
-    if (!drift || strcmp(drift, m->drifted) == 0)
+    if (!drift || strcmp(drift, m->drift_list) == 0)
         return;
-    snprintf(m->drifted, sizeof m->drifted, "%s", drift);
+    snprintf(m->drift_list, sizeof m->drift_list, "%s", drift);
     if (drift[0])
         log_warning("drift",
                     n->config->require_match

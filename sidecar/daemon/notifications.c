@@ -199,7 +199,7 @@ void notifications_start(struct node *n)
         start_webhook(n, i);
 }
 
-static void put(const struct node *n, struct receiver *r, struct notice *notice)
+static void queue_notice(const struct node *n, struct receiver *r, struct notice *notice)
 {
     uint64_t dropped;
 
@@ -225,7 +225,7 @@ void notifications_on_note(struct node *n, const struct lease_command *c, const 
         struct receiver *r = n->notifications.receivers[i];
 
         if ((r->events.notes >> c->note.note & 1) || (event->alarm && r->events.alarms))
-            put(n, r, &notice);
+            queue_notice(n, r, &notice);
     }
 }
 

@@ -50,7 +50,7 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "%.*s: %s", (int)strlen(reason) - 1, reason, n->errors.last);
         return buf;
     }
-    const struct poller_result *health = &n->monitors.healthy;
+    const struct poller_result *health = &n->monitors.last_health;
 
     if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->ok) {
         snprintf(buf, size, "%s health_url said last: %s", reason, health->text);

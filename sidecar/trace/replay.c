@@ -102,7 +102,7 @@ static enum replay_result handle_state(struct replay *r, const char *line, struc
     return REPLAY_OK;
 }
 
-static void count(struct replay *r)
+static void count_role_changes(struct replay *r)
 {
     for (size_t i = 0; i < r->commands.count; i++) {
         const struct lease_command *c = &r->commands.list[i];
@@ -127,7 +127,7 @@ static void step(struct replay *r)
     r->in_step = true;
     r->compared = 0;
     r->steps++;
-    count(r);
+    count_role_changes(r);
 }
 
 static enum replay_result handle_event(struct replay *r, const char *line, struct replay_error *e)
