@@ -210,7 +210,7 @@ static void apply_ended(struct lease *l, const struct lease_event *e)
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;
     }
-    if (e->ended.dead) /* R9: no check runs, because what is left may pass it */
+    if (e->ended.dead) /* R9: skip the check, because leftover processes might pass it */
         l->controller.dead = true;
 }
 

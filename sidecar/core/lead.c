@@ -11,7 +11,7 @@ void lead_begin_handover(struct lease *l, enum lease_reason reason)
     l->handover.due_fast_ns = from_now(l, 2 * l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 }
 
-/* Once the row announces the handover, followers need one poll to notice; then the controller is stopped. */
+/* True: stop the controller now. After the announcement, followers get one poll to notice the handover. */
 static bool advance_handover(struct lease *l)
 {
     if (!l->handover.active)
@@ -24,7 +24,7 @@ static bool advance_handover(struct lease *l)
     return l->now.fast_ns >= l->handover.due_fast_ns;
 }
 
-/* Reasons to stop leading or promoting that do not depend on the controller. True if the role changed. */
+/* Demotes or fences for reasons that do not depend on the controller. True if the role changed. */
 static bool leave_if_required(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing) {

@@ -227,7 +227,7 @@ struct lease_event {
         struct {
             uint32_t op;
             enum lease_result result;
-            bool denied; /* refused for a reason that waiting does not cure */
+            bool denied; /* refused permanently: a retry does not help */
         } write;
         struct {
             uint32_t id;

@@ -13,8 +13,8 @@ void resume_handover(struct lease *l)
 }
 
 /*
- * Is @seen the previous sidecar's nonce, or the nonce of its unanswered resume? That sidecar is dead, so we
- * may resume in both cases, with a new nonce.
+ * True if @seen is the previous sidecar's nonce, or that of its unanswered resume, which then becomes
+ * own.nonce. That sidecar is dead, so we may resume in both cases, with a new nonce.
  */
 bool resume_try_nonce(struct lease *l, const struct lease_nonce *seen)
 {
@@ -40,7 +40,7 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
     send_write(l, out, LEASE_WRITE_RESUME);
 }
 
-/* R7: boot is a demote, or a resume. */
+/* R7: a boot either stops the controller or resumes the lease. */
 void resume_decide_boot(struct lease *l, struct lease_commands *out)
 {
     if (adoption_decide(l, out))

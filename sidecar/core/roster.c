@@ -33,8 +33,8 @@ static void use_roster(struct lease *l, const struct lease_roster *roster)
 }
 
 /*
- * A node that has left may still show the row, and gets no pulse. A write that was sent after the survey
- * outdates that row, so its challenger's claim fails.
+ * A node that has left the cluster gets no pulses, but may still show the old row. So a roster is used only
+ * after a write that followed its survey: a claim based on the old row then fails.
  */
 void roster_on_write_confirmed(struct lease *l, const struct lease_op *op)
 {
@@ -49,7 +49,8 @@ void roster_drop(struct lease *l)
     use_roster(l, &(struct lease_roster){0});
 }
 
-/* A leader that may not write must not keep the lease. Or the mark was refused: the next write has none. */
+/* Pulses must not keep a lease that we may not write. If only the mark was denied, the next write omits it.
+ */
 void roster_on_write_denied(struct lease *l)
 {
     roster_drop(l);

@@ -140,7 +140,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
     /* We have given up this lease or claim. A later read settles what the write left in the row. */
     if (op->kind != LEASE_WRITE_RELEASE && (l->role == LEASE_FOLLOWER || (!claim && !l->holding)))
         return;
-    /* The lease that we had left is gone. A follower must not settle its open claim on that account. */
+    /* The abandoned lease is already gone. This mismatch says nothing about an open claim. */
     if (op->kind == LEASE_WRITE_RELEASE && !l->holding && result == LEASE_RESULT_MISMATCH)
         return;
     /*

@@ -1,7 +1,7 @@
 /* While its renewal hangs, a holder extends its deadline by rounds of pulses (R15). */
 #include "core/internal.h"
 
-/* From then on the renewal is overdue: 0.2 ttl after the last confirmed one, with the default times. */
+/* When the renewal becomes overdue: 0.2 ttl after the last confirmed one, with the default times. */
 static uint64_t overdue_fast_ns(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
@@ -27,7 +27,7 @@ uint64_t stall_next_round_fast_ns(const struct lease *l)
     return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
 }
 
-/* The controller may wait for the database, too. To catch up, it gets the stall's length, at most a ttl. */
+/* The stall may block the controller too. Its budgets grow by the stall's length, at most a ttl ahead. */
 static void pause_budgets(struct lease *l)
 {
     uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
@@ -59,7 +59,7 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* A joiner changes the view. View ids begin again when the cluster restarts, but instances do not. */
+/* Compares the view, to notice a new node, and the instance, because view ids repeat after a restart. */
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
     bool good = e->probe.ok && e->probe.view == l->roster.view &&
@@ -98,13 +98,13 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
     }
 }
 
-/* Failed health answers do not count. Earlier ones are kept, or short stalls could hide a hang. */
+/* While true, new failed checks do not count. Earlier ones stay, or short stalls could hide a hang. */
 bool stall_in_grace(const struct lease *l)
 {
     return l->now.fast_ns < l->stall.grace_fast_ns;
 }
 
-/* A renewal hangs, and the first round will soon show why. The controller does not fail before that. */
+/* A renewal hangs, and the first round will soon show why. Until then, controller failures are put off. */
 bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;

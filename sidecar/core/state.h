@@ -63,8 +63,8 @@ struct lease_survey {
 struct lease_stall {
     uint64_t confirmed_fast_ns; /* when the last confirmed write was sent */
     uint64_t next_fast_ns;      /* no round before */
-    uint64_t deadline_ns;       /* fast; what the last good round gave */
-    uint64_t grace_fast_ns;     /* until then the controller may wait for the database */
+    uint64_t deadline_ns;       /* fast; the deadline from the last good round */
+    uint64_t grace_fast_ns;     /* until then failed checks do not count */
     uint64_t since_fast_ns;     /* 0: no stall is reported */
     uint64_t start_pause_ns;    /* added to start_timeout */
     bool timeout_noted;

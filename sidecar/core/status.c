@@ -1,7 +1,7 @@
 /* Reports on the core's state, for display. No decision depends on it. */
 #include "core/internal.h"
 
-/* A leader writes and does not read. If it has left no lease behind, its release was the last answer. */
+/* A leader never reads. So after a confirmed release, the role change counts as the last answer. */
 static uint64_t last_response_fast_ns(const struct lease *l)
 {
     bool released = nonce_is_zero(&l->abandoned.nonce) && l->reason != LEASE_REASON_ROGUE;

@@ -111,6 +111,7 @@ static void extend_confirmation(struct lease *l)
         max_u64(l->controller.check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
+/* True: the result contradicts the confirmed stop. */
 static bool apply_recheck_result(struct lease *l)
 {
     if (l->hook.result == LEASE_HOOK_STOPPED)

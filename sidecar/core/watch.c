@@ -131,7 +131,7 @@ static void update_election(struct lease *l, const struct lease_row *row)
     }
     if (stepped_down(l) && other_member_led(l, row))
         l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    /* We have named ourselves, because no other member could lead. */
+    /* We set ourselves as the target, because no other member could lead. */
     if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
         l->election.backoff_fast_ns = 0;
 }
@@ -192,7 +192,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
 }
 
 /*
- * From when on no holder that the database may have forgotten can act, on the slow clock.
+ * When the lease of any holder that the database may have lost has ended, on the slow clock.
  *
  * A server restart or a loss of quorum can lose acknowledged commits. A row that looks unchanged may then
  * have changed in between, so the watch starts again. This includes a held row: its holder may rely on a

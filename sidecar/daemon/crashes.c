@@ -68,7 +68,7 @@ static struct crash_loop_window window_of(const struct node *n)
     return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
 }
 
-/* No query at rest: each restart has a new epoch, so a loop cannot begin without one. */
+/* Queries only during a crash loop or after a new epoch: every restart raises the epoch. */
 void crashes_tick(struct node *n)
 {
     struct crashes *c = &n->crashes;

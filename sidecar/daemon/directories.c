@@ -22,7 +22,6 @@
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
-/* A required resource is not available. */
 int directories_log_start_error(const struct config *c, const char *path, const char *what, int r)
 {
     log_error("start", "The sidecar cannot start", NULL, "lease=%s path=%s error=\"%s\" what=\"%s\"", c->name,
@@ -37,7 +36,7 @@ static int wait_for_lock(const struct config *c, int *ret_fd)
     sigset_t stop, reload;
 
     sigemptyset(&reload);
-    sigaddset(&reload, SIGHUP); /* kept until there is something to reload */
+    sigaddset(&reload, SIGHUP); /* stays pending until the reload handler exists */
     sigprocmask(SIG_BLOCK, &reload, NULL);
     sigemptyset(&stop);
     sigaddset(&stop, SIGTERM);

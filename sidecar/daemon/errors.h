@@ -21,6 +21,6 @@ struct errors {
 };
 
 void errors_set_last(struct node *node, const char *format, ...) __attribute__((format(printf, 2, 3)));
-bool errors_throttle(struct node *node, const char *text); /* if not, it counts as logged now */
+bool errors_throttle(struct node *node, const char *text); /* true: a repeat; false: log it now */
 void errors_on_answer(struct node *node, const struct client_answer *answer);
 void errors_on_timeout(struct node *node, const char *endpoint); /* it did not answer in time; NULL: none */

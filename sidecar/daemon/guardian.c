@@ -93,8 +93,7 @@ void guardian_start(void *userdata)
     if (r == 0)
         r = loop_watch(n->loop, n->guardian.process.pidfd, on_guardian_end, n);
     if (r < 0) {
-        guardian_process_kill(
-            &n->guardian.process); /* its end would go unnoticed; the core does not know it yet */
+        guardian_process_kill(&n->guardian.process); /* unwatched, and not yet reported to the core */
         errors_set_last(n, "guardian: %s", strerror(-r));
         if (!errors_throttle(n, n->errors.last))
             log_error("guardian", "Cannot start the guardian, retrying. This member does not lead without it",

@@ -8,7 +8,7 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define HOOK_PERIOD 12 /* checks of a follower: once a minute */
+#define HOOK_PERIOD 12 /* a follower runs the hook for every 12th check: once a minute */
 
 static void on_hook_ready(void *userdata);
 

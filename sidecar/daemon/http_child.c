@@ -27,7 +27,7 @@
 
 #define REPORTS_MAX      1000 /* in a tick; more than the socket collects while the loop hangs */
 #define OUTCOMES_MAX     4    /* in a tick */
-#define STABLE_NS        (HTTP_RETRY_S * LEASE_NS_PER_S) /* after so long, it is restarted at once */
+#define STABLE_NS        (HTTP_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause */
 #define HISTORY_EVERY_NS LEASE_NS_PER_S
 #define EXIT_WAIT_MS     200
 #define EXIT_NO_EXEC     127
@@ -62,7 +62,7 @@ static void on_outcome(struct node *n, int error)
     h->outcome = error;
     if (error == 0 && !h->serves) {
         h->serves = true;
-        n->heartbeat_due = true; /* it has the port */
+        n->heartbeat_due = true; /* the heartbeat publishes the port */
     }
 }
 
@@ -90,7 +90,7 @@ static void on_viewer(struct node *n)
     client_read_history(n->client); /* a read that is already running is enough */
 }
 
-/* False: our program does not send that. */
+/* False: the report is invalid, or exceeds a rate limit. */
 static bool handle_report(struct node *n, const struct http_report *r)
 {
     struct http_child *h = &n->http_child;
@@ -141,7 +141,7 @@ static _Noreturn void exec_http_process(const struct http_child *h, int report_f
     int fds[HTTP_FD_END] = {[HTTP_BUFFER_FD] = h->buffer_fd, h->page_fd, report_fd};
 
     fds[0] = fds[1] = fds[2] = open("/dev/null", O_RDWR);
-    for (int i = 0; i < HTTP_FD_END; i++) /* out of the way first */
+    for (int i = 0; i < HTTP_FD_END; i++) /* first move them above the target numbers */
         fds[i] = fcntl(fds[i], F_DUPFD, HTTP_FD_END);
     for (int i = 0; i < HTTP_FD_END; i++)
         if (dup2(fds[i], i) < 0)

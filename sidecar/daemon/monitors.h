@@ -11,12 +11,12 @@
 struct node;
 
 struct monitors {
-    struct poller *health;        /* NULL: there is no health URL */
-    struct poller_result last_health; /* the last answer for the current start; tag: its epoch, 0: none */
-    struct poller *files;         /* NULL: none are compared */
+    struct poller *health;            /* NULL: there is no health URL */
+    struct poller_result last_health; /* tag: the epoch of that answer; 0: none */
+    struct poller *files;             /* NULL: none are compared */
     struct drift *drift;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
-    char drift_list[256];                /* files that differ from the leader's, from our member row; "": none */
+    char drift_list[256];             /* files that differ from the leader's (our member row); "": none */
 
     _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
     atomic_bool ending;             /* also for the pollers */

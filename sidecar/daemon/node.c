@@ -174,7 +174,7 @@ static void stop_if_schema_foreign(struct node *n, const struct client_answer *a
     push_and_step(n, &e);
 }
 
-/* A probe's error says nothing about the lease connection. check explains why a node refuses. */
+/* A probe's error says nothing about the lease connection. `galera-lease check` explains it. */
 static void on_probe(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_PROBE,

@@ -86,7 +86,7 @@ struct freshness stall_status_freshness(const struct node *n)
     return (struct freshness){0};
 }
 
-/* The holder's first and last line come from the core's notes. */
+/* On the holder, the core's notes log the start and the end of a stall. */
 static void log_stall(struct node *n)
 {
     struct stall_status *s = &n->stall_status;

@@ -15,8 +15,7 @@ struct stall_status {
     bool pulsing;                 /* as the status file has it */
 };
 
-void stall_status_on_answer(struct node *node,
-                            const struct client_answer *answer); /* after the core has it */
+void stall_status_on_answer(struct node *node, const struct client_answer *answer); /* after the step */
 void stall_status_on_members(struct node *node);
 void stall_status_after_step(struct node *node);
 

@@ -22,7 +22,7 @@
 
 /* ---------------------------------------------------------------- directories */
 
-/* Needs no write, so a disk at rest stays at rest. */
+/* Writes nothing, so an idle disk stays idle. */
 static bool seems_writable(const char *directory)
 {
     struct statvfs v;
@@ -133,7 +133,7 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
                                       program, fault, program);
 }
 
-/* A custom hook may mount, install or unmask what it starts. So only shipped hooks are followed further. */
+/* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
 bool start_check_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
     if (state_dir_broken(s, c, ret) || promote_would_fail(c, ret))

@@ -163,7 +163,7 @@ bool status_on_answer(struct node *n, const struct client_answer *a)
         return false;
     clocks_sample(&n->clocks);
     n->status.answered_fast_ns = n->clocks.fast_ns;
-    /* A new leader shows up with its next heartbeat. Read now, so that clients need not wait for ours too. */
+    /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
     return n->lease.role == LEASE_FOLLOWER && v->row_known && v->row.state == LEASE_ROW_HELD &&
            !v->holder_leads;
 }

@@ -35,7 +35,7 @@ static void *run_task(void *userdata)
     struct pollfd closed = {.fd = fd, .events = POLLIN};
     enum watch_result result;
 
-    /* A stop of our own closes the socket. */
+    /* The loop closes the socket when this member stops leading. */
     while ((result = watch_units(t->names, t->run_dir, fd, &t->health)) != WATCH_CANCELLED &&
            poll(&closed, 1, 0) == 0) {
         struct message m = {.dead = result == WATCH_DEAD, .stopped_cleanly = t->health.stopped_cleanly};

@@ -11,7 +11,7 @@ enum field_kind {
     FIELD_NONCE, /* 16 bytes */
     FIELD_NAME,  /* char[LEASE_NAME_MAX + 1] */
     FIELD_ENUM,
-    FIELD_STRUCT, /* its fields stand in the line; its own name does not */
+    FIELD_STRUCT, /* printed as its fields, without its own name */
 };
 
 /* A table ends with a NULL name. */

@@ -28,8 +28,7 @@
 enum trace_segment_reason {
     TRACE_SEGMENT_START, /* a sidecar started */
     TRACE_SEGMENT_SIZE,  /* the segment before was full; nothing is missing */
-    TRACE_SEGMENT_GAP, /* steps are missing: they came faster than they could be written, or the disk was full
-                        */
+    TRACE_SEGMENT_GAP,   /* steps are missing: the disk was too slow, or full */
 };
 
 /* The first line of a segment. */

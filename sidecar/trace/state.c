@@ -33,7 +33,7 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
     return strbuf_end(&line);
 }
 
-/* "~120~": so many zero bytes, which are there already. */
+/* "~120~": skips that many bytes; the caller has zeroed them. */
 static bool skip_zeros(const char **text, size_t *at)
 {
     const char *end = *text + 1 + strspn(*text + 1, "0123456789");

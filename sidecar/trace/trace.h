@@ -21,7 +21,7 @@
 
 struct trace_error {
     size_t column;    /* of the line, from 1 */
-    const char *what; /* a sentence's part: "unknown field" */
+    const char *what; /* a short message: "unknown field" */
 };
 
 /* An event with room for what it points to. */
