@@ -49,8 +49,7 @@ void roster_drop(struct lease *l)
     use_roster(l, &(struct lease_roster){0});
 }
 
-/* Pulses must not keep a lease that we may not write. If only the mark was denied, the next write omits it.
- */
+/* Pulses must not keep a lease that we may not write. If the mark was denied, the next write omits it. */
 void roster_on_write_denied(struct lease *l)
 {
     roster_drop(l);
