@@ -32,14 +32,14 @@ const char *units_block_path(const struct units *units, char ret[PATH_MAX])
 bool units_any_gated(const struct config *c, const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
-        if (drop_in_file(u->id, c->name) == DROP_IN_FILE_GATE)
+        if (drop_in_probe(u->id, c->name) == DROP_IN_FILE_GATE)
             return true;
     return false;
 }
 
 bool units_blocked(const struct config *c, const struct units *units)
 {
-    return drop_in_file(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
+    return drop_in_probe(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
 }
 
 /* An earlier run may have ended before its reload. */
@@ -105,7 +105,7 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
                    u->id);
         drop_in_path(u->id, path);
         drop_in_text(&settings, &units->set, u, text);
-        if (drop_in_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
+        if (drop_in_probe(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
             refuse_other_lease(plan, u->id, path);
         reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
     }
@@ -169,7 +169,7 @@ void units_list_own(const struct config *c, const struct units *units, char ret[
 {
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, &units->set)
-        if (takes_drop_in(u) && drop_in_file(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
+        if (takes_drop_in(u) && drop_in_probe(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, u->id);
     drop_in_list(c->name, ret);
 }

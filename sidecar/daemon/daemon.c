@@ -163,7 +163,7 @@ static int prepare(struct node *n, struct lease_saved_state *saved)
 
     if (r != 0)
         return r;
-    n->machine = machine_mark(MACHINE_SYS, c->state_dir);
+    n->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &n->state_read_at);
     swap_incarnation(n, saved);
     saved->adopt = adoption_take(c->run_dir);

@@ -110,7 +110,7 @@ static void log_watchdog_state(struct node *n)
     const struct config *c = n->config;
     const char *fault = guardian_watchdog_fault(n);
     bool current;
-    unsigned state = page_watchdog(n->guardian.page, &current);
+    unsigned state = page_get_watchdog(n->guardian.page, &current);
 
     if (state == n->guardian.watchdog_logged)
         return;
@@ -236,7 +236,7 @@ static enum device_state watchdog_state(const struct node *n)
 {
     bool current;
 
-    return (enum device_state)page_watchdog(n->guardian.page, &current);
+    return (enum device_state)page_get_watchdog(n->guardian.page, &current);
 }
 
 const char *guardian_watchdog_fault(const struct node *n)

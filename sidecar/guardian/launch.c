@@ -89,7 +89,7 @@ static void await_watchdog(const struct page *page)
     bool current = false;
 
     while (!current && page_read(page, &clock).state == PAGE_STATE_ARMED) {
-        state = page_watchdog(page, &current);
+        state = page_get_watchdog(page, &current);
         if (!current)
             clocks_sleep(2 * NS_PER_MS);
     }

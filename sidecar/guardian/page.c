@@ -241,7 +241,7 @@ void page_set_watchdog(struct page *page, const struct page_view *view, unsigned
     atomic_store(&page->watchdog, (view->word & GENERATION_MASK) | (uint64_t)state << DEADLINE_SHIFT);
 }
 
-unsigned page_watchdog(const struct page *page, bool *ret_current)
+unsigned page_get_watchdog(const struct page *page, bool *ret_current)
 {
     uint64_t published = atomic_load(&page->watchdog);
 

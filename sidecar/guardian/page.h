@@ -129,7 +129,7 @@ bool page_set_stopped(struct page *page, struct page_view *view);
 /* Guardian: publishes the watchdog's state (device.h) for the generation of @view. */
 void page_set_watchdog(struct page *page, const struct page_view *view, unsigned state);
 /* Any process: the watchdog's state. @ret_current is false if it is from an earlier generation. */
-unsigned page_watchdog(const struct page *page, bool *ret_current);
+unsigned page_get_watchdog(const struct page *page, bool *ret_current);
 
 /*
  * Launcher: registers the caller's @supervisor, then reads the page. True: this epoch may start a controller

@@ -72,7 +72,7 @@ static bool hash_network_cards(const char *sys, uint64_t *h)
     return cards != 0;
 }
 
-struct machine_mark machine_mark(const char *sys, const char *dir)
+struct machine_mark machine_read_mark(const char *sys, const char *dir)
 {
     struct machine_mark mark = {0};
     uint64_t h = HASH_INIT;

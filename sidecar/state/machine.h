@@ -20,7 +20,7 @@ struct machine_mark {
 };
 
 /* @dir: the state directory. A copy of its files has another inode. */
-struct machine_mark machine_mark(const char *sys, const char *dir);
+struct machine_mark machine_read_mark(const char *sys, const char *dir);
 
 /* Puts the mark into 16 random bytes. Does nothing if the mark is unknown. */
 void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE]);

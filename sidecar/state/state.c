@@ -143,7 +143,7 @@ int state_load(const char *dir, struct lease_saved_state *ret)
         return r;
     ret->epoch_seen = record.epoch_seen;
     if (strcmp(boot, current_boot) != 0) {
-        struct machine_mark mark = machine_mark(MACHINE_SYS, dir);
+        struct machine_mark mark = machine_read_mark(MACHINE_SYS, dir);
 
         ret->rebooted = machine_has_signed(&mark, &record.nonce);
         if (ret->rebooted)

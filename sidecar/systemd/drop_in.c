@@ -87,7 +87,7 @@ void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZ
 }
 
 /* The first line names the lease, also in the drop-in of 0.1.0. */
-enum drop_in_file drop_in_file(const char *unit, const char *lease)
+enum drop_in_file drop_in_probe(const char *unit, const char *lease)
 {
     char text[DROP_IN_SIZE], phrase[128];
 
@@ -184,7 +184,7 @@ void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE])
         const char *name = found.gl_pathv[i] + strlen(DIRECTORY);
 
         snprintf(unit, sizeof unit, "%.*s", (int)(strlen(name) - strlen(".d/" DROP_IN_NAME)), name);
-        enum drop_in_file file = drop_in_file(unit, lease);
+        enum drop_in_file file = drop_in_probe(unit, lease);
 
         if (file == DROP_IN_FILE_GATE || file == DROP_IN_FILE_BLOCK)
             wordlist_add(names, UNIT_SET_NAMES_SIZE, unit);

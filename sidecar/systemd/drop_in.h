@@ -35,7 +35,7 @@ void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZ
 enum drop_in_file { DROP_IN_FILE_NONE, DROP_IN_FILE_GATE, DROP_IN_FILE_BLOCK, DROP_IN_FILE_OTHER_LEASE };
 
 /* What galera-lease has written for @unit, as seen from @lease. */
-enum drop_in_file drop_in_file(const char *unit, const char *lease);
+enum drop_in_file drop_in_probe(const char *unit, const char *lease);
 
 /* Does the file have the text of drop_in_text()? */
 bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,

@@ -78,7 +78,7 @@ bool watchdog_ready(const struct world *w, const struct host *h)
 {
     bool current;
 
-    return !w->options.profile->watchdog || (page_watchdog(&h->page, &current) == 1 && current);
+    return !w->options.profile->watchdog || (page_get_watchdog(&h->page, &current) == 1 && current);
 }
 
 void watchdog_on_expiry(struct world *w, const struct event *e)

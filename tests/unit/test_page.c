@@ -366,15 +366,15 @@ static void test_watchdog_state_applies_to_one_generation(void **state)
 
     (void)state;
     page_set_watchdog(page, &view, 2);
-    assert_int_equal(page_watchdog(page, &current), 2);
+    assert_int_equal(page_get_watchdog(page, &current), 2);
     assert_true(current);
     page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
-    assert_int_equal(page_watchdog(page, &current), 2);
+    assert_int_equal(page_get_watchdog(page, &current), 2);
     assert_false(current);
     view = read_page();
     page_set_watchdog(page, &view, 3);
     page_extend(page, deadline_in(30 * S), &sidecar_clock);
-    assert_int_equal(page_watchdog(page, &current), 3);
+    assert_int_equal(page_get_watchdog(page, &current), 3);
     assert_true(current);
 }
 

@@ -182,7 +182,7 @@ static bool reports(enum device_state state)
 {
     bool current;
 
-    return page_watchdog(page, &current) == state && current;
+    return page_get_watchdog(page, &current) == state && current;
 }
 
 static void lead(void)

@@ -39,10 +39,10 @@ static int begin(void **state)
 /* Does the mark change when @file contains @text? Restores @before afterwards. */
 static bool changes_mark(const char *file, const char *before, const char *text)
 {
-    struct machine_mark a = machine_mark(sys, dir);
+    struct machine_mark a = machine_read_mark(sys, dir);
 
     write_sys_file(file, text);
-    struct machine_mark b = machine_mark(sys, dir);
+    struct machine_mark b = machine_read_mark(sys, dir);
 
     write_sys_file(file, before);
     assert_true(a.known);
@@ -52,7 +52,7 @@ static bool changes_mark(const char *file, const char *before, const char *text)
 static void test_mark_depends_on_hardware_and_directory(void **state)
 {
     (void)state;
-    assert_false(machine_mark(sys, dir).known); /* the loopback is the same everywhere */
+    assert_false(machine_read_mark(sys, dir).known); /* the loopback is the same everywhere */
     write_sys_file("net/veth1/address", "5a:0d:36:74:b8:6e\n");
     write_sys_file("net/veth1/addr_assign_type", "1\n");
     assert_true(changes_mark("net/veth1/address", "5a:0d:36:74:b8:6e\n", "5a:0d:36:74:b8:6f\n"));
@@ -66,10 +66,10 @@ static void test_mark_depends_on_hardware_and_directory(void **state)
     assert_true(changes_mark("dmi/id/product_uuid", "6b0e6c1a-0000-4000-8000-000000000001\n", "other\n"));
     assert_true(changes_mark("dmi/id/board_serial", "7\n", "8\n"));
     assert_false(changes_mark("net/eth0/address", "52:54:00:00:00:01\n", "52:54:00:00:00:02\n"));
-    struct machine_mark here = machine_mark(sys, dir), elsewhere = machine_mark(sys, sys);
+    struct machine_mark here = machine_read_mark(sys, dir), elsewhere = machine_read_mark(sys, sys);
 
     assert_memory_not_equal(here.bytes, elsewhere.bytes, sizeof here.bytes); /* a copy of the files */
-    assert_false(machine_mark(sys, "/nowhere").known);
+    assert_false(machine_read_mark(sys, "/nowhere").known);
 }
 
 static void test_signed_nonce_is_recognised(void **state)
@@ -92,7 +92,7 @@ static void test_signed_nonce_is_recognised(void **state)
 /* The nonce in a file from another boot is used only on the host that drew it. */
 static void test_nonce_of_other_boot_counts_only_on_this_machine(void **state)
 {
-    struct machine_mark mark = machine_mark(MACHINE_SYS, dir);
+    struct machine_mark mark = machine_read_mark(MACHINE_SYS, dir);
     struct state_record record = example;
     char text[STATE_TEXT_MAX];
     struct lease_saved_state memory;
