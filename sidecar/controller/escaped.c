@@ -39,7 +39,7 @@ void escaped_find(const struct record_entry *unit, uint64_t deadline_ns, struct 
     if (pidref_alive(unit->main))
         pids_add(&pids, pidref_pid(unit->main));
     add_descendants(&pids, deadline_ns);
-    /* A child that was forked inside just now is among them. It belongs to the controller, too. */
+    /* This may include a child just forked inside the cgroup. It belongs to the controller, too. */
     for (size_t i = inside_count; i < pids.count; i++)
         pids_add(escaped, pids.list[i]);
 }

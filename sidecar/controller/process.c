@@ -80,7 +80,7 @@ bool process_running(const struct controller_ref *ref)
     return pidref_alive(recorded.main) || (is_set(recorded.cgroup) && cgroup_populated(recorded.cgroup));
 }
 
-/* What the caller knows comes first, because that needs no file in run_dir. */
+/* Kills the cgroup and the trees in @ref first, because that needs no file in run_dir. */
 void process_kill(const struct controller_ref *ref)
 {
     if (is_set(ref->cgroup))

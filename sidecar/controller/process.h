@@ -35,7 +35,7 @@ void process_kill(const struct controller_ref *ref);
 bool process_lost(const struct controller_ref *ref);
 
 /*
- * Kills what a search by session and environment finds. A process can shed both, so without a cgroup the
+ * Kills what a search by session and environment finds. A process can change both, so without a cgroup the
  * answer is unknown at best. Blocks.
  */
 enum controller_state process_kill_lost(const struct controller_ref *ref);

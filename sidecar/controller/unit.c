@@ -21,7 +21,7 @@
 #define DETACHED       "unit.detached"
 #define TRACK_MAX_NS   UINT64_C(100000000) /* the most that following escaped processes delays a kill */
 
-/* The entries of the record, and then the cgroup of the old record if it is another one. */
+/* Iterates over the record's entries, then over the legacy record's cgroup unless it was among them. */
 struct cursor {
     FILE *record;
     bool incomplete; /* a record cannot be read */
@@ -89,7 +89,7 @@ enum controller_state unit_probe_processes(const char *run_dir)
     return external || c.incomplete ? CONTROLLER_UNKNOWN : CONTROLLER_STOPPED;
 }
 
-/* The gate comes first: behind a closed gate, an empty cgroup stays without work. */
+/* Check the gate first: once it is closed, no command can start in an empty cgroup. */
 enum controller_state unit_probe(const char *run_dir)
 {
     if (unit_is_detached(run_dir))
@@ -132,7 +132,7 @@ static void signal_cgroup(const char *cgroup, int signal)
     }
 }
 
-/* @signal 0 only follows. Children are recorded first: the end of their parent would hide them. */
+/* @signal 0 only records escaped processes. Find them first: after their parent's end they are lost. */
 static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
@@ -206,7 +206,7 @@ bool unit_gate_is_open(const char *run_dir)
     return fsio_exists(FSIO_PATH(run_dir, UNIT_GATE));
 }
 
-/* In this order, unit_gate_resume() cannot undo it. */
+/* Removes the suspended gate first, so that a concurrent unit_gate_resume() cannot reopen the gate. */
 void unit_gate_close(const char *run_dir)
 {
     unlink(FSIO_PATH(run_dir, SUSPENDED_GATE));

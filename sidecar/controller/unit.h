@@ -42,7 +42,7 @@ void unit_kill(const char *run_dir);
 /* Sends SIGTERM to the processes that unit_kill() would kill. */
 void unit_terminate(const char *run_dir);
 
-/* Records the processes that have left the cgroups, while their parents still show them. */
+/* Records the processes that have left the cgroups, while they can still be found through their parents. */
 void unit_track_escaped(const char *run_dir);
 
 /* Closes the gate. Removes the records of stopped or detached units, so that no later kill reaches them. */

@@ -22,8 +22,8 @@ enum device_state {
     DEVICE_ARMED,
     DEVICE_MISSING,
     DEVICE_BUSY,
-    DEVICE_NOWAYOUT,       /* nowayout */
-    DEVICE_NO_MAGIC_CLOSE, /* no magic close */
+    DEVICE_NOWAYOUT,       /* it cannot be stopped again */
+    DEVICE_NO_MAGIC_CLOSE, /* it stops when its program is killed */
     DEVICE_TOO_SLOW,       /* its shortest time-out is too long */
     DEVICE_FAILED,
     DEVICE_DENIED,

@@ -209,7 +209,7 @@ int main(int argc, char *argv[])
     } else if (o.parent != 0) {
         die_with_parent((pid_t)o.parent);
     }
-    setsid(); /* fails only for a group leader, which has what we want */
+    setsid(); /* fails only if we already lead a process group */
     if (o.urgent)
         priority_raise_uninherited();
     else

@@ -289,7 +289,7 @@ static void watch(struct guardian *g)
             continue;
         }
         if (g->parent_dead)
-            return; /* nothing runs: the flock may go */
+            return; /* nothing runs: exit, and release the flock */
         g->signalled = g->signalled && view.state == PAGE_STATE_ARMED;
         wait_for_event(g, view.until_fence_ns);
     }

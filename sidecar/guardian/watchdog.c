@@ -29,7 +29,7 @@ struct watchdog {
     int device_fd; /* -1: not open */
     struct device_facts facts;
     enum device_state published;
-    enum device_state trial_error; /* shows only on an open device; DEVICE_UNTRIED: none */
+    enum device_state trial_error; /* an error found only by opening the device; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
@@ -43,7 +43,7 @@ static void publish(struct watchdog *w, const struct page_view *view, enum devic
     w->published = state;
 }
 
-/* A trial's error is kept until the device goes away. Else this member would be elected again and again. */
+/* Keeps trial_error until the device goes away. Else this member would be elected again and again. */
 static enum device_state update_facts(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
@@ -53,7 +53,7 @@ static enum device_state update_facts(struct watchdog *w)
     if (state == DEVICE_MISSING || strcmp(facts.name, w->facts.name) != 0)
         w->trial_error = DEVICE_UNTRIED;
     if (w->trial_error == DEVICE_TOO_SLOW)
-        facts.times = w->facts.times; /* only the trial has shown them */
+        facts.times = w->facts.times; /* measured on the open device; sysfs lacks them */
     w->facts = facts;
     return state == DEVICE_USABLE && w->trial_error != DEVICE_UNTRIED ? w->trial_error : state;
 }

@@ -8,14 +8,14 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* COPY is the word that file managers add. They put it before the extension (TYPE), such as ".sh". */
+/* COPY is the word that file managers add. They put it before the extension (EXT), such as ".sh". */
 #define COPY "(copy|copie|copia|c\xc3\xb3pia|c\xc3\xb2pia|kopie|kopia|kopi|kopio|kopya)"
 #define EXT  "(\\.[^. ]+)?"
 
-/* The original name is the first group, followed by the TYPE group. */
+/* The original name is the first group, followed by the EXT group. */
 static const struct form {
     const char *pattern;
-    unsigned ext_group; /* the number of the TYPE group; 0: none */
+    unsigned ext_group; /* the number of the EXT group; 0: none */
     char required_char; /* skip the regex for names without this character */
 } forms[] = {
     {"^(.+)\\.[0-9]+\\.[0-9-]+@[0-9:]+~$", 0, '~'}, /* Ansible */

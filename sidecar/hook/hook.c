@@ -33,7 +33,7 @@ static const struct {
     const char *name;
     bool urgent;        /* runs with a raised priority */
     bool keeps_going;   /* the other parts of a directory run after one has failed */
-    bool splits_budget; /* each part gets a share of the budget, in case one hangs. A demote has the fence */
+    bool splits_budget; /* in case one part hangs. Not for a demote: the fence follows it */
     bool optional;      /* is refused first when killed hooks pile up in the kernel */
 } kinds[HOOK_KINDS] = {
     [HOOK_PROMOTE] = {"promote"},
@@ -217,8 +217,7 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
     int r = list_steps(run, s->path);
 
     if (r == 0 && s->kind == HOOK_PROMOTE)
-        process_write_record(run->run_dir, s->cgroup,
-                             0); /* if this fails, sidecar and guardian still know it */
+        process_write_record(run->run_dir, s->cgroup, 0); /* may fail: the page has the cgroup too */
     if (r == 0)
         r = start_step(run);
     if (r < 0) {

@@ -141,7 +141,7 @@ static int start_members(struct unit_hook *h)
     return r;
 }
 
-/* With Type=simple the job ends before the new process has read the gate. Until then it is systemd's copy. */
+/* With Type=simple the job ends before the new process has read the gate. Wait until it has called exec. */
 static void await_exec(const struct unit_hook *h, const struct unit_info *u)
 {
     char path[64], name[32];

@@ -65,7 +65,7 @@ static void finish_jobs(struct unit_hook *h)
     }
 }
 
-/* cron and atd use KillMode=process so that their jobs can finish. A daemon that is left is no job. */
+/* cron and atd use KillMode=process so that their jobs can finish. A leftover daemon gets SIGTERM. */
 static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
     bool keeps_children = false;

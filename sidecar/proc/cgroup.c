@@ -79,7 +79,7 @@ int cgroup_create_slot(const char *base, const char *slot, char ret_path[CGROUP_
     return make_writable_dir(ret_path);
 }
 
-/* Some kernels kill such a child at once if cgroup.kill was ever used there. So it proves that it runs. */
+/* Some kernels kill such a child at once if cgroup.kill was ever used there. So it reports via a pipe. */
 pid_t cgroup_fork(const char *path)
 {
     _cleanup_(closep) int cgroup = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -29,7 +29,7 @@ struct child_report {
         CHILD_RUNNING,
         CHILD_ENDED,
         CHILD_ENDED_WITH_DESCENDANTS
-    } state; /* LEFT: processes that the executable started still run */
+    } state; /* WITH_DESCENDANTS: processes that the executable started still run */
 };
 
 struct child_request {

@@ -84,7 +84,7 @@ static bool drop_root(void)
     return setgroups(0, NULL) == 0 && setresgid(gid, gid, gid) == 0 && setresuid(uid, uid, uid) == 0;
 }
 
-/* A sidecar that is not root may have some, too. */
+/* A sidecar that is not root may have capabilities, too. */
 static int drop_capabilities(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -97,7 +97,7 @@ int confine_self(pid_t parent)
 {
     int gaps = (getuid() == 0 || geteuid() == 0) && !drop_root() ? CONFINE_STILL_ROOT : 0;
 
-    /* A change of the user resets the last two. */
+    /* After drop_root(): a change of user resets PR_SET_DUMPABLE and PR_SET_PDEATHSIG. */
     if (chdir("/") < 0 || drop_capabilities() < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
         prctl(PR_SET_DUMPABLE, 0) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
         return -errno;

@@ -7,7 +7,7 @@
 
 #define CONFINE_USER "galera-lease-http" /* if there is no such account: nobody */
 
-/* What a host may not allow. The other steps still apply. */
+/* Steps that a host may refuse. The other steps still apply. */
 enum confine_gap {
     CONFINE_STILL_ROOT = 1, /* its uid is 0, without capabilities */
     CONFINE_NO_FILTER = 2,  /* it may make every system call */

@@ -10,7 +10,7 @@
 #include "util/thread.h"
 
 #define QUEUE_SIZE 8
-/* In saves, about once a minute. Otherwise only an awaited save would detect a full disk. */
+/* Saves per sync: about one sync a minute. Otherwise only an awaited save would detect a full disk. */
 #define SYNC_EVERY 30
 
 struct job {

@@ -46,18 +46,18 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
     if (e->kind == RECORD_DAEMON || !u->remain_after_exit)
         return HEALTH_DEAD;
     if (unit_set_has_role(set, UNIT_SLICE))
-        return HEALTH_RUNNING; /* its work is there */
+        return HEALTH_RUNNING; /* its work runs in that slice */
     e->kind = RECORD_EXTERNAL;
     return drop_in_accepts_risk(u) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
 
-/* By a condition of its own: our gate was open at its last start. */
+/* Did one of the unit's own conditions fail? It was not our gate, which was open at its last start. */
 static bool was_skipped(const struct unit_info *u)
 {
     return u->condition_timestamp != 0 && !u->condition_result;
 }
 
-/* Is it in order that this worker has no process now? */
+/* May this worker be without a process now? */
 static bool worker_may_idle(const struct unit_set *set, const struct unit_info *u)
 {
     if (has_failed(u))
@@ -104,7 +104,7 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
 
     UNIT_SET_FOREACH (u, set)
         serves_daemon = serves_daemon || (u->remain_after_exit && unit_info_active(u));
-    if (!serves_daemon) /* a client in the foreground shows the end itself */
+    if (!serves_daemon) /* a foreground client exits when its container ends */
         e->kind = RECORD_PASSIVE;
     else if (cgroup_populated(e->cgroup))
         e->kind = RECORD_DAEMON;
@@ -125,7 +125,7 @@ static bool needs_successful_stop(const struct unit_info *u)
             command_line_opens_session(u->exec_start, true));
 }
 
-/* @e comes as it was recorded, and is updated. */
+/* @e holds the recorded entry, and is updated. */
 static enum health_state assess_member(const struct unit_set *set, const struct unit_info *u,
                                        struct record_entry *e)
 {

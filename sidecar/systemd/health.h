@@ -17,7 +17,7 @@ enum health_state {
 struct health {
     enum health_state state;
     char text[HEALTH_TEXT_SIZE]; /* unless it runs: "cmon.service: exit status 1" */
-    bool stopped_cleanly;        /* ... maybe by hand */
+    bool stopped_cleanly;        /* it ended without a failure, maybe stopped by hand */
     bool changed;                /* the entries differ from the record */
     size_t count;
     struct record_entry entries[UNIT_SET_MAX];

@@ -169,7 +169,7 @@ static void check_job(const struct member *m)
                (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
 }
 
-/* A unit that does not run here shows nothing. Its first host, and each start, see the processes. */
+/* A unit that does not run here has no processes to check. The first host and each start check them. */
 static void check_processes(const struct member *m)
 {
     const struct unit_info *u = m->unit;

@@ -16,7 +16,7 @@ bool startable_unloaded(const struct unit_info *unit, struct start_problem *ret)
 /* True if the promote hook refuses @member. Includes the above. */
 bool startable_refused(const struct unit_set *set, const struct unit_info *member, struct start_problem *ret);
 
-/* Like executable_error(), for the first program of @unit that has one. */
+/* Like executable_error(), for the first program of @unit that cannot be run. */
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);
 
 /* Checks the programs of @member. Queries systemd only if one is missing. */

@@ -65,7 +65,7 @@ static bool may_have_changed(struct watch *w, const struct unit_info *u, const s
            strcmp(state, u->active_state) != 0;
 }
 
-/* For the time in which systemd does not answer. */
+/* Used while systemd does not answer. If a daemon has ended, writes the reason to w->health. */
 static bool detect_daemon_exit(struct watch *w)
 {
     struct health *h = w->health;
@@ -120,7 +120,7 @@ static void await_event(const struct watch *w)
         closep(&fds[--count].fd);
 }
 
-/* logind writes there when su opens a session. That su may be gone a moment later, and its daemon with it. */
+/* logind writes there when su opens a session. Once that su exits, its daemon cannot be found any more. */
 static void track_escaped_if_due(struct watch *w)
 {
     char events[4096];

@@ -30,7 +30,7 @@ static bool replace_link(char path[PATH_MAX], size_t end, int link_fd)
            strcpy(path, resolved);
 }
 
-/* Goes name by name, because a lookup through an automount point would mount it. O_PATH stops before. */
+/* Opens each component with O_PATH, because a lookup through an automount point would mount it. */
 static const char *path_error(const char *given)
 {
     char path[PATH_MAX], prefix[PATH_MAX];

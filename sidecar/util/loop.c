@@ -39,7 +39,7 @@ struct loop {
     void *after_userdata;
 };
 
-/* How long the loop's thread was ready to run and got no CPU, since it began. */
+/* The total time for which the loop's thread has waited for a CPU. */
 static uint64_t cpu_wait_ns(const struct loop *loop)
 {
     char text[96];

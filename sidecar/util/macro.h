@@ -1,5 +1,5 @@
 #pragma once
-/* What C lacks. The core has its own, because it uses nothing of util. */
+/* Small general helpers. The core has its own copies, because it must not depend on util. */
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -7,5 +7,5 @@
 /* Variables as in sd_notify(3), one a line. Never blocks. For the main thread only. */
 void service_notify(const char *variables);
 
-/* Call it regularly. The manager's queue can be full during a boot, which would never end without READY=1. */
+/* Call it regularly. The manager's queue can be full during a boot, and the boot waits for READY=1. */
 void service_retry(void);

@@ -28,7 +28,7 @@ struct thread {
     pthread_cond_t cond;
 };
 
-/* Returns 0 or -errno. After a failure there is nothing to end. */
+/* Returns 0 or -errno. After a failure, do not call thread_end(). */
 int thread_start(struct thread *thread, thread_fn run, void *userdata, size_t stack_size);
 
 /* Starts a thread for one job that is never stopped or joined. Returns 0 or -errno. */
