@@ -161,8 +161,8 @@ static void close_slot(struct http_server *s, struct slot *slot)
     s->counts.dropped++;
 }
 
-/* NULL: all slots are taken, some by closing connections. */
-static struct slot *find_or_evict_slot(struct http_server *s)
+/* NULL: all slots are taken, some by closing connections. @ret_oldest: the one to evict, or NULL. */
+static struct slot *find_slot(struct http_server *s, struct slot **ret_oldest)
 {
     struct slot *oldest = NULL, *unused = NULL;
     unsigned taken = 0;
@@ -178,8 +178,7 @@ static struct slot *find_or_evict_slot(struct http_server *s)
                 oldest = slot;
         }
     }
-    if (unused && taken >= HTTP_CONNECTIONS_MAX)
-        close_slot(s, oldest);
+    *ret_oldest = taken >= HTTP_CONNECTIONS_MAX ? oldest : NULL;
     return unused;
 }
 
@@ -188,7 +187,7 @@ static void accept_connections(struct http_server *s)
     for (unsigned i = 0; i < ACCEPT_BATCH; i++) {
         struct sockaddr_storage address;
         socklen_t size = sizeof address;
-        struct slot *slot = find_or_evict_slot(s);
+        struct slot *oldest, *slot = find_slot(s, &oldest);
 
         if (!slot)
             return;
@@ -199,6 +198,8 @@ static void accept_connections(struct http_server *s)
             clocks_sleep(10000000); /* avoid a busy loop */
         if (fd < 0)
             return;
+        if (oldest)
+            close_slot(s, oldest);
         *slot = (struct slot){.fd = fd, .since_ns = clocks_boot_ns()};
         if (MHD_add_connection(s->daemon, fd, (struct sockaddr *)&address, size) != MHD_YES)
             slot->fd = -1; /* closed by the library */

@@ -249,6 +249,21 @@ static void test_stalled_clients_do_not_block_a_new_one(void **state)
     assert_in_range(last_counts.connections, 1, HTTP_CONNECTIONS_MAX + 8);
 }
 
+static void test_no_client_is_dropped_while_all_fit(void **state)
+{
+    struct pollfd idle[HTTP_CONNECTIONS_MAX - 1];
+    unsigned count = HTTP_CONNECTIONS_MAX - 1;
+
+    (void)state;
+    for (unsigned i = 0; i < count; i++)
+        idle[i] = (struct pollfd){.fd = connect_to_server(), .events = POLLIN};
+    poll(NULL, 0, 100); /* so that the last client is accepted by itself */
+    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+    assert_int_equal(poll(idle, count, 0), 0);
+    for (unsigned i = 0; i < count; i++)
+        close(idle[i].fd);
+}
+
 /* A client that sends a byte now and then is no better than a silent one. */
 static void test_slow_client_is_disconnected(void **state)
 {
@@ -322,6 +337,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_oversized_request_is_rejected, open_server, close_server),
         cmocka_unit_test_setup_teardown(test_stalled_clients_do_not_block_a_new_one, open_server,
                                         close_server),
+        cmocka_unit_test_setup_teardown(test_no_client_is_dropped_while_all_fit, open_server, close_server),
         cmocka_unit_test_setup_teardown(test_slow_client_is_disconnected, open_server, close_server),
         cmocka_unit_test_setup_teardown(test_listen_fails_on_a_used_or_invalid_address, open_server,
                                         close_server),
