@@ -10,6 +10,7 @@
 #include "config/options.h"
 #include "hook/backup.h"
 #include "hook/hook.h"
+#include "util/fsio.h"
 
 #define MARK             "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
 #define MARK_SEARCH_SIZE 8192                               /* bytes searched for MARK */
@@ -70,14 +71,13 @@ static void run_hook(struct hook_check *check, const char *path)
 /* A hook, or a directory of them. */
 static void check_path(struct hook_check *check, const char *path)
 {
-    char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
+    char original[NAME_MAX + 1];
     struct stat st;
     glob_t parts = {0};
 
     if (stat(path, &st) < 0)
         return;
-    snprintf(pattern, sizeof pattern, S_ISDIR(st.st_mode) ? "%s/*" : "%s", path);
-    if (glob(pattern, 0, NULL, &parts) == 0)
+    if (fsio_glob(path, S_ISDIR(st.st_mode) ? "/*" : "", 0, &parts) == 0)
         for (size_t i = 0; i < parts.gl_pathc; i++)
             if (!backup_parse_name(strrchr(parts.gl_pathv[i], '/') + 1, original) &&
                 supports_check(parts.gl_pathv[i]))

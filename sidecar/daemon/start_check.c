@@ -99,14 +99,13 @@ static bool hook_file_unusable(const char *path, struct start_problem *ret)
 /* In a directory of hooks, an earlier part may provide a later one. So only the first part counts. */
 static bool promote_would_fail(const struct config *c, struct start_problem *ret)
 {
-    char pattern[CONFIG_PATH_MAX + 3], original[NAME_MAX + 1];
+    char original[NAME_MAX + 1];
     glob_t parts = {0};
     struct stat st;
 
     if (stat(c->promote, &st) < 0 || !S_ISDIR(st.st_mode))
         return hook_file_unusable(c->promote, ret);
-    snprintf(pattern, sizeof pattern, "%s/*", c->promote);
-    bool fails = glob(pattern, 0, NULL, &parts) == 0 &&
+    bool fails = fsio_glob(c->promote, "/*", 0, &parts) == 0 &&
                  !backup_parse_name(basename(parts.gl_pathv[0]), original) &&
                  hook_file_unusable(parts.gl_pathv[0], ret);
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "util/format.h"
+#include "util/fsio.h"
 
 #define HASH_BYTES    6
 #define DEPTH_MAX     8  /* of nested directories */
@@ -177,14 +178,14 @@ static bool is_directory(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Hashes the name and hash of each file that matches @pattern. Descends into directories. */
+/* Hashes the name and hash of each file that fsio_glob() finds. Descends into directories. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
-static bool add_matches(const struct drift *d, const char *pattern, char *text, unsigned depth, size_t *count,
-                        EVP_MD_CTX *hash)
+static bool add_matches(const struct drift *d, const char *prefix, const char *pattern, char *text,
+                        unsigned depth, size_t *count, EVP_MD_CTX *hash)
 {
     glob_t found = {0};
-    char file_hash[HASH_TEXT_MAX + 1], inner[PATH_MAX];
-    int r = glob(pattern, GLOB_NOSORT, NULL, &found);
+    char file_hash[HASH_TEXT_MAX + 1];
+    int r = fsio_glob(prefix, pattern, GLOB_NOSORT, &found);
     bool ok = r == 0 || r == GLOB_NOMATCH;
 
     if (r == 0)
@@ -195,8 +196,7 @@ static bool add_matches(const struct drift *d, const char *pattern, char *text, 
 
         ok = ++*count <= DRIFT_MATCHES_MAX;
         if (ok && is_directory(path)) {
-            ok = depth < DEPTH_MAX && snprintf(inner, sizeof inner, "%s/*", path) < (int)sizeof inner &&
-                 add_matches(d, inner, text, depth + 1, count, hash);
+            ok = depth < DEPTH_MAX && add_matches(d, path, "/*", text, depth + 1, count, hash);
             continue;
         }
         if (ok)
@@ -208,13 +208,13 @@ static bool add_matches(const struct drift *d, const char *pattern, char *text, 
     return ok;
 }
 
-static void hash_matches(const struct drift *d, const char *pattern, char *text,
+static void hash_matches(const struct drift *d, const char *prefix, const char *pattern, char *text,
                          char ret_hash[HASH_TEXT_MAX + 1])
 {
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
     size_t count = 0;
     bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 &&
-              add_matches(d, pattern, text, 0, &count, hash);
+              add_matches(d, prefix, pattern, text, 0, &count, hash);
 
     if (!ok || !end_hash(hash, ret_hash))
         snprintf(ret_hash, HASH_TEXT_MAX + 1, count > DRIFT_MATCHES_MAX ? "too-big" : "unreadable");
@@ -231,8 +231,10 @@ bool drift_is_pattern(const char *path)
 
 static void hash_path(const struct drift *d, const char *path, char *text, char ret_hash[HASH_TEXT_MAX + 1])
 {
-    if (drift_is_pattern(path) || is_directory(path))
-        hash_matches(d, path, text, ret_hash);
+    if (drift_is_pattern(path))
+        hash_matches(d, "", path, text, ret_hash);
+    else if (is_directory(path))
+        hash_matches(d, path, "", text, ret_hash);
     else
         hash_file(d, path, text, ret_hash);
 }

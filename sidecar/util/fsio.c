@@ -10,11 +10,24 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/strbuf.h"
 
 const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX])
 {
     snprintf(ret, PATH_MAX, "%s/%s", dir, name);
     return ret;
+}
+
+int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret)
+{
+    char buf[2 * PATH_MAX];
+    struct strbuf escaped;
+
+    strbuf_init(&escaped, buf, sizeof buf);
+    for (; *path; path++)
+        strbuf_add(&escaped, "%s%c", strchr("*?[\\", *path) ? "\\" : "", *path);
+    strbuf_add(&escaped, "%s", pattern);
+    return strbuf_end(&escaped) < 0 ? GLOB_NOSPACE : glob(buf, flags, NULL, ret);
 }
 
 bool fsio_exists(const char *path)

@@ -1,5 +1,6 @@
 #pragma once
 /* Small files: read whole and bounded, replaced atomically. 0 or negative errno. */
+#include <glob.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,6 +12,9 @@ const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX]);
 #define FSIO_PATH(dir, name) fsio_join(dir, name, (char[PATH_MAX]){""})
 
 bool fsio_exists(const char *path);
+
+/* glob() for @path followed by @pattern. Only @pattern has wildcards. Returns what glob() returns. */
+int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret);
 
 /* Reads at most size-1 bytes and ends them with NUL; -EFBIG when the file holds more. */
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);

@@ -552,14 +552,14 @@ CONFS = {
 @pytest.mark.parametrize("form", CONFS)
 def test_hook_configuration_is_checked_once(directory, form):
     """The hook is called once, although it serves as all four hooks. Its directory also has a script
-    without a configuration, and a backup."""
+    without a configuration, and a backup. The directory's name is not read as a pattern."""
     data, code, message = CONFS[form]
     if data is not None:
         (directory / "process.conf").write_bytes(data)
-    hooks = mkdir(directory / "hooks", 0o755)
+    hooks = mkdir(directory / "hooks[1]", 0o755)
     write(hooks / "10-own", 0o755, text="#!/bin/sh\necho must not run\nexit 1\n")
     write(hooks / "20-process", 0o755, text=(HOOK_DIR / "process").read_text())
-    hook_options = {name: '"DIR/hooks"' for name in ("promote", "demote", "fence", "check")}
+    hook_options = {name: '"DIR/hooks[1]"' for name in ("promote", "demote", "fence", "check")}
     directories = {"state_dir": '"DIR"', "libexec_dir": f'"{BUILD}/sidecar/guardian"'}
     assert check(directory, config_text(**hook_options, **directories)) == (
         code,

@@ -133,6 +133,9 @@ static void test_broken_promote_hook_is_found(void **state)
     expect("own/20-start is missing");
     shell("cp hooks/process hooks/own/10-mount");
     expect(NULL);
+    shell("mv hooks/own 'hooks/own[1]' && rm hooks/own?1?/10-mount");
+    strcpy(config.promote, inside("hooks/own[1]"));
+    expect("own[1]/20-start is missing");
 }
 
 static void test_missing_or_non_executable_command_is_found(void **state)

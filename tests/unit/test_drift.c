@@ -216,6 +216,24 @@ static void test_invalid_pattern_is_rejected(void **state)
     assert_true(drift_new(NULL, 0, bad, 1, &d) < 0);
 }
 
+static void test_directory_named_like_a_pattern_is_hashed(void **state)
+{
+    static const char *const paths[] = {"e", "e/a[1]"};
+    char before[32];
+
+    (void)state;
+    assert_int_equal(fsio_mkdir_p(FSIO_PATH(directory, "e/a[1]"), 0755), 0);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        put("e/a[1]/x", "1\n");
+        snprintf(before, sizeof before, "%s", pattern_hash(paths[i]));
+        put("e/a[1]/x", "2\n");
+        assert_string_not_equal(pattern_hash(paths[i]), before);
+    }
+    assert_int_equal(remove(FSIO_PATH(directory, "e/a[1]/x")), 0);
+    assert_int_equal(remove(FSIO_PATH(directory, "e/a[1]")), 0);
+    assert_int_equal(remove(FSIO_PATH(directory, "e")), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -226,6 +244,7 @@ int main(void)
         cmocka_unit_test(test_digest_is_sorted_by_path),
         cmocka_unit_test(test_invalid_pattern_is_rejected),
         cmocka_unit_test(test_one_hash_covers_a_pattern_or_directory),
+        cmocka_unit_test(test_directory_named_like_a_pattern_is_hashed),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
