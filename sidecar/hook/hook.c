@@ -214,7 +214,8 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
                           .launcher = strdup(s->launcher),
                           .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
     hook_environment(run, s, f);
-    int r = list_steps(run, s->path);
+    bool copied = run->run_dir && run->launcher && (run->cgroup || !s->cgroup);
+    int r = copied ? list_steps(run, s->path) : -ENOMEM;
 
     if (r == 0 && s->kind == HOOK_PROMOTE)
         process_write_record(run->run_dir, s->cgroup, 0); /* may fail: the page has the cgroup too */

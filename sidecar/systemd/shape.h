@@ -32,7 +32,7 @@ struct shape_problem {
     char remedy[SHAPE_TEXT_SIZE];
 };
 
-/* If there are too many, acceptable ones are left out first. */
+/* If there are too many, the last entry is replaced by any later problem that is not acceptable. */
 struct shape_problems {
     size_t count;
     struct shape_problem list[SHAPE_PROBLEMS_MAX];
