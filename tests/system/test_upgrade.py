@@ -27,4 +27,4 @@ def test_running_sidecar_keeps_its_old_helpers(group):
     wait_for("its guardian", lambda: m.status()["guardian"], 5)
     os.kill(m.starts()[-1][0], signal.SIGKILL)
     wait_for("the next start", lambda: len(m.starts()) == 2, 10)
-    assert m.role() == "leader"
+    assert group.wait_leader(5) is m  # the controller acts before its promote hook has ended
