@@ -179,7 +179,7 @@ def test_history_is_read_only_while_viewed(group):
     try:
         quiet, busy = reads(4, False), reads(6, True)
     finally:
-        node.query("SET GLOBAL general_log = 0")
+        node.query("SET GLOBAL general_log = 0, GLOBAL log_output = DEFAULT")
         node.query("TRUNCATE mysql.general_log")
     # At most one read every 2 s, however many requests arrive.
     assert quiet == 0 and 1 <= busy <= 4
