@@ -13,6 +13,7 @@ PRIVATE_RULE = (
     "others (chmod 600)"
 )
 OWNER_RULE = "must belong to root or the running user and be writable only by its owner"
+NO_TEXT = "is not plain text, but UTF-16 or a binary file: save it as UTF-8"
 NOBODY = 65534
 
 
