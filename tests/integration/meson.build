@@ -5,10 +5,13 @@ test_db_live = executable('test_db_live',
   dependencies: [schema_dep, dep_cmocka])
 test('db_live', test_db_live, suite: 'integration', timeout: 120, is_parallel: false, priority: last)
 
-test('hook_process', executable('test_hook_process', 'test_hook_process.c',
-    dependencies: [hook_dep, dep_cmocka]),
-  env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': build_hooksdir / 'process'},
-  depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false, priority: last)
+foreach name : ['hook_process_find', 'hook_process_start', 'hook_process_stop']
+  test(name, executable('test_' + name, 'test_' + name + '.c', '../lib/process_hook.c',
+      include_directories: inc_tests, dependencies: [hook_dep, dep_cmocka]),
+    env: {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOK': build_hooksdir / 'process'},
+    depends: [exe_launch, exe_process], suite: 'integration', timeout: 120, is_parallel: false,
+    priority: last)
+endforeach
 test('http', executable('test_http', 'test_http.c', dependencies: [http_dep, dep_cmocka]),
   suite: 'integration', timeout: 60, priority: first)
 test('http_client', executable('test_http_client', 'test_http_client.c', include_directories: inc_tests,

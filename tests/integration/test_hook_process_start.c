@@ -1,0 +1,60 @@
+/* How hooks/process starts a controller: its cgroup and its log. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/process_hook.h"
+#include "proc/cgroup.h"
+#include "util/fsio.h"
+
+/* Empty cgroups were removed. They are created again, and the controller runs in its own. */
+static void test_removed_cgroup_is_created_again(void **state)
+{
+    char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
+
+    (void)state;
+    if (cgroup_create_base(lease_names[0], base) < 0 || cgroup_create_slot(base, "controller", slot) < 0)
+        skip();
+    cgroup_remove(base);
+    assert_int_equal(access(base, F_OK), -1);
+    next_hook.cgroup = slot;
+    set_command("sleep 600");
+    assert_int_equal(run_hook(HOOK_PROMOTE, 5 * S), HOOK_OK);
+    assert_true(cgroup_populated(slot));
+    assert_int_equal(run_hook(HOOK_FENCE, 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
+    cgroup_remove(base);
+}
+
+/* If LOG cannot be written, nothing starts, because a failed start would be invisible. */
+static void test_unwritable_log_blocks_start(void **state)
+{
+    char path[256], text[64];
+
+    (void)state;
+    write_file("process.conf", 0600,
+               "COMMAND='sh -c \"echo said; echo $$ >$GALERA_LEASE_RUNDIR/pid; exec sleep "
+               "600\"'\nLOG=$GALERA_LEASE_STATEDIR/own.log\n");
+    assert_int_equal(run_hook(HOOK_PROMOTE, 5 * S), HOOK_OK);
+    wait_pid_file("pid");
+    snprintf(path, sizeof path, "%s/own.log", base_dir);
+    assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
+    assert_string_equal(text, "said\n");
+    snprintf(path, sizeof path, "%s/controller.log", base_dir);
+    assert_int_equal(access(path, F_OK), -1);
+    assert_int_equal(run_hook(HOOK_FENCE, 5 * S), HOOK_OK);
+    write_file("process.conf", 0600, "COMMAND='sleep 600'\nLOG=/nonexistent/own.log\n");
+    assert_int_equal(run_hook(HOOK_PROMOTE, 5 * S), HOOK_FAILED);
+    assert_non_null(strstr(last_output, "LOG: /nonexistent/own.log cannot be written"));
+    assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_removed_cgroup_is_created_again),
+        TEST(test_unwritable_log_blocks_start),
+    };
+
+    return cmocka_run_group_tests(tests, process_hook_group_setup, process_hook_group_teardown);
+}
