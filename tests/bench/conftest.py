@@ -11,17 +11,12 @@ _spec = importlib.util.spec_from_file_location(
 )
 _module = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(_module)
-lab, group, three, pytest_runtest_makereport = (
-    _module.lab,
-    _module.group,
-    _module.three,
-    _module.pytest_runtest_makereport,
-)
+lab, group, pytest_runtest_makereport = _module.lab, _module.group, _module.pytest_runtest_makereport
 _module.STALL_MAX = _module.CROWDED_STALL_MAX = float("inf")  # benches do not assert on loop stalls
 
 import pytest
 import table
-from default_config import members  # noqa: F401
+from default_config import default_group  # noqa: F401
 from sidecars import BINARY
 
 if not table.SHORT:  # the numbers of a short run do not matter

@@ -5,11 +5,12 @@ Each class offers:
     start()             starts all three, and waits for a leader
     host(name)          the lab node on which the member runs
     kill(name)          kill -9, without a restart
-    revive(name)        ends what a fault has left of the member, and starts it again
+    recover(name)       ends what a fault has left of the member, and starts it again
     hand_over(name)     moves the controller away gracefully, as an operator would
-    processes(name)     the pids of one member, without the controller and the store
-    store(node)         the pid of the store on that host
-    leads_store(name)   whether the store's own leader runs on the member's host
+    member_pids(name)   the pids of one member, without the controller and the store
+    store_pid(node)     the pid of the store on that host
+    hosts_store_leader(name)
+                        whether the store's own leader runs on the member's host
 """
 
 import json

@@ -8,7 +8,7 @@ TUNED_TTL_S = 4
 
 
 @pytest.fixture
-def members(group, request):
+def default_group(group, request):
     """Three members whose times follow from the ttl."""
     ttl_s = TUNED_TTL_S if "tuned" in request.node.name else TTL_S
     for index in (1, 2, 3):

@@ -26,16 +26,16 @@ def report(group, what, remark):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_leader_in_each_kind_of_stall(members, lab, kind):
-    members.start()
+def test_leader_in_each_kind_of_stall(default_group, lab, kind):
+    default_group.start()
     count = math.ceil(RUNS / len(KINDS))
     for i in range(count):
-        wait_settled(members)
-        wait_marked(members)
+        wait_settled(default_group)
+        wait_marked(default_group)
         stall = write_stall.KINDS[kind](lab, STALL_S, lab.nodes[i % 3])
         sleep_random_phase(TTL_S)
         stall.start().finish()
-    report(members, f"stalls of {STALL_S} s, {kind}", f"{count} stalls")
+    report(default_group, f"stalls of {STALL_S} s, {kind}", f"{count} stalls")
 
 
 def max_member_threads(node):
@@ -53,14 +53,14 @@ def can_log_in(node):
     return True
 
 
-def test_server_threads_in_long_stall(members, lab):
+def test_server_threads_in_long_stall(default_group, lab):
     """Monitoring runs `check` on each host once a minute."""
-    members.start()
-    wait_settled(members)
+    default_group.start()
+    wait_settled(default_group)
     stall = write_stall.Ddl(lab, LONG_STALL_S)
     lab.nodes[0].query("CREATE USER IF NOT EXISTS application@localhost")
     lab.nodes[0].query("GRANT SELECT ON stall.* TO application@localhost")
-    wait_marked(members)
+    wait_marked(default_group)
     threads, logins, checks = [], [], []
     with ThreadPoolExecutor() as pool, stall:
         next_check = time.monotonic()
@@ -68,13 +68,13 @@ def test_server_threads_in_long_stall(members, lab):
             if time.monotonic() >= next_check:
                 next_check += CHECK_EVERY_S
                 checks += [
-                    pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S) for m in members.members
+                    pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S) for m in default_group.members
                 ]
             threads.append(max(map(max_member_threads, lab.nodes)))
             logins += map(can_log_in, lab.nodes)
             time.sleep(0.5)
     what = f"a stall of {LONG_STALL_S} s"
-    report(members, what, f"{len(checks)} runs of check")
+    report(default_group, what, f"{len(checks)} runs of check")
     aim(f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}")
     aim(f"{what}: server threads of one member on one node", threads, "", 8, 8)
     assert all(check.result().stdout for check in checks)

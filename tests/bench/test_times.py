@@ -27,18 +27,18 @@ def next_span(group, before):
     [(DEFAULT_TIMEOUTS, TTL_S, 10.5, 11.5), (TUNED_TIMEOUTS, TUNED_TTL_S, 4.5, 5.5)],
     ids=["default", "tuned"],
 )
-def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median, worst):
-    members.start()
+def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, median, worst):
+    default_group.start()
     found = []
     with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
-            wait_settled(members)
-            wait_marked(members)
+            wait_settled(default_group)
+            wait_marked(default_group)
             sleep_random_phase(ttl_s)
-            leader, before = members.leader(), members.observer.spans()
+            leader, before = default_group.leader(), default_group.observer.spans()
             cut = boottime_ns()
             leader.node.cut()
-            found.append((next_span(members, before)[3] - cut) / 1e9)
+            found.append((next_span(default_group, before)[3] - cut) / 1e9)
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
@@ -52,18 +52,18 @@ def test_failover_time_after_host_is_cut_off(members, lab, times, ttl_s, median,
     )
 
 
-def test_leader_survives_death_of_another_node(members, lab):
-    members.start()
-    wait_settled(members)
+def test_leader_survives_death_of_another_node(default_group, lab):
+    default_group.start()
+    wait_settled(default_group)
     changes = 0
     for i in range(RUNS):
         with lab.galera_timeouts(DEFAULT_TIMEOUTS):
-            leader, before = members.leader(), len(members.observer.spans())
+            leader, before = default_group.leader(), len(default_group.observer.spans())
             others = [n for n in lab.nodes if n is not leader.node]
             time.sleep(1)
             (others[i % 2].kill if i % 4 < 2 else others[i % 2].cut)()
             time.sleep(TTL_S)
-            changes += len(members.observer.spans()) - before
+            changes += len(default_group.observer.spans()) - before
     aim(
         "another node killed or cut off, default timeouts: leader changes",
         [changes],
@@ -74,35 +74,35 @@ def test_leader_survives_death_of_another_node(members, lab):
 
 
 @pytest.mark.alone
-def test_restart_time_after_crash(members):
-    members.start()
+def test_restart_time_after_crash(default_group):
+    default_group.start()
     found = []
     for _ in range(RUNS):
-        leader = members.wait_leader(20)
-        wait_for("its controller", lambda: members.observer.watched, 10)
-        before = members.observer.spans()
+        leader = default_group.wait_leader(20)
+        wait_for("its controller", lambda: default_group.observer.watched, 10)
+        before = default_group.observer.spans()
         killed = boottime_ns()
         os.kill(before[-1][1], signal.SIGKILL)
-        found.append((next_span(members, before)[3] - killed) / 1e6)
+        found.append((next_span(default_group, before)[3] - killed) / 1e6)
         leader.terminate()  # it counts its restarts, and would pause before the next one
-        members.wait_leader(20, other_than=leader)
+        default_group.wait_leader(20, other_than=leader)
         leader.start()
-        wait_settled(members)
+        wait_settled(default_group)
     aim("controller killed: next start in place after", found, "ms", 300)
 
 
 @pytest.mark.alone
-def test_handover_time_after_long_stop(members):
-    for member in members.members:
+def test_handover_time_after_long_stop(default_group):
+    for member in default_group.members:
         member.command += f" --ends-after {STOP_S * 1000}"
-    members.start()
-    leader = members.wait_leader(20)
-    wait_settled(members)
-    before = members.observer.spans()
+    default_group.start()
+    leader = default_group.wait_leader(20)
+    wait_settled(default_group)
+    before = default_group.observer.spans()
     requested = boottime_ns()
     leader.cli("step-down", "--timeout", "2m", timeout=130)
-    new = next_span(members, before)
-    old = members.observer.spans()[len(before) - 1]
+    new = next_span(default_group, before)
+    old = default_group.observer.spans()[len(before) - 1]
     aim(
         f"a stop that takes {STOP_S} s: gap between the controllers",
         [(new[3] - old[4]) / 1e6],

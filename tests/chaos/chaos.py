@@ -143,7 +143,7 @@ class Run:
             injector.prepare()
         wait_renewals(self.world.group, 15)  # the leader takes a roster once a ttl
         self.checker.counts["stalls with a marked row"] += is_marked(self.world.group)
-        next(injector for injector in injectors if injector.object == "stall").start_stall()
+        next(injector for injector in injectors if injector.component == "stall").start_stall()
         return set(self.world.observer.watched)
 
     def _check_survival(self, r, controllers):

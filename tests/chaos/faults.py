@@ -11,13 +11,13 @@ from plan import HOOKS
 
 HOOK_FAULTS = {"slow": "sleep 0.4", "hang": "sleep 600", "fail": "exit 1"}
 NFT = {
-    "deaf": ["in iifname eth0 drop"],
-    "mute": ["out oifname eth0 drop"],
-    "galera-deaf": ["in tcp dport 4567 drop", "in tcp sport 4567 drop"],
-    "galera-mute": ["out tcp dport 4567 drop", "out tcp sport 4567 drop"],
+    "drop-input": ["in iifname eth0 drop"],
+    "drop-output": ["out oifname eth0 drop"],
+    "galera-drop-input": ["in tcp dport 4567 drop", "in tcp sport 4567 drop"],
+    "galera-drop-output": ["out tcp dport 4567 drop", "out tcp sport 4567 drop"],
     "sql-cut": ["in tcp dport 3306 drop", "in tcp sport 3306 drop"],
 }
-BRAKE = "INSERT INTO chaos.brake VALUES ()"
+BRAKE = "INSERT INTO chaos.applier_block VALUES ()"
 
 
 def run(*args):
@@ -33,12 +33,12 @@ class Injector:
         self.fault = fault
         self.member = member
         self.node = member.node
-        self.object, self.action = fault.kind.name.split(".")
-        self._hook_fault_file = member.dir / f"fault.{self.object}"  # read by the hook that world.py writes
-        if self.object in HOOKS:
-            self.object = "hook"
+        self.component, self.action = fault.kind.name.split(".")
+        self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook that world.py writes
+        if self.component in HOOKS:
+            self.component = "hook"
         elif self.action in ("join", "released", "released-before"):
-            self.object = self.action.split("-")[0]
+            self.component = self.action.split("-")[0]
         self.pid = 0
         self.connection = None
 
@@ -51,10 +51,10 @@ class Injector:
             self.world.restart(self.member, released=True)
 
     def begin(self):
-        return getattr(self, f"begin_{self.object}")()
+        return getattr(self, f"begin_{self.component}")()
 
     def end(self):
-        handler = getattr(self, f"end_{self.object}", None)
+        handler = getattr(self, f"end_{self.component}", None)
         return handler() if handler else None
 
     def _signal(self, pid):
@@ -145,7 +145,7 @@ class Injector:
         running = self.member.process and self.member.process.poll() is None
         self.pid = self.member.process.pid if running else 0
         supervisors = [self.member.guardian(), self.pid]  # in this order, neither process has time to fence
-        if self.action == "abandon":
+        if self.action == "kill-supervisors":
             return self._signal_all(supervisors, signal.SIGKILL)
         self.frozen = [
             pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
@@ -157,7 +157,7 @@ class Injector:
         for pid in self.frozen:
             self._signal_all([pid], signal.SIGCONT)
             time.sleep(0.5)
-        if self.action == "abandon" and self.pid > 0:
+        if self.action == "kill-supervisors" and self.pid > 0:
             self.member.process.wait(10)
             self.member.start()
 
@@ -209,7 +209,7 @@ class Injector:
         try:
             self.connection = self.node.connect()
             with self.connection.cursor() as cursor:
-                cursor.execute("LOCK TABLES chaos.brake WRITE")
+                cursor.execute("LOCK TABLES chaos.applier_block WRITE")
             with other.connect() as brake, brake.cursor() as cursor:
                 cursor.execute(BRAKE)
         except (OSError, pymysql.MySQLError) as error:

@@ -23,7 +23,7 @@ class Kind:
         return self.name not in UNSUPPORTED
 
     @property
-    def object(self):
+    def component(self):
         return self.name.split(".")[0]
 
 
@@ -57,7 +57,7 @@ class Round:
     def survivable(self):
         """The controller must survive a stall if the other faults hit only the followers' processes."""
         return self.stalls and all(
-            f.host != "leader" and f.kind.object in LOCAL_OBJECTS and "released" not in f.kind.name
+            f.host != "leader" and f.kind.component in LOCAL_OBJECTS and "released" not in f.kind.name
             for f in self.faults
             if f.kind not in STALLS
         )
@@ -79,10 +79,10 @@ KINDS = (
     Kind("database.freeze", 6, 0.5, 12),
     Kind("database.stop", 3, 0.5, 5),
     Kind("net.cut", 6, 1, 12),
-    Kind("net.deaf", 4, 1, 10),
-    Kind("net.mute", 4, 1, 10),
-    Kind("net.galera-deaf", 4, 1, 10),
-    Kind("net.galera-mute", 4, 1, 10),
+    Kind("net.drop-input", 4, 1, 10),
+    Kind("net.drop-output", 4, 1, 10),
+    Kind("net.galera-drop-input", 4, 1, 10),
+    Kind("net.galera-drop-output", 4, 1, 10),
     Kind("net.sql-cut", 2, 1, 8),
     Kind("applier.held", 5, 1, 7),
     Kind("ddl.long", 3, 1, 5),
@@ -116,17 +116,17 @@ LOCAL_OBJECTS = {"guardian", "promote", "demote", "check", "sidecar"}
 
 # With --beyond, a controller outlives its lease. S1 is not checked then, but all other rules are. Above all,
 # the old controller must commit no row.
-BEYOND = (Kind("host.abandon", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
+BEYOND = (Kind("host.kill-supervisors", 25, 7, 14), Kind("host.freeze", 25, 7, 14))
 
 # Unsupported faults: the controller may outlive its lease, and only guarded rows are safe. The
 # simulator uses them as controls, and this suite's self-test as sabotage.
 UNSUPPORTED = {
-    "host.abandon": "sidecar and guardian are killed, so nothing stops the controller",
+    "host.kill-supervisors": "sidecar and guardian are killed, so nothing stops the controller",
     "host.freeze": "no timer runs on a frozen host, so its controller acts until a supervisor wakes up",
     "fence.slow": "a fence hook that exceeds its share of K is like a controller that cannot be killed",
     "fence.hang": "like fence.slow",
-    "check.lies": "'stopped' from a check hook is trusted, because there is no other source",
-    "controller.immortal": "nothing can stop a controller that cannot be killed",
+    "check.false-stopped": "'stopped' from a check hook is trusted, because there is no other source",
+    "controller.unkillable": "nothing can stop a controller that cannot be killed",
     "hook.freeze": "a frozen fence or demote hook does not kill",
     "cluster.stale-bootstrap": "a bootstrap from a lagging node loses commits without a trace",
 }
@@ -163,7 +163,7 @@ STOP_TRIGGERS = tuple(
 
 def _draw(rng, kinds=KINDS):
     kind = rng.choices(kinds, [k.weight for k in kinds])[0]
-    on_leader = kind.object == "controller" or kinds in (BEYOND, STOP_TRIGGERS)
+    on_leader = kind.component == "controller" or kinds in (BEYOND, STOP_TRIGGERS)
     host = "leader" if on_leader else rng.choices(HOSTS, (6, 2, 2))[0]
     return Fault(kind, host, rng.uniform(0, 2.5), rng.uniform(kind.min_s, kind.max_s))
 
@@ -171,10 +171,10 @@ def _draw(rng, kinds=KINDS):
 def _is_compatible(faults, new):
     """Two faults of one object would undo each other's healing."""
     for f in faults:
-        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.object, new.kind.object} & {
+        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.component, new.kind.component} & {
             "cluster"
         }
-        if cluster_wide and {f.kind.object, new.kind.object} & {
+        if cluster_wide and {f.kind.component, new.kind.component} & {
             "database",
             "net",
             "applier",
@@ -182,12 +182,12 @@ def _is_compatible(faults, new):
             "cluster",
         } - {"cluster"}:
             return False
-        if {f.kind.object, new.kind.object} - {"sidecar", "guardian", "controller"} == {
+        if {f.kind.component, new.kind.component} - {"sidecar", "guardian", "controller"} == {
             "host"
         } and f.host == new.host:
             return False
-        if f.kind.object == new.kind.object and (
-            f.host == new.host or f.kind.cluster_wide or f.kind.object in ("applier", "ddl", "request")
+        if f.kind.component == new.kind.component and (
+            f.host == new.host or f.kind.cluster_wide or f.kind.component in ("applier", "ddl", "request")
         ):
             return False
         if new.kind is JOIN and (f.kind is JOIN or (f.kind in STALLS and f.host == new.host)):
@@ -224,7 +224,7 @@ def rounds(seed, count, beyond=False):
                 excluded[reason] = excluded.get(reason, 0) + 1
                 continue
             faults.append(new)
-        if {f.kind.object for f in faults} <= HOOKS:  # a hook fault has no effect unless the hook runs
+        if {f.kind.component for f in faults} <= HOOKS:  # a hook fault has no effect unless the hook runs
             faults.append(_draw(rng, STOP_TRIGGERS))
         pause = rng.uniform(0.2, 2)
         planned.append(Round(len(planned) + 1, tuple(faults), pause))

@@ -23,7 +23,7 @@ LYING_CHECK_HOOK = "#!/bin/sh\nexit 3\n"
 PROMOTE_HOOK = """#!/bin/sh
 cd {dir} || exit 1
 echo "$GALERA_LEASE_EPOCH" >>promotes
-env -0 >order.tmp && mv order.tmp order
+env -0 >start-request.tmp && mv start-request.tmp start-request
 tail -f {dir}/promotes >/dev/null 2>&1 &
 """
 
@@ -40,8 +40,8 @@ class Daemon(threading.Thread):
         while not self.stopping.wait(0.02):
             for m in self.members:
                 with contextlib.suppress(FileNotFoundError):
-                    environment = (m.dir / "order").read_bytes()
-                    (m.dir / "order").unlink()
+                    environment = (m.dir / "start-request").read_bytes()
+                    (m.dir / "start-request").unlink()
                     self.started.append(
                         subprocess.Popen(
                             shlex.split(m.command),
@@ -76,10 +76,10 @@ class Results:
 def start_sabotaged(directory, lab, name, options=""):
     world = World(directory / name, lab, f"{name}.{lab.tag}", options, check_interval="1h")
     for m in world.group.members:
-        check_hook = m.dir / "lying-check"
+        check_hook = m.dir / "always-stopped-check"
         check_hook.write_text(LYING_CHECK_HOOK)
         check_hook.chmod(0o755)
-        promote_hook = m.dir / "ordering-promote"
+        promote_hook = m.dir / "requesting-promote"
         promote_hook.write_text(PROMOTE_HOOK.format(dir=m.dir))
         promote_hook.chmod(0o755)
         m.hook |= {
@@ -88,7 +88,7 @@ def start_sabotaged(directory, lab, name, options=""):
             "fence": "/bin/true",
             "check": str(check_hook),
         }
-    world.daemon = Daemon(world.group.members)
+    world.starter = Daemon(world.group.members)
     run = chaos.Run(0, world)
     run.begin()
     return world, run
@@ -96,7 +96,7 @@ def start_sabotaged(directory, lab, name, options=""):
 
 def end(world):
     world.group.end()
-    world.daemon.end()
+    world.starter.end()
     world.observer.stop()
     world.group.kill_leftovers()  # no sidecar or guardian is left to end the promote hook's processes
 

@@ -17,7 +17,7 @@ SETUP = """
 CREATE DATABASE chaos;
 CREATE TABLE chaos.job (lease VARCHAR(63) NOT NULL, epoch BIGINT NOT NULL, pid INT NOT NULL,
     writer INT NOT NULL, seq BIGINT NOT NULL, PRIMARY KEY (lease, epoch, pid, writer, seq)) ENGINE=InnoDB;
-CREATE TABLE chaos.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB;
+CREATE TABLE chaos.applier_block (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB;
 CREATE TABLE chaos.big (id INT PRIMARY KEY, filler CHAR(250) NOT NULL DEFAULT 'x') ENGINE=InnoDB;
 INSERT INTO chaos.big (id) SELECT seq FROM chaos.seq_1_to_60000;
 CREATE USER jobber@localhost;

@@ -5,7 +5,7 @@ import collections
 Span = collections.namedtuple("Span", "begin end host epoch run")
 
 
-def spans(machines, log="acts"):
+def spans(machines, log="activity"):
     """One span for each start, sorted by start time. Times are in microseconds."""
     found = []
     for machine in machines:
@@ -30,7 +30,7 @@ def epoch_number(epoch):
     return 0 if epoch == "-" else int(epoch)
 
 
-def problems(machines, also_without_lease=False, log="acts"):
+def problems(machines, also_without_lease=False, log="activity"):
     """Reports overlaps, and epochs that did not rise. With ALSO_WITHOUT_LEASE, a start may lack an epoch."""
     all_spans = spans(machines, log)
     found = []

@@ -228,7 +228,7 @@ class Hosts:
 
     def clear_activity(self):
         for machine in self.machines:
-            if (log := machine.root / "var/log/acts").exists():
+            if (log := machine.root / "var/log/activity").exists():
                 os.truncate(log, 0)  # a running controller keeps writing to this file
 
     def wait_database(self):

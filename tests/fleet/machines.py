@@ -199,7 +199,7 @@ class Machine:
             assert not check, f"{self.name} is off"
             return subprocess.CompletedProcess(text, 255, "", "off")
         # Enter a cgroup of the machine, so that the command's children belong to the machine.
-        scope = self.cgroup / "payload/visitor.scope"
+        scope = self.cgroup / "payload/command.scope"
         enter = (
             f'mkdir -p "{scope}"; echo 0 >"{scope}/cgroup.procs"; exec nsenter -t {pid} -m -u -i -n '
             "-p -C -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "

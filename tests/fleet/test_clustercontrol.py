@@ -125,7 +125,7 @@ class Site(Hosts):
 
     def assert_exclusive(self):
         """No part of ClusterControl acts while any part acts on another host."""
-        logs = ["acts", *(f"work/{name}" for name in stand_in.COMPANIONS)]
+        logs = ["activity", *(f"work/{name}" for name in stand_in.COMPANIONS)]
         spans = [activity.spans(self.machines, log) for log in logs]
         assert all(spans), "a unit did not act"
         for a, b in itertools.combinations(sorted(itertools.chain(*spans)), 2):
@@ -411,7 +411,7 @@ def test_unhealthy_cmon_is_restarted(site):
     leader, *_ = site.wait_same()
     wait_healthy(leader)
     old_pid = controller(leader)
-    leader.run("touch /run/cmon/sick")
+    leader.run("touch /run/cmon/unhealthy")
     wait_for("another cmon", lambda: controller(leader) not in (old_pid, "0"), 60)
     site.wait_interface(leader, leader)
 

@@ -60,17 +60,17 @@ def test_i_stopped_it_revives_without_last_member(hosts):
 
 
 def test_only_electable_member_is_successor(hosts):
-    leader, (spare, masked) = hosts.leader(), hosts.followers()
+    leader, (spare, without_program) = hosts.leader(), hosts.followers()
     config = spare.root / "etc/galera-lease/cmon.conf"
     text = config.read_text()
     try:
         config.write_text(text + "priority = 0;\n")
         spare.run(f"systemctl restart {SIDECAR}")
         assert not is_last(leader)
-        masked.run("mv /usr/local/sbin/vendor /root")
+        without_program.run("mv /usr/local/sbin/vendor /root")
         wait_for("no successor", lambda: is_last(leader), 60)
     finally:
-        masked.run("mv /root/vendor /usr/local/sbin", check=False)
+        without_program.run("mv /root/vendor /usr/local/sbin", check=False)
         config.write_text(text)
         spare.run(f"systemctl restart {SIDECAR}")
     wait_for("a successor", lambda: not is_last(leader), 60)

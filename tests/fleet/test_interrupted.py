@@ -21,12 +21,12 @@ def interrupted():
         machines.append(machine)
         for step in itertools.count():
             call, when = step // 2 + 1, ("before", "after")[step % 2]
-            ended = machine.run(
-                f"echo {call} {when} >/run/killer; {command}; ended=$?; rm /run/killer; exit $ended",
+            code = machine.run(
+                f"echo {call} {when} >/run/kill-at; {command}; code=$?; rm /run/kill-at; exit $code",
                 check=False,
             ).returncode
-            if ended != KILLED:
-                assert ended == 0 and call > 1, (call, when, ended)
+            if code != KILLED:
+                assert code == 0 and call > 1, (call, when, code)
                 return
             yield f"{command}: killed {when} call {call} of systemctl"
 

@@ -50,7 +50,7 @@ def released_hosts(fleet):
         write(
             machine,
             "var/lib/galera-lease/cmon/process.conf",
-            'COMMAND="/usr/local/sbin/vendor --gentle"\n',
+            'COMMAND="/usr/local/sbin/vendor --sigterm-ends-child"\n',
             0o600,
         )
     hosts.machines[0].run("galera-lease init --lease cmon --socket /run/mysqld/mysqld.sock")

@@ -2,9 +2,9 @@
  * Stands in for a vendor's controller: acts every 5 ms, and so does its child, which ignores SIGTERM.
  *
  *     vendor [--pidfile FILE]         goes into the background with FILE, as Type=forking wants it
- *     vendor --gentle                 its child ends on SIGTERM, too
+ *     vendor --sigterm-ends-child     its child ends on SIGTERM, too
  *
- * An act is a line "MICROSECONDS RUN EPOCH" in $ACTS, or in /var/log/acts. RUN is the main process, also
+ * An act is a line "MICROSECONDS RUN EPOCH" in $ACTIVITY_LOG, or in /var/log/activity. RUN is the main process, also
  * where the child acts; EPOCH is "-" if the environment has no epoch.
  */
 #include <fcntl.h>
@@ -58,12 +58,12 @@ static void go_into_background(const char *pidfile)
 
 int main(int argc, char *argv[])
 {
-    const char *path = getenv("ACTS");
-    int log = open(path ? path : "/var/log/acts", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    const char *path = getenv("ACTIVITY_LOG");
+    int log = open(path ? path : "/var/log/activity", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
 
     if (argc == 3 && strcmp(argv[1], "--pidfile") == 0)
         go_into_background(argv[2]);
-    if (argc != 2 || strcmp(argv[1], "--gentle") != 0)
+    if (argc != 2 || strcmp(argv[1], "--sigterm-ends-child") != 0)
         signal(SIGTERM, SIG_IGN);
     pid_t run = getpid();
 

@@ -54,7 +54,7 @@ def hook_link_through_writable_directory(d):
 
 def hook_directory_link_in_writable_directory(d):
     write(mkdir(d / "safe", 0o755) / "hook", 0o755)
-    (mkdir(d / "open", 0o777) / "way").symlink_to(d / "safe")
+    (mkdir(d / "open", 0o777) / "dir-link").symlink_to(d / "safe")
 
 
 def hook_foreign_link_in_sticky_directory(d):
@@ -119,7 +119,7 @@ HOOKS = [
     (hook_link_through_writable_directory, "DIR/hook", "the folder DIR/open can be written by others"),
     (
         hook_directory_link_in_writable_directory,
-        "DIR/open/way/hook",
+        "DIR/open/dir-link/hook",
         "the folder DIR/open can be written by others",
     ),
     (
@@ -164,14 +164,14 @@ def test_safe_hooks_are_accepted(directory):
     write(mkdir(directory / "many", 0o755) / "10-one", 0o700)
     (directory / "many/20-two").symlink_to("../sticky/../link")
     write(directory / "many/.20-two.swp", 0o600)  # hidden files are not hooks
-    (directory / "way").symlink_to(directory / "many")
+    (directory / "dir-link").symlink_to(directory / "many")
     for path in (
         "DIR/safe",
         "DIR/link",
         "DIR/sticky/link",
         "DIR/many",
-        "DIR/way",
-        "DIR/way/20-two",
+        "DIR/dir-link",
+        "DIR/dir-link/20-two",
         "DIR//many/../safe",
     ):
         assert check(directory, config_text(check=f'"{path}"')) == (0, []), path

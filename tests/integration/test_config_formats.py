@@ -63,9 +63,9 @@ REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
         'address = "“db”";\n',
         'CONF:2: address: "“db”" contains characters that are not printable ASCII',
     ),
-    "no": ("tls = no;\n", "CONF:2: tls: no is neither true nor false"),
-    "yes": ("standalone = Yes\n", "CONF:2: standalone: Yes is neither true nor false"),
-    "on": ("require_match = on;\n", "CONF:2: require_match: on is neither true nor false"),
+    "no_as_boolean": ("tls = no;\n", "CONF:2: tls: no is neither true nor false"),
+    "yes_as_boolean": ("standalone = Yes\n", "CONF:2: standalone: Yes is neither true nor false"),
+    "on_as_boolean": ("require_match = on;\n", "CONF:2: require_match: on is neither true nor false"),
     "no_quotes": ("ttl = 20s\npriority = 5;\n", 'CONF:2: ttl: 20s needs quotes around it: "20s"'),
     "no_quotes_around_an_address": (
         "address = 10.0.0.1;\n",
@@ -91,11 +91,11 @@ REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
     "extra_semicolon": ('ttl = "20s";;\n', 'CONF:2: there is an extra ";"'),
     "value_missing": ("ttl =\npriority = 5;\n", "CONF:2: ttl: its value is missing"),
     "no_equals_sign": ('ttl "20s";\n', 'CONF:2: ttl: a "=" is missing after it'),
-    "a_section": (
+    "ini_section": (
         '[galera-lease]\nttl = "20s";\n',
         'CONF:2: "[" is found where an option name is expected, as in: ttl = "10s";',
     ),
-    "a_spreadsheet": (
+    "csv_quoting": (
         '"ttl = ""20s"";"\n',
         'CONF:2: ""ttl = "" is found where an option name is expected, as in: ttl = "10s";',
     ),
@@ -116,11 +116,11 @@ REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
         "CONF:2: priority: 4294967346 is not between 0 and 1000",
     ),
     "leading_zero_is_not_octal": ("priority = 01001;\n", "CONF:2: priority: 1001 is not between 0 and 1000"),
-    "a_dot_before_the_port": (
+    "dot_before_port": (
         'address = "10.0.0.1.9501";\n',
         "CONF:2: address: 10.0.0.1.9501 is no IP address: write four numbers up to 255 without leading zeros",
     ),
-    "a_url_for_an_address": (
+    "url_as_address": (
         'address = "http://db-1:9501/";\n',
         'CONF:2: address: "http://db-1:9501/" is a URL: write the host alone, and its '
         "port as controller_port",

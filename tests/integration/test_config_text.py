@@ -60,11 +60,11 @@ TEXTS = {
         VALID_CONFIG + "priority = 0x400;\n",
         ["CONF:2: priority: 1024 is not between 0 and 1000"],
     ),
-    "switch_as_text": (
+    "boolean_as_string": (
         VALID_CONFIG + 'standalone = "yes";\n',
         ["CONF:2: standalone: must be true or false, without quotes"],
     ),
-    "standalone_of_two": (
+    "standalone_with_two_endpoints": (
         config_text(endpoints='("unix:/s", "unix:/t")') + "standalone = true;\n",
         [
             "CONF:2: standalone: true is for a single endpoint, but there are 2: servers that are not in one "
@@ -199,7 +199,7 @@ TEXTS = {
     ),
     "missing_include": (VALID_CONFIG + '@include "DIR/none"\n', None),
     # Every kind of error at once. Each is reported once, with its line.
-    "everything": (
+    "all_kinds_of_error": (
         config_text(
             name='"a b"',
             endpoints='("unix:s", "h:0", "unix:/s")',

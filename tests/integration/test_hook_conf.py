@@ -59,7 +59,7 @@ def write_variant(host, variant):
 EQUIVALENT = {
     "crlf": lambda t: t.replace("\n", "\r\n").encode(),
     "byte_order_mark": lambda t: t.encode("utf-8-sig"),
-    "both": lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"),
+    "byte_order_mark_and_crlf": lambda t: t.replace("\n", "\r\n").encode("utf-8-sig"),
     "cr_alone": lambda t: ("# one\n" + t).replace("\n", "\r").encode(),
     "no_last_newline": lambda t: t.rstrip("\n").encode(),
     "comment_last_without_newline": lambda t: (t + "# the end").encode(),
@@ -69,13 +69,13 @@ EQUIVALENT = {
     "exported": lambda t: ("export " + t).encode(),
     # They are shell files.
     "substitution": lambda t: t.replace('="', '="$(echo)', 1).encode(),
-    "another_file": lambda t: (t + "ulimit -n 100\n[ -r /nowhere ] && . /nowhere\n").encode(),
+    "ulimit_and_include": lambda t: (t + "ulimit -n 100\n[ -r /nowhere ] && . /nowhere\n").encode(),
     "return": lambda t: (t + "return 1\nSOCKET= ADDRESS=\n").encode(),
-    "a_command_that_fails": lambda t: (t + "false\n").encode(),
+    "failing_command": lambda t: (t + "false\n").encode(),
 }
 
 
-@parametrize_fixture("equivalent_host", cases_of(EQUIVALENT, ["crlf", "no_quotes", "another_file"]))
+@parametrize_fixture("equivalent_host", cases_of(EQUIVALENT, ["crlf", "no_quotes", "ulimit_and_include"]))
 def test_equivalent_spelling_is_accepted(equivalent_host):
     host = equivalent_host
     assert host.run("check-config") == (0, "")
@@ -102,7 +102,7 @@ UNREADABLE = {  # the variant, and the expected text in the last line of output
     ),
     "quote_not_closed": (b'VALIDX="a\n', "CONF cannot be understood: line "),
     "if_not_closed": (b"VALIDif true; then\n", "CONF cannot be understood: line "),
-    "typographic_quotes": (b"VALID(\n", "CONF cannot be understood: line "),
+    "bracket_not_closed": (b"VALID(\n", "CONF cannot be understood: line "),
     "unset_variable": (b"VALIDX=$NOWHERE\n", ": NOWHERE: "),
     "unset_variable_and_crlf": (b"VALIDX=$NOWHERE\r\n", ": NOWHERE: "),
     "missing_file": (b"VALID. /nowhere/default\n", "/nowhere/default"),

@@ -19,7 +19,7 @@ HOOKS = {
         "DIR/hook has CR as its line ends, so it cannot be started: sed -i 's/\\r/\\n/g' DIR/hook fixes it",
     ),
     "harmless_crlf": (b"#!/usr/bin/env python3\npass\r\n", None),
-    "no_first_line": (
+    "no_shebang": (
         b"exit 0\n",
         "DIR/hook cannot be started: it does not begin with the program that runs it, like #!/bin/sh",
     ),
@@ -37,7 +37,7 @@ HOOKS = {
     ),
     "utf16": ("#!/bin/sh\n".encode("utf-16"), "DIR/hook cannot be started: it is UTF-16: save it as UTF-8"),
     "empty": (b"", "DIR/hook cannot be started: it is empty"),
-    "a_program": (pathlib.Path("/bin/true").read_bytes(), None),
+    "binary": (pathlib.Path("/bin/true").read_bytes(), None),
 }
 
 
@@ -72,7 +72,7 @@ def test_hook_with_crlf_lines_is_refused(directory):
 
 CONFS = {
     "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None),
-    "another_file_and_a_limit": (
+    "include_and_ulimit": (
         b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n',
         0,
         None,

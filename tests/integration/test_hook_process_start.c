@@ -33,13 +33,13 @@ static void test_unwritable_log_blocks_start(void **state)
 
     (void)state;
     write_file("process.conf", 0600,
-               "COMMAND='sh -c \"echo said; echo $$ >$GALERA_LEASE_RUNDIR/pid; exec sleep "
+               "COMMAND='sh -c \"echo started; echo $$ >$GALERA_LEASE_RUNDIR/pid; exec sleep "
                "600\"'\nLOG=$GALERA_LEASE_STATEDIR/own.log\n");
     assert_int_equal(run_hook(HOOK_PROMOTE, 5 * S), HOOK_OK);
     wait_pid_file("pid");
     snprintf(path, sizeof path, "%s/own.log", base_dir);
     assert_int_equal(fsio_read(path, text, sizeof text, NULL), 0);
-    assert_string_equal(text, "said\n");
+    assert_string_equal(text, "started\n");
     snprintf(path, sizeof path, "%s/controller.log", base_dir);
     assert_int_equal(access(path, F_OK), -1);
     assert_int_equal(run_hook(HOOK_FENCE, 5 * S), HOOK_OK);

@@ -122,17 +122,17 @@ def sidecar():
         instance.end()
 
 
-def status(pid):
+def proc_status(pid):
     lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
     return {name: value.split() for name, _, value in (line.partition(":") for line in lines)}
 
 
 def assert_confined(pid, uid):
-    output = status(pid)
-    assert output["Uid"] == output["Gid"] == [str(uid)] * 4
-    assert {int(output[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
-    assert output["NoNewPrivs"] == ["1"]
-    assert int(output["Seccomp_filters"][0]) == int(status(os.getpid())["Seccomp_filters"][0]) + 1
+    fields = proc_status(pid)
+    assert fields["Uid"] == fields["Gid"] == [str(uid)] * 4
+    assert {int(fields[f"Cap{kind}"][0], 16) for kind in ("Inh", "Prm", "Eff", "Amb")} == {0}
+    assert fields["NoNewPrivs"] == ["1"]
+    assert int(fields["Seccomp_filters"][0]) == int(proc_status(os.getpid())["Seccomp_filters"][0]) + 1
     assert os.stat(f"/proc/{pid}/mem").st_uid == 0  # the kernel's mark of a process that is not dumpable
     assert os.getsid(pid) == pid
 
@@ -140,7 +140,7 @@ def assert_confined(pid, uid):
 def test_root_serves_port_80_as_nobody(sidecar):
     pid = sidecar.start("setpriv", "--groups", "0,6").child()
     assert_confined(pid, NOBODY)
-    assert status(pid)["Groups"] == []
+    assert proc_status(pid)["Groups"] == []
     assert sidecar.get("/leader") == (503, "not the leader\n")
     for path in ("/", "/status.json", "/metrics", "/status"):
         wait_for(path, lambda: sidecar.get(path)[0] == 200)
@@ -175,7 +175,7 @@ def test_failed_user_change_is_logged(sidecar):
 def test_http_process_inherits_nothing(sidecar):
     pid = sidecar.start().child()
     os.kill(pid, signal.SIGSTOP)  # or it may close a connection during the check
-    wait_for("its stop", lambda: status(pid)["State"][0] == "T")
+    wait_for("its stop", lambda: proc_status(pid)["State"][0] == "T")
     open_files = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
     assert {name for name in open_files if not name.startswith(("anon_inode:[event", "socket:"))} == {
         "/dev/null"

@@ -31,9 +31,9 @@ def pem(tmp_path_factory):
         )
     openssl("x509", "-in", "own.pem", "-outform", "DER", "-out", "der.cer")
     openssl("pkey", "-in", "own.key", "-outform", "DER", "-out", "der.key")
-    openssl("pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-out", "locked.key")
+    openssl("pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-out", "encrypted.key")
     openssl(
-        "pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-traditional", "-out", "locked-old.key"
+        "pkey", "-in", "own.key", "-aes256", "-passout", "pass:x", "-traditional", "-out", "encrypted-old.key"
     )
     openssl(
         "pkcs12", "-export", "-in", "own.pem", "-inkey", "own.key", "-passout", "pass:x", "-out", "both.pfx"
@@ -42,8 +42,8 @@ def pem(tmp_path_factory):
     (d / "crlf.pem").write_bytes(own.replace(b"\n", b"\r\n"))
     (d / "crlf.key").write_bytes(key.replace(b"\n", b"\r\n"))
     (d / "both.pem").write_bytes(key + own)
-    (d / "marked.pem").write_bytes(b"\xef\xbb\xbf" + own)
-    (d / "marked.key").write_bytes(b"\xef\xbb\xbf" + key)
+    (d / "bom.pem").write_bytes(b"\xef\xbb\xbf" + own)
+    (d / "bom.key").write_bytes(b"\xef\xbb\xbf" + key)
     (d / "utf16.pem").write_bytes(own.decode().encode("utf-16"))
     (d / "text.pem").write_text("to be done\n")
     return d
@@ -72,10 +72,10 @@ PEM = [  # tls_cert, tls_key, and the error of each
         "is PKCS #12, not PEM: openssl pkcs12 -in {} -nokeys -out NEW converts it",
         "is PKCS #12, not PEM: openssl pkcs12 -in {} -nocerts -nodes -out NEW converts it",
     ),
-    ("own.pem", "locked.key", None, ENCRYPTED),
-    ("own.pem", "locked-old.key", None, ENCRYPTED),
+    ("own.pem", "encrypted.key", None, ENCRYPTED),
+    ("own.pem", "encrypted-old.key", None, ENCRYPTED),
     ("own.key", "own.pem", "contains a key, and no certificate", "contains a certificate, and no key"),
-    ("marked.pem", "marked.key", BOM_ERROR_AT_LINE_1, BOM_ERROR_AT_LINE_1),
+    ("bom.pem", "bom.key", BOM_ERROR_AT_LINE_1, BOM_ERROR_AT_LINE_1),
     ("utf16.pem", "own.key", "is UTF-16: save it as UTF-8", None),
     (
         "text.pem",
@@ -107,8 +107,8 @@ BUNDLES = {  # the text after a valid certificate, and the error at its first li
     "commented_out": (lambda t: "# " + t.replace("\n", "\n# "), None),
     "indented": (lambda t: "  " + t.replace("\n", "\n  "), BEGIN_NOT_ALONE),
     "in_one_line": (lambda t: t.replace("\n", " "), BEGIN_NOT_ALONE),
-    "cut": (lambda t: t[:300], INCOMPLETE),
-    "a_line_lost": (lambda t: t.replace(t.splitlines(True)[5], ""), INCOMPLETE),
+    "truncated": (lambda t: t[:300], INCOMPLETE),
+    "line_missing": (lambda t: t.replace(t.splitlines(True)[5], ""), INCOMPLETE),
     "joined_without_a_newline": (lambda t: t.rstrip() + t, INCOMPLETE),
 }
 
