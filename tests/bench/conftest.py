@@ -24,7 +24,7 @@ if not table.SHORT:  # the numbers of a short run do not matter
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.
-FIRST = (
+LONGEST_BENCHES = (
     "test_server_threads_in_long_stall",
     "test_leader_in_each_kind_of_stall[apart]",
     "test_failover_time_after_host_is_cut_off[default]",
@@ -40,9 +40,9 @@ FIRST = (
 
 def pytest_collection_modifyitems(items):
     def position(item):
-        return item.get_closest_marker("alone") is not None, FIRST.index(
+        return item.get_closest_marker("alone") is not None, LONGEST_BENCHES.index(
             item.name
-        ) if item.name in FIRST else len(FIRST)
+        ) if item.name in LONGEST_BENCHES else len(LONGEST_BENCHES)
 
     items.sort(key=position)
 
@@ -50,10 +50,10 @@ def pytest_collection_modifyitems(items):
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_call():
     """A bench that misses an aim fails only after all its results are in the table."""
-    table.missed.clear()
+    table.missed_aims.clear()
     outcome = yield
     outcome.get_result()
-    assert not table.missed, "\n".join(table.missed)
+    assert not table.missed_aims, "\n".join(table.missed_aims)
 
 
 def pytest_sessionfinish(session):

@@ -78,7 +78,7 @@ class GaleraLease:
     def kill(self, name):
         self.members[name].kill()
 
-    def revive(self, name):
+    def recover(self, name):
         if self.members[name].process.poll() is not None:
             self.members[name].start()
         self.wait_settled()
@@ -87,13 +87,13 @@ class GaleraLease:
         done = self.members[name].cli("step-down", "--reason", "bench")
         assert done.returncode == 0, done.stderr
 
-    def processes(self, name):
+    def member_pids(self, name):
         return [self.members[name].process.pid, self.members[name].guardian()]
 
-    def store(self, node):
+    def store_pid(self, node):
         return node.pid()
 
-    def leads_store(self, _):
+    def hosts_store_leader(self, _):
         return False  # Galera has none
 
     def end(self):
@@ -240,7 +240,7 @@ class EtcdLock:
         self._member(name).process.kill()
         self._member(name).process.wait()
 
-    def revive(self, name):
+    def recover(self, name):
         self._kill_member(self._member(name))
         self._member(name).start()
         self.wait_settled()
@@ -249,13 +249,13 @@ class EtcdLock:
         for pid in self._controllers(name):
             os.kill(pid, signal.SIGTERM)
 
-    def processes(self, name):
+    def member_pids(self, name):
         return [self._member(name).process.pid]
 
-    def store(self, node):
+    def store_pid(self, node):
         return self.servers[node.name].pid
 
-    def leads_store(self, name):
+    def hosts_store_leader(self, name):
         node = self.host(name)
         status = json.loads(self.etcdctl(node, "endpoint", "status", "-w", "json").stdout)[0]["Status"]
         return status["leader"] == status["header"]["member_id"]

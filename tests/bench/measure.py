@@ -12,7 +12,7 @@ def log_times(text, pattern):
     ]
 
 
-def smaps(pid):
+def memory_mb(pid):
     """The RSS and its private part, in MB."""
     text = open(f"/proc/{pid}/smaps_rollup").read()
     return [int(re.search(rf"^{k}:\s+(\d+)", text, re.M).group(1)) / 1024 for k in ("Rss", "Anonymous")]
@@ -29,7 +29,7 @@ def exact_cpu_s(pid):
     return time.clock_gettime(~pid << 3 | 2)
 
 
-def counters(lab):
+def server_counters(lab):
     """Client statements and replicated bytes, summed over all nodes. The statements include this function's
     own."""
     names = ("Questions", "Wsrep_replicated_bytes")
@@ -42,6 +42,6 @@ def counters(lab):
 
 def counter_overhead(lab):
     """The cost of reading the counters: the difference between two readings in a row."""
-    first = counters(lab)
-    second = counters(lab)
+    first = server_counters(lab)
+    second = server_counters(lab)
     return second[0] - first[0]

@@ -61,7 +61,7 @@ static void open_segment(void)
     length = (size_t)trace_segment_print("cmon", TRACE_SEGMENT_SIZE, 0, &member.lease, text, sizeof text);
 }
 
-static void row(const char *what, bool follows, unsigned batch, void (*run)(void))
+static void measure_and_print(const char *what, bool follows, unsigned batch, void (*run)(void))
 {
     static double ns[BATCHES];
     double bytes = 0;
@@ -95,11 +95,11 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
 
 int main(void)
 {
-    row("a step of the core, following", true, BATCH, step_only);
-    row("a step of the core, leading", false, BATCH, step_only);
-    row("... and kept in memory, following", true, BATCH, step_and_trace);
-    row("... and kept in memory, leading", false, BATCH, step_and_trace);
-    row("the whole state as text, once a segment", false, 20, open_segment);
+    measure_and_print("a step of the core, following", true, BATCH, step_only);
+    measure_and_print("a step of the core, leading", false, BATCH, step_only);
+    measure_and_print("... and kept in memory, following", true, BATCH, step_and_trace);
+    measure_and_print("... and kept in memory, leading", false, BATCH, step_and_trace);
+    measure_and_print("the whole state as text, once a segment", false, 20, open_segment);
     printf("the memory that it is kept in|%zu|%zu|%zu|bytes|1|\n", sizeof ring, sizeof ring, sizeof ring);
     return 0;
 }

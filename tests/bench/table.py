@@ -20,7 +20,7 @@ CPU_NOISE = 1.25  # the same for CPU time, which also depends on what else uses 
 
 COLUMNS = ("what", "product", "min", "median", "max", "unit", "runs", "aim or remark")
 rows = []
-missed = []  # the aims that the current test has missed
+missed_aims = []  # the aims that the current test has missed
 
 
 def sleep_random_phase(ttl_s):
@@ -58,14 +58,14 @@ def row(what, values, unit, remark="", product="galera-lease"):
     summary(what, min(values), statistics.median(values), max(values), unit, len(values), remark, product)
 
 
-def aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
+def row_with_aim(what, values, unit, median, worst=None, noise=NOISE, remark=""):
     """Adds a row. If its median or worst value misses the aim, the test fails at its end."""
     target = f"<= {median}" + (f", worst <= {worst}" if worst is not None else "")
     row(what, values, unit, f"{remark}; {target}" if remark else target)
     if SHORT:
         return
     if statistics.median(values) > median * noise or (worst is not None and max(values) > worst * noise):
-        missed.append(
+        missed_aims.append(
             f"{what}: median {_format_number(statistics.median(values))} {unit}, "
             f"worst {_format_number(max(values))}: the aim is {target}"
         )

@@ -9,9 +9,9 @@ import time
 
 import pytest
 from contenders import EtcdLock, GaleraLease
-from measure import cpu_s, log_times, smaps
+from measure import cpu_s, log_times, memory_mb
 from sidecars import boottime_ns, wait_for
-from table import FEWER_RUNS, IDLE_S, SHORT, TTL_S, aim, sleep_random_phase, row
+from table import FEWER_RUNS, IDLE_S, SHORT, TTL_S, row_with_aim, sleep_random_phase, row
 
 WATCH_S = 5
 # The short run does not need etcd.
@@ -69,7 +69,7 @@ def measure_failover(contender, inject, heal):
     store's own leader."""
     before = contender.observer.spans()
     old = before[-1]
-    hit_store_leader = contender.leads_store(old[0])
+    hit_store_leader = contender.hosts_store_leader(old[0])
     at = boottime_ns()
     inject(old[0])
     new = next_start(contender, before, 4 * TTL_S)
@@ -85,11 +85,11 @@ def report_failovers(contender, what, inject, heal):
         sleep_random_phase(TTL_S)
         found.append(measure_failover(contender, inject, heal))
         time.sleep(TTL_S / 2)  # let the system settle before the next fault
-    alive, hit_store_leader = sum(not f[3] for f in found), sum(f[4] for f in found)
-    remark = f"not stopped in {alive} of {len(found)}: the bench ended it" if alive else ""
+    not_stopped, hit_store_leader = sum(not f[3] for f in found), sum(f[4] for f in found)
+    remark = f"not stopped in {not_stopped} of {len(found)}: the bench ended it" if not_stopped else ""
     starts, ttl = [f[0] for f in found], f"ttl {TTL_S} s"
     if contender.product == "galera-lease":
-        aim(f"{what}: next controller starts after", starts, "s", TTL_S, remark=ttl)
+        row_with_aim(f"{what}: next controller starts after", starts, "s", TTL_S, remark=ttl)
     else:
         row(
             f"{what}: next controller starts after",
@@ -117,14 +117,14 @@ def report_failovers(contender, what, inject, heal):
 
 
 def test_failover_time_after_kill(contender):
-    report_failovers(contender, "kill -9 without restart", contender.kill, contender.revive)
+    report_failovers(contender, "kill -9 without restart", contender.kill, contender.recover)
 
 
 def test_failover_time_after_network_cut(contender):
     def heal(name):
         contender.host(name).heal()
         contender.lab.repair()
-        contender.revive(name)
+        contender.recover(name)
 
     report_failovers(contender, "host cut off", lambda name: contender.host(name).cut(), heal)
 
@@ -137,7 +137,7 @@ def measure_handovers(contender, trigger):
         trigger(name)
         new = next_start(contender, before, 2 * TTL_S)
         yield (new[3] - end_time(contender, before[-1])) / 1e6, name, new[0]
-        contender.revive(name)
+        contender.recover(name)
         time.sleep(1)
 
 
@@ -151,7 +151,7 @@ def test_hand_over_time(lab, tmp_path_factory):
     if EtcdLock not in gaps:
         row(what, gaps[GaleraLease], "ms", "step-down")
         return
-    aim(what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down")
+    row_with_aim(what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down")
     row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.product)
 
 
@@ -182,32 +182,32 @@ def test_idle_cost_of_contenders(contender):
     nodes = contender.lab.nodes
     time.sleep(2)
 
-    def used():
-        return [sum(cpu_s(p, children=True) for p in contender.processes(m)) for m in names], [
-            cpu_s(contender.store(n)) for n in nodes
+    def cpu_times():
+        return [sum(cpu_s(p, children=True) for p in contender.member_pids(m)) for m in names], [
+            cpu_s(contender.store_pid(n)) for n in nodes
         ]
 
-    start_time, before = time.monotonic(), used()
+    start_time, before = time.monotonic(), cpu_times()
     time.sleep(IDLE_S)
-    took, after = time.monotonic() - start_time, used()
-    of_members, of_store = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
+    took, after = time.monotonic() - start_time, cpu_times()
+    member_cpu, store_cpu = [[(b - a) / took * 100 for a, b in zip(x, y)] for x, y in zip(before, after)]
     row(
         "at rest: RSS of a member",
-        [sum(smaps(p)[0] for p in contender.processes(m)) for m in names],
+        [sum(memory_mb(p)[0] for p in contender.member_pids(m)) for m in names],
         "MB",
         "with its guardian" if is_galera_lease else "",
         contender.product,
     )
     row(
         "at rest: RSS of a member, private part",
-        [sum(smaps(p)[1] for p in contender.processes(m)) for m in names],
+        [sum(memory_mb(p)[1] for p in contender.member_pids(m)) for m in names],
         "MB",
         "anonymous",
         contender.product,
     )
     row(
         "at rest: CPU of a member",
-        of_members,
+        member_cpu,
         "% of a core",
         "with its hooks" if is_galera_lease else "",
         contender.product,
@@ -215,9 +215,9 @@ def test_idle_cost_of_contenders(contender):
     remark = "MariaDB, which runs anyway" if is_galera_lease else "etcd"
     row(
         "at rest: RSS of the store on a host",
-        [smaps(contender.store(n))[0] for n in nodes],
+        [memory_mb(contender.store_pid(n))[0] for n in nodes],
         "MB",
         remark,
         contender.product,
     )
-    row("at rest: CPU of the store on a host", of_store, "% of a core", remark, contender.product)
+    row("at rest: CPU of the store on a host", store_cpu, "% of a core", remark, contender.product)

@@ -7,7 +7,7 @@ import time
 import pytest
 from certificates import Authority
 from webhook_sink import WebhookSink
-from measure import smaps
+from measure import memory_mb
 from sidecars import Raw, wait_for
 from table import IDLE_S, row
 from webclient import http_request, connect_from
@@ -92,7 +92,7 @@ def test_loop_latency_under_http_load(group):
 def report_memory(when, member):
     child = int(subprocess.check_output(["pgrep", "-P", str(member.process.pid), "-xf", "galera-lease-http"]))
     for name, pid in ("sidecar", member.process.pid), ("HTTP process", child):
-        rss, anonymous = smaps(pid)
+        rss, anonymous = memory_mb(pid)
         row(f"{when}: RSS of the {name}", [rss], "MB", "<= 18 MB")
         row(f"{when}: anonymous memory of the {name}", [anonymous], "MB", "<= 5 MB")
 

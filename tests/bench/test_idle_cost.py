@@ -9,9 +9,9 @@ import time
 import pytest
 import released
 from lease_row import wait_marked
-from measure import counters, cpu_s, exact_cpu_s, smaps, counter_overhead
+from measure import server_counters, cpu_s, exact_cpu_s, memory_mb, counter_overhead
 from sidecars import BUILD, Group
-from table import IDLE_S, RUNS, SHORT, aim, row
+from table import IDLE_S, RUNS, SHORT, row_with_aim, row
 
 ROUNDS = max(1, RUNS // 5)
 TTL_S = 10
@@ -31,7 +31,7 @@ UNITS = {
 def totals(lab, members):
     pids = [pid for member in members for pid in (member.process.pid, member.guardian())]
     sidecars = sum(exact_cpu_s(pid) + cpu_s(pid, children=True) - cpu_s(pid) for pid in pids)
-    return [100 * sidecars, 100 * sum(exact_cpu_s(node.pid()) for node in lab.nodes), *counters(lab)]
+    return [100 * sidecars, 100 * sum(exact_cpu_s(node.pid()) for node in lab.nodes), *server_counters(lab)]
 
 
 def measure(lab, members):
@@ -41,7 +41,7 @@ def measure(lab, members):
     before[2] += overhead
     time.sleep(IDLE_S)
     rates = [(b - a) / IDLE_S for a, b in zip(before, totals(lab, members))]
-    return dict(zip(UNITS, [*rates, sum(smaps(member.process.pid)[1] for member in members)]))
+    return dict(zip(UNITS, [*rates, sum(memory_mb(member.process.pid)[1] for member in members)]))
 
 
 def measure_build(lab, directory, root, marks):
@@ -83,7 +83,7 @@ def test_idle_cost_against_release(lab, tmp_path):
         before, after = [m[what] - baseline for m in old], [m[what] - baseline for m in new]
         row(f"at rest: {what}", before, unit, product=released.LATEST.commit)
         row(f"at rest: {what}", after, unit)
-        aim(
+        row_with_aim(
             f"at rest: {what}, against the release",
             [statistics.median(after) / statistics.median(before)],
             "times",

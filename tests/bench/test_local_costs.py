@@ -5,38 +5,38 @@ import tempfile
 import time
 
 import pytest
-from measure import counters, cpu_s, log_times, smaps, counter_overhead
+from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead
 from sidecars import wait_for
-from table import CPU_NOISE, FEWER_RUNS, IDLE_S, RUNS, aim, row
+from table import CPU_NOISE, FEWER_RUNS, IDLE_S, RUNS, row_with_aim, row
 
 
 @pytest.fixture(scope="module")
-def memory():
+def tmpfs_dir():
     """A tmpfs for run_dir, like /run on a real host. On a disk, each status file would add to the times."""
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
         yield pathlib.Path(directory)
 
 
 @pytest.fixture
-def three(group, memory):
+def running_group(group, tmpfs_dir):
     for index in (1, 2, 3):
         member = group.add(index)
-        member.run, member.trace = memory / member.name, None
+        member.run, member.trace = tmpfs_dir / member.name, None
     return group.init().start()
 
 
 @pytest.mark.alone
-def test_step_down_time(three):
+def test_step_down_time(running_group):
     gaps = []
     for _ in range(RUNS):
-        leader = three.wait_leader(15)
+        leader = running_group.wait_leader(15)
         time.sleep(2)  # until all members have read the member table
         leader.cli("step-down")
-        other = three.wait_leader(15, other_than=leader)
+        other = running_group.wait_leader(15, other_than=leader)
         stopped = log_times(leader.log_text(), "level=info event=stopped .*reason=step-down")[-1]
         started = log_times(other.log_text(), "level=info event=hook-start .*hook=promote")[-1]
         gaps.append((started - stopped) * 1000)
-    aim("step-down: stopped to next promote", gaps, "ms", 20)
+    row_with_aim("step-down: stopped to next promote", gaps, "ms", 20)
 
 
 def record_fence_times(member):
@@ -67,7 +67,7 @@ def test_fence_time(group):
         waits.append((fenced[0] - killed) * 1000)
         leader.start()
         group.wait_leader(20)
-    aim("sidecar kill -9: fence started", waits, "ms", 20)
+    row_with_aim("sidecar kill -9: fence started", waits, "ms", 20)
 
 
 def cpu_with_hooks(member):
@@ -86,7 +86,7 @@ def test_idle_cpu_and_memory(group, traced):
     leader = group.wait_leader(20)
     time.sleep(IDLE_S / 5)  # a member sends extra queries just after its start
     overhead = counter_overhead(group.lab)
-    before, sent = cpu_s(leader.process.pid), counters(group.lab)
+    before, sent = cpu_s(leader.process.pid), server_counters(group.lab)
     hooks = {m: cpu_with_hooks(m) for m in group.members}
     before_size = leader.trace.stat().st_size if traced else 0
     start_time = time.monotonic()
@@ -94,8 +94,8 @@ def test_idle_cpu_and_memory(group, traced):
     took = time.monotonic() - start_time
     used = (cpu_s(leader.process.pid) - before) / took * 100
     hooks = {m: (cpu_with_hooks(m) - h) / took * 100 for m, h in hooks.items()}
-    statements, bytes_ = [(b - a) / took for a, b in zip(sent, counters(group.lab))]
-    rss, anonymous = smaps(leader.process.pid)
+    statements, bytes_ = [(b - a) / took for a, b in zip(sent, server_counters(group.lab))]
+    rss, anonymous = memory_mb(leader.process.pid)
     prefix = "at rest, traced: " if traced else "at rest: "
     if traced:
         row(
@@ -105,12 +105,12 @@ def test_idle_cpu_and_memory(group, traced):
             "32 MB in all",
         )
     row(prefix + "RSS", [rss], "MB", "mostly pages of shared libraries")
-    aim(prefix + "anonymous", [anonymous], "MB", 3)
-    aim(prefix + "guardian, anonymous", [smaps(leader.guardian())[1]], "MB", 0.3)
+    row_with_aim(prefix + "anonymous", [anonymous], "MB", 3)
+    row_with_aim(prefix + "guardian, anonymous", [memory_mb(leader.guardian())[1]], "MB", 0.3)
     row(prefix + "CPU of the leader's sidecar alone", [used], "% of a core")
     if traced:  # with a trace, as used for debugging
         return
-    aim(prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
-    aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)
-    aim(prefix + "statements of all three members", [statements - overhead / took], "/s", 12)
-    aim(prefix + "replicated by all three members", [bytes_], "bytes/s", 2000)
+    row_with_aim(prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
+    row_with_aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)
+    row_with_aim(prefix + "statements of all three members", [statements - overhead / took], "/s", 12)
+    row_with_aim(prefix + "replicated by all three members", [bytes_], "bytes/s", 2000)

@@ -10,7 +10,7 @@ import pytest
 import write_stall
 from default_config import TTL_S, wait_settled
 from lease_row import alarms, wait_marked, wait_renewals
-from table import RUNS, SHORT, aim, sleep_random_phase
+from table import RUNS, SHORT, row_with_aim, sleep_random_phase
 
 KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "apart")
 STALL_S = 12 if SHORT else 30
@@ -21,8 +21,8 @@ CHECK_EVERY_S = 60
 def report(group, what, remark):
     wait_renewals(group)
     wait_settled(group)
-    aim(f"{what}: controller restarts", [len(group.observer.spans()) - 1], "", 0, remark=remark)
-    aim(f"{what}: alarms", [len(alarms(group))], "", 0)
+    row_with_aim(f"{what}: controller restarts", [len(group.observer.spans()) - 1], "", 0, remark=remark)
+    row_with_aim(f"{what}: alarms", [len(alarms(group))], "", 0)
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -75,6 +75,6 @@ def test_server_threads_in_long_stall(default_group, lab):
             time.sleep(0.5)
     what = f"a stall of {LONG_STALL_S} s"
     report(default_group, what, f"{len(checks)} runs of check")
-    aim(f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}")
-    aim(f"{what}: server threads of one member on one node", threads, "", 8, 8)
+    row_with_aim(f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}")
+    row_with_aim(f"{what}: server threads of one member on one node", threads, "", 8, 8)
     assert all(check.result().stdout for check in checks)

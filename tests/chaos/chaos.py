@@ -31,7 +31,7 @@ from checker import Checker
 from lease_row import is_marked, wait_renewals
 from released import LATEST
 from sidecars import BUILD
-from world import PROMOTE_S, STOP_S, TTL_S, World, new_lab
+from testbed import PROMOTE_S, STOP_S, TTL_S, Testbed, new_lab
 
 LEAD_LIMIT_S = (2 * TTL_S + PROMOTE_S) * 1.1
 HOLD_S = 12  # the duration that faults.py requests
@@ -76,7 +76,7 @@ class Timeline:
     def note(self, text):
         self.lines.append((time.clock_gettime_ns(time.CLOCK_BOOTTIME), "chaos", text))
 
-    def render(self, world, checker):
+    def render(self, testbed, checker):
         lines = list(self.lines)
         for log in checker.logs:
             log.read()
@@ -85,7 +85,7 @@ class Timeline:
                 for at, event, text in log.events
                 if event in TIMELINE_EVENTS or (event == "write" and "renew" not in text)
             ]
-        for member, pid, epoch, first, end in world.observer.spans():
+        for member, pid, epoch, first, end in testbed.observer.spans():
             lines.append((first, member, f"CONTROLLER pid {pid} epoch {epoch} begins to act"))
             lines.append(
                 (end, member, f"CONTROLLER pid {pid} epoch {epoch} acted last, or was last seen alive")
@@ -94,21 +94,21 @@ class Timeline:
 
 
 class Run:
-    def __init__(self, seed, world):
+    def __init__(self, seed, testbed):
         self.seed = seed
-        self.world = world
+        self.testbed = testbed
         self.timeline = Timeline()
-        self.checker = Checker(world.group, world.observer, world.order, world.causal)
+        self.checker = Checker(testbed.group, testbed.observer, testbed.commit_order, testbed.causal)
         self.fault_counts = Counter()
         self.recoveries = []
 
     def begin(self):
-        self.world.group.start()
+        self.testbed.group.start()
         self._wait_leader(30)
 
     def _wait_leader(self, limit_s):
         started = time.monotonic()
-        while not self.world.active_leader():
+        while not self.testbed.active_leader():
             if time.monotonic() - started > limit_s:
                 return None
             time.sleep(0.02)
@@ -131,8 +131,8 @@ class Run:
 
     def _assign_roles(self):
         """Maps the plan's hosts (leader, second, third) to members, for this round."""
-        leader = self.world.active_leader() or self.world.group.members[0]
-        others = [m for m in self.world.group.members if m is not leader]
+        leader = self.testbed.active_leader() or self.testbed.group.members[0]
+        others = [m for m in self.testbed.group.members if m is not leader]
         if self.seed % 2:
             others.reverse()
         return dict(zip(plan.HOSTS, [leader, *others]))
@@ -141,13 +141,13 @@ class Run:
         """Returns the controllers that ran when the stall began."""
         for injector in injectors:
             injector.prepare()
-        wait_renewals(self.world.group, 15)  # the leader takes a roster once a ttl
-        self.checker.counts["stalls with a marked row"] += is_marked(self.world.group)
+        wait_renewals(self.testbed.group, 15)  # the leader takes a roster once a ttl
+        self.checker.counts["stalls with a marked row"] += is_marked(self.testbed.group)
         next(injector for injector in injectors if injector.component == "stall").start_stall()
-        return set(self.world.observer.watched)
+        return set(self.testbed.observer.watched)
 
     def _check_survival(self, r, controllers):
-        survived = bool(controllers) and controllers == set(self.world.observer.watched)
+        survived = bool(controllers) and controllers == set(self.testbed.observer.watched)
         self.checker.counts["stalls survived"] += survived
         return ["L2: the controller has stopped in a write stall"] if r.survivable and not survived else []
 
@@ -156,7 +156,7 @@ class Run:
         self.lab_errors = []  # faults that could not be injected or undone
         roles = self._assign_roles()
         self.timeline.note(f"ROUND {r.number}: " + ", ".join(f"{p} is {m.name}" for p, m in roles.items()))
-        injectors = [Injector(self.world, f, roles[f.host]) for f in r.faults]
+        injectors = [Injector(self.testbed, f, roles[f.host]) for f in r.faults]
         try:
             controllers = self._start_stall(injectors) if r.stalls else set()
         except Exception as error:
@@ -171,7 +171,7 @@ class Run:
         for f in r.faults:
             self.fault_counts[f.kind.name] += 1
         try:
-            self.world.heal()
+            self.testbed.heal()
         except Exception as error:
             return [*self.lab_errors, f"LAB: not healed: {type(error).__name__}: {error}"]
         self.timeline.note("healed: every process runs, the cluster is complete")
@@ -217,10 +217,10 @@ def run(seed, faults, beyond):
     if any("released" in f.kind.name for r in rounds for f in r.faults):
         LATEST.tree()  # a build during a round would disturb it
     lab = new_lab()
-    passed, problems, count, world = 0, [], 0, None
+    passed, problems, count, testbed = 0, [], 0, None
     try:
-        world = World(directory, lab, f"chaos.{lab.tag}")
-        chaos_run = Run(seed, world)
+        testbed = Testbed(directory, lab, f"chaos.{lab.tag}")
+        chaos_run = Run(seed, testbed)
         chaos_run.begin()
         for r in rounds:
             count += len(r.faults)
@@ -243,19 +243,19 @@ def run(seed, faults, beyond):
             )
         print_summary(chaos_run)
     finally:
-        if world:
-            world.end()
+        if testbed:
+            testbed.end()
         lab.down()
-    problems = problems or replay(world)
+    problems = problems or replay(testbed)
     if not problems:
         shutil.rmtree(directory, ignore_errors=True)
     return passed, 1 if problems else 0
 
 
-def replay(world):
+def replay(testbed):
     """Replays each sidecar's trace. The core must return the same commands."""
     try:
-        output = world.group.replay()
+        output = testbed.group.replay()
     except AssertionError as error:
         print(f"PROBLEM REPLAY: {error}")
         return [str(error)]
@@ -268,14 +268,14 @@ def replay(world):
 
 
 def report_failure(chaos_run, directory, problems, rerun_command):
-    lines = chaos_run.timeline.render(chaos_run.world, chaos_run.checker)
+    lines = chaos_run.timeline.render(chaos_run.testbed, chaos_run.checker)
     (directory / "timeline").write_text("".join(lines))
-    for node in chaos_run.world.lab.nodes:
+    for node in chaos_run.testbed.lab.nodes:
         shutil.copy(node.dir / "error.log", directory / f"{node.name}.error.log")
     try:
-        rows = chaos_run.world.causal(
+        rows = chaos_run.testbed.causal(
             "SELECT at, member, epoch, what, reason FROM galera_lease.event WHERE lease = %s ORDER BY at",
-            (chaos_run.world.group.lease,),
+            (chaos_run.testbed.group.lease,),
         )
         (directory / "history").write_text("".join("\t".join(map(str, row)) + "\n" for row in rows))
     except Exception as error:
@@ -291,7 +291,7 @@ def report_failure(chaos_run, directory, problems, rerun_command):
 
 def print_summary(chaos_run):
     print("faults: " + ", ".join(f"{name} {n}" for name, n in sorted(chaos_run.fault_counts.items())))
-    spans = chaos_run.world.observer.spans()
+    spans = chaos_run.testbed.observer.spans()
     took = sorted(chaos_run.recoveries) or [0]
     counts = ", ".join(f"{n} {label}" for label, n in chaos_run.checker.counts.items())
     print(

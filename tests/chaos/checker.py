@@ -16,7 +16,7 @@ from datetime import datetime, timezone
 LINE = re.compile(r"^ts=(\S+) level=(\S+) event=(\S+) (.*)$")
 
 
-class Reader:
+class LineReader:
     """Reads the new, complete lines of a growing file."""
 
     def __init__(self, path):
@@ -45,7 +45,7 @@ class Log:
     def __init__(self, member, wall):
         self.member = member
         self.wall = wall
-        self.reader = Reader(member.log)
+        self.reader = LineReader(member.log)
         self.events = []  # (boottime, event, text)
 
     def read(self):
@@ -61,7 +61,7 @@ class Jobs:
     """The last outcome of each controller transaction, by key (epoch, pid, writer, seq)."""
 
     def __init__(self, members):
-        self.readers = [Reader(m.dir / "jobs") for m in members]
+        self.readers = [LineReader(m.dir / "jobs") for m in members]
         self.outcomes = {}
         self.last_ok_ns = 0
 
@@ -75,14 +75,14 @@ class Jobs:
 
 
 class Checker:
-    def __init__(self, group, observer, order, causal):
+    def __init__(self, group, observer, commit_order, causal):
         self.group = group
         self.causal = causal
         self.observer = observer
-        self.order = order
+        self.commit_order = commit_order
         self.logs = [Log(m, observer.wall) for m in group.members]
         self.jobs = Jobs(group.members)
-        self.promotes = [(m, Reader(m.dir / "promotes")) for m in group.members]
+        self.promotes = [(m, LineReader(m.dir / "promotes")) for m in group.members]
         self.promoted = {}
         self.reported = set()
         self.counts = Counter()
@@ -175,15 +175,15 @@ class Checker:
             self.causal("SELECT epoch, pid, writer, seq FROM chaos.job WHERE lease = %s", (self.group.lease,))
         )
         for node in self.group.lab.nodes:
-            self.order.collect(node, running=True)
+            self.commit_order.collect(node, running=True)
         self.jobs.read()
         problems = [
             f"S3: a guarded row (epoch {key[0]}, pid {key[1]}, writer {key[2]}, number {key[3]}) is "
             f"committed at position {position}, "
             f"after epoch {epoch} began at position {epoch_position}"
-            for key, position, epoch, epoch_position in self.order.stale_rows()
+            for key, position, epoch, epoch_position in self.commit_order.stale_rows()
         ]
-        problems += [f"S3: the nodes' histories differ: {text}" for text in self.order.diverged]
+        problems += [f"S3: the nodes' histories differ: {text}" for text in self.commit_order.diverged]
         problems += [
             f"S3: an acknowledged row is missing: {key}"
             for key, what in outcomes.items()
@@ -202,7 +202,7 @@ class Checker:
         problems += [
             f"S3: a row exists but is in no node's binary log: {key}"
             for key in present
-            if key not in self.order.jobs
+            if key not in self.commit_order.jobs
         ]
         self._update_counts(outcomes, present)
         return problems

@@ -17,7 +17,7 @@ NFT = {
     "galera-drop-output": ["out tcp dport 4567 drop", "out tcp sport 4567 drop"],
     "sql-cut": ["in tcp dport 3306 drop", "in tcp sport 3306 drop"],
 }
-BRAKE = "INSERT INTO chaos.applier_block VALUES ()"
+BLOCKED_INSERT = "INSERT INTO chaos.applier_block VALUES ()"
 
 
 def run(*args):
@@ -28,13 +28,13 @@ class Injector:
     """One active fault on one host. begin() and end() name their target. A target that is already gone is not
     an error."""
 
-    def __init__(self, world, fault, member):
-        self.world = world
+    def __init__(self, testbed, fault, member):
+        self.testbed = testbed
         self.fault = fault
         self.member = member
         self.node = member.node
         self.component, self.action = fault.kind.name.split(".")
-        self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook that world.py writes
+        self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook that testbed.py writes
         if self.component in HOOKS:
             self.component = "hook"
         elif self.action in ("join", "released", "released-before"):
@@ -46,9 +46,9 @@ class Injector:
         """Runs before the round, on a healthy cluster."""
         if self.action == "join":
             self.node.stop()
-            self.world.order.collect(self.node, running=False)
+            self.testbed.commit_order.collect(self.node, running=False)
         elif self.action == "released-before":
-            self.world.restart(self.member, released=True)
+            self.testbed.restart(self.member, released=True)
 
     def begin(self):
         return getattr(self, f"begin_{self.component}")()
@@ -98,10 +98,10 @@ class Injector:
 
     def begin_released(self):
         if self.action == "released":
-            self.world.restart(self.member, released=True)
+            self.testbed.restart(self.member, released=True)
 
     def end_released(self):
-        self.world.restart(self.member, released=False)
+        self.testbed.restart(self.member, released=False)
 
     def begin_join(self):
         self.node.start()
@@ -115,7 +115,7 @@ class Injector:
         return self._thaw()
 
     def begin_controller(self):
-        alive = [pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name]
+        alive = [pid for name, pid, _ in list(self.testbed.observer.watched) if name == self.member.name]
         return self._signal(alive[-1] if alive else 0)
 
     def end_controller(self):
@@ -148,7 +148,7 @@ class Injector:
         if self.action == "kill-supervisors":
             return self._signal_all(supervisors, signal.SIGKILL)
         self.frozen = [
-            pid for name, pid, _ in list(self.world.observer.watched) if name == self.member.name
+            pid for name, pid, _ in list(self.testbed.observer.watched) if name == self.member.name
         ] + supervisors
         return self._signal_all(self.frozen, signal.SIGSTOP)
 
@@ -194,7 +194,7 @@ class Injector:
 
     def start_stall(self):
         """Returns when commits hang. The round's clock starts then."""
-        self.stall = write_stall.KINDS[self.action](self.world.lab, self.fault.lasts_s, self.node).start()
+        self.stall = write_stall.KINDS[self.action](self.testbed.lab, self.fault.lasts_s, self.node).start()
 
     def begin_stall(self):
         return "commits hang"
@@ -205,13 +205,13 @@ class Injector:
         return f"another fault ended it early: {early[0]}" if early else "nothing was committed"
 
     def begin_applier(self):
-        other = next(n for n in self.world.lab.nodes if n is not self.node)
+        other = next(n for n in self.testbed.lab.nodes if n is not self.node)
         try:
             self.connection = self.node.connect()
             with self.connection.cursor() as cursor:
                 cursor.execute("LOCK TABLES chaos.applier_block WRITE")
-            with other.connect() as brake, brake.cursor() as cursor:
-                cursor.execute(BRAKE)
+            with other.connect() as writer, writer.cursor() as cursor:
+                cursor.execute(BLOCKED_INSERT)
         except (OSError, pymysql.MySQLError) as error:
             return f"not held: {error}"
         return None
@@ -243,7 +243,7 @@ class Injector:
     # ------------------------------------------------------------ operators
 
     def begin_request(self):
-        others = [m for m in self.world.group.members if m is not self.member]
+        others = [m for m in self.testbed.group.members if m is not self.member]
         arguments = {
             "step-down": ("step-down", "--no-wait"),
             "switchover": ("switchover", "--to", others[0].name, "--no-wait"),
@@ -259,13 +259,13 @@ class Injector:
     # ------------------------------------------------------------ the whole cluster
 
     def begin_cluster(self):
-        for node in self.world.lab.nodes:
+        for node in self.testbed.lab.nodes:
             if self.action == "split":
                 node.cut()
             elif node.process and node.process.poll() is None:
                 node.process.kill()
 
     def end_cluster(self):
-        for node in self.world.lab.nodes:
+        for node in self.testbed.lab.nodes:
             if self.action == "split":
                 node.heal()

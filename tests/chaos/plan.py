@@ -57,7 +57,7 @@ class Round:
     def survivable(self):
         """The controller must survive a stall if the other faults hit only the followers' processes."""
         return self.stalls and all(
-            f.host != "leader" and f.kind.component in LOCAL_OBJECTS and "released" not in f.kind.name
+            f.host != "leader" and f.kind.component in LOCAL_COMPONENTS and "released" not in f.kind.name
             for f in self.faults
             if f.kind not in STALLS
         )
@@ -112,7 +112,7 @@ STALL_SHARE = 0.4  # of the rounds
 # These two are prepared before the stall: a node has left, or a member already runs the released build.
 JOIN = Kind("database.join", 20, 0.5, 3)
 DURING_STALL = (*KINDS, JOIN, Kind("sidecar.released-before", 8, 2, 10))
-LOCAL_OBJECTS = {"guardian", "promote", "demote", "check", "sidecar"}
+LOCAL_COMPONENTS = {"guardian", "promote", "demote", "check", "sidecar"}
 
 # With --beyond, a controller outlives its lease. S1 is not checked then, but all other rules are. Above all,
 # the old controller must commit no row.

@@ -16,9 +16,9 @@ import chaos
 from plan import STALLS, Fault, Round
 from sidecars import BUILD, wait_for
 from walltime import WallTime
-from world import World, new_lab
+from testbed import Testbed, new_lab
 
-LYING_CHECK_HOOK = "#!/bin/sh\nexit 3\n"
+ALWAYS_STOPPED_CHECK_HOOK = "#!/bin/sh\nexit 3\n"
 # The hook itself starts only an idle process, because an empty process tree would trigger a check.
 PROMOTE_HOOK = """#!/bin/sh
 cd {dir} || exit 1
@@ -28,7 +28,7 @@ tail -f {dir}/promotes >/dev/null 2>&1 &
 """
 
 
-class Daemon(threading.Thread):
+class ControllerStarter(threading.Thread):
     """Starts each controller that a promote hook orders, as a child of its own."""
 
     def __init__(self, members):
@@ -74,10 +74,10 @@ class Results:
 
 
 def start_sabotaged(directory, lab, name, options=""):
-    world = World(directory / name, lab, f"{name}.{lab.tag}", options, check_interval="1h")
-    for m in world.group.members:
+    testbed = Testbed(directory / name, lab, f"{name}.{lab.tag}", options, check_interval="1h")
+    for m in testbed.group.members:
         check_hook = m.dir / "always-stopped-check"
-        check_hook.write_text(LYING_CHECK_HOOK)
+        check_hook.write_text(ALWAYS_STOPPED_CHECK_HOOK)
         check_hook.chmod(0o755)
         promote_hook = m.dir / "requesting-promote"
         promote_hook.write_text(PROMOTE_HOOK.format(dir=m.dir))
@@ -88,26 +88,26 @@ def start_sabotaged(directory, lab, name, options=""):
             "fence": "/bin/true",
             "check": str(check_hook),
         }
-    world.starter = Daemon(world.group.members)
-    run = chaos.Run(0, world)
+    testbed.starter = ControllerStarter(testbed.group.members)
+    run = chaos.Run(0, testbed)
     run.begin()
-    return world, run
+    return testbed, run
 
 
-def end(world):
-    world.group.end()
-    world.starter.end()
-    world.observer.stop()
-    world.group.kill_leftovers()  # no sidecar or guardian is left to end the promote hook's processes
+def end(testbed):
+    testbed.group.end()
+    testbed.starter.end()
+    testbed.observer.stop()
+    testbed.group.kill_leftovers()  # no sidecar or guardian is left to end the promote hook's processes
 
 
-def fired(problems, rule):
+def has_violation(problems, rule):
     return any(p.startswith(rule) for p in problems)
 
 
-def wait_two_controllers(world, epoch):
+def wait_two_controllers(testbed, epoch):
     """Waits until the controller of that epoch and a later one are both alive."""
-    wait_for("two controllers", lambda: {epoch} < {key[2] for key in list(world.observer.watched)}, 25)
+    wait_for("two controllers", lambda: {epoch} < {key[2] for key in list(testbed.observer.watched)}, 25)
 
 
 def wait_commit(run, epoch):
@@ -119,89 +119,89 @@ def wait_commit(run, epoch):
 
 
 def check_unguarded(directory, lab, results):
-    world, run = start_sabotaged(directory, lab, "unguarded", "--unguarded")
+    testbed, run = start_sabotaged(directory, lab, "unguarded", "--unguarded")
     try:
-        first = wait_for("a leader", world.active_leader, 10)
+        first = wait_for("a leader", testbed.active_leader, 10)
         wait_commit(run, 1)
         results.expect("no problem is found without a fault", (p := run.checker.problems()) == [], p)
         first.cli("step-down", "--no-wait")
-        wait_two_controllers(world, 1)
+        wait_two_controllers(testbed, 1)
         wait_commit(run, 2)
-        mark = len(run.checker.jobs.outcomes)
+        count_before = len(run.checker.jobs.outcomes)
         wait_for(
-            "more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > mark + 20, 15
+            "more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > count_before + 20, 15
         )
         problems = run.checker.problems()
-        results.expect("S1: two controllers act", fired(problems, "S1"), problems)
+        results.expect("S1: two controllers act", has_violation(problems, "S1"), problems)
         results.expect(
             "S3: unguarded rows of the old epoch after the takeover",
-            fired(problems, "S3: a guarded row"),
+            has_violation(problems, "S3: a guarded row"),
             problems,
         )
-        results.expect("S4: a release before the end", fired(problems, "S4: m"), problems)
-        check_forged_evidence(world, run, results)
+        results.expect("S4: a release before the end", has_violation(problems, "S4: m"), problems)
+        check_forged_evidence(testbed, run, results)
     finally:
-        end(world)
+        end(testbed)
 
 
-def check_forged_evidence(world, run, results):
+def check_forged_evidence(testbed, run, results):
     epoch, pid, writer, seq = next(k for k, w in run.checker.jobs.outcomes.items() if w == "ok")
-    world.lab.nodes[0].query(
+    testbed.lab.nodes[0].query(
         "DELETE FROM chaos.job WHERE lease = %s AND epoch = %s AND pid = %s AND writer = %s AND seq = %s",
-        (world.group.lease, epoch, pid, writer, seq),
+        (testbed.group.lease, epoch, pid, writer, seq),
     )
-    world.lab.nodes[0].query("INSERT INTO chaos.job VALUES (%s, 1, 1, 1, 1)", (world.group.lease,))
-    with open(world.group.members[0].dir / "promotes", "a") as f:
+    testbed.lab.nodes[0].query("INSERT INTO chaos.job VALUES (%s, 1, 1, 1, 1)", (testbed.group.lease,))
+    with open(testbed.group.members[0].dir / "promotes", "a") as f:
         f.write("1\n1\n")
-    last = max(world.observer.spans(), key=lambda s: s[3])
-    with open(world.group.members[0].ticks, "a") as f:
+    last = max(testbed.observer.spans(), key=lambda s: s[3])
+    with open(testbed.group.members[0].ticks, "a") as f:
         f.write(f"{last[4] + 1_000_000_000} 999999999 1\n")
     problems = run.checker.problems()
-    results.expect("S2: a start with an old epoch", fired(problems, "S2"), problems)
+    results.expect("S2: a start with an old epoch", has_violation(problems, "S2"), problems)
     results.expect(
         "S3: an acknowledged row that was deleted",
-        fired(problems, "S3: an acknowledged row is missing"),
+        has_violation(problems, "S3: an acknowledged row is missing"),
         problems,
     )
-    results.expect("S3: a row that was never sent", fired(problems, "S3: a row exists whose"), problems)
-    results.expect("S5: promote twice for one epoch", fired(problems, "S5"), problems)
+    results.expect("S3: a row that was never sent", has_violation(problems, "S3: a row exists whose"), problems)
+    results.expect("S5: promote twice for one epoch", has_violation(problems, "S5"), problems)
 
 
 def check_guarded(directory, lab, results):
-    world, run = start_sabotaged(directory, lab, "guarded")
+    testbed, run = start_sabotaged(directory, lab, "guarded")
     try:
-        first = wait_for("a leader", world.active_leader, 10)
+        first = wait_for("a leader", testbed.active_leader, 10)
         wait_commit(run, 1)
         for pid in (first.guardian(), first.process.pid):  # in this order, neither process has time to fence
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         first.process.wait()
-        wait_two_controllers(world, 1)
+        wait_two_controllers(testbed, 1)
         wait_commit(run, 2)
         problems = run.checker.problems()
         results.expect(
             "S1: sidecar and guardian killed, and the controller keeps acting",
-            fired(problems, "S1"),
+            has_violation(problems, "S1"),
             problems,
         )
-        results.expect("S3: but it commits no row after the takeover", not fired(problems, "S3"), problems)
-        world.group.end()
+        results.expect("S3: but it commits no row after the takeover", not has_violation(problems, "S3"), problems)
+        testbed.group.end()
         chaos.LEAD_LIMIT_S = 1
         problems = run._check_liveness(Round(1, (), 0))
-        results.expect("L1: no leader", fired(problems, "L1"), problems)
+        results.expect("L1: no leader", has_violation(problems, "L1"), problems)
     finally:
-        end(world)
+        end(testbed)
 
 
 def check_stall_without_pulses(directory, lab, results):
-    world = World(directory / "stall", lab, f"stall.{lab.tag}", stall_timeout="0s")
+    testbed = Testbed(directory / "stall", lab, f"stall.{lab.tag}", stall_timeout="0s")
     try:
-        run = chaos.Run(0, world)
+        run = chaos.Run(0, testbed)
         run.begin()
         problems = run.round(Round(1, (Fault(STALLS[0], "leader", 0, 8),), 0))
         results.expect("L2: the controller stops in a stall", [p[:2] for p in problems] == ["L2"], problems)
     finally:
-        world.end()
+        testbed.end()
 
 
 def check_wall_clock(results):

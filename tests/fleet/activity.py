@@ -30,7 +30,7 @@ def epoch_number(epoch):
     return 0 if epoch == "-" else int(epoch)
 
 
-def problems(machines, also_without_lease=False, log="activity"):
+def problems(machines, may_run_without_lease=False, log="activity"):
     """Reports overlaps, and epochs that did not rise. With ALSO_WITHOUT_LEASE, a start may lack an epoch."""
     all_spans = spans(machines, log)
     found = []
@@ -39,7 +39,7 @@ def problems(machines, also_without_lease=False, log="activity"):
             found.append(
                 f"two controllers for {(before.end - after.begin) / 1000:.0f} ms: {before} and {after}"
             )
-    with_lease = [s for s in all_spans if s.epoch != "-"] if also_without_lease else all_spans
+    with_lease = [s for s in all_spans if s.epoch != "-"] if may_run_without_lease else all_spans
     for before, after in zip(with_lease, with_lease[1:]):
         if epoch_number(after.epoch) <= epoch_number(before.epoch):
             found.append(f"the epoch did not rise: {before}, then {after}")

@@ -135,7 +135,7 @@ def copy_package(machine, package):
     shutil.copy(package, machine.root / "root/build-deb")
 
 
-def controller(machine):
+def controller_pid(machine):
     """The controller's pid, or "0" if it does not run."""
     return machine.run("systemctl show -p MainPID --value cmon").stdout.strip()
 
@@ -146,7 +146,7 @@ def assert_no_sidecar(machine):
     assert machine.run("pgrep -a galera-lease", check=False).stdout == ""
 
 
-def assert_free(machine):
+def assert_ungated(machine):
     """The unit is no longer tied to the lease, so it starts normally."""
     assert_no_sidecar(machine)
     assert "galera-lease" not in machine.run("systemctl cat cmon").stdout
@@ -156,7 +156,7 @@ def assert_blocked(machine):
     """The host has left, and cannot start the controller."""
     assert_no_sidecar(machine)
     machine.run("systemctl start cmon")
-    assert controller(machine) == "0"
+    assert controller_pid(machine) == "0"
 
 
 class Hosts:
@@ -164,13 +164,13 @@ class Hosts:
 
     def __init__(self, fleet):
         self.fleet, self.machines = fleet, fleet.machines
-        self.also_without_lease = False  # the controller may run without an epoch
+        self.may_run_without_lease = False  # the controller may run without an epoch
 
     def install(self):
         """Follows README.md. Returns how many seconds each host took."""
         (_, install), first_host, _ = product.install_section()
         first, seconds = self.machines[0], []
-        pid = controller(first)
+        pid = controller_pid(first)
         for machine in self.machines:
             begin = time.monotonic()
             machine.run(f"cd && {install}")
@@ -179,7 +179,7 @@ class Hosts:
             else:
                 self.join([machine])
             seconds.append(time.monotonic() - begin)
-        assert controller(first) == pid != "0", "README.md: it runs on, and this host leads"
+        assert controller_pid(first) == pid != "0", "README.md: it runs on, and this host leads"
         assert self.leader() is first
         return seconds
 
@@ -200,14 +200,14 @@ class Hosts:
         self.machines[0].run(f'mariadb -e "{DROP_SCHEMA}"')
         self.clear_activity()
 
-    def renew(self):
+    def reinstall(self):
         self.purge()
         self.machines[0].run("systemctl enable --quiet --now cmon")
         self.install()
         self.clear_activity()  # drop the start without the lease
 
     def assert_exclusive(self):
-        problems = activity.problems(self.machines, self.also_without_lease)
+        problems = activity.problems(self.machines, self.may_run_without_lease)
         self.clear_activity()
         assert problems == [], "\n".join(problems)
 
@@ -239,7 +239,7 @@ class Hosts:
             120,
         )
 
-    def wait_complete(self):
+    def wait_settled(self):
         wait_for("two followers", lambda: self.leader() and len(self.followers()) == 2, 60)
 
 
@@ -312,9 +312,9 @@ def fleet(tmp_path_factory, builds):
 def hosts(fleet):
     hosts = Hosts(fleet)
     try:
-        hosts.wait_complete()
+        hosts.wait_settled()
     except AssertionError:
-        hosts.renew()  # only this test fails, not all later tests
+        hosts.reinstall()  # only this test fails, not all later tests
         raise
     for machine in fleet.machines:
         machine.run("systemctl enable --quiet cmon")  # the gate must hold at a boot, too
@@ -323,9 +323,9 @@ def hosts(fleet):
 
 
 @pytest.fixture
-def bare(hosts):
+def unconfigured_hosts(hosts):
     """Hosts that have only the programs of galera-lease."""
-    hosts.also_without_lease = True
+    hosts.may_run_without_lease = True
     for machine in hosts.machines:
         machine.run("galera-lease disable", timeout=120)
         machine.run(f"systemctl stop cmon; {REMOVE_CONFIG}")

@@ -46,7 +46,7 @@ class Lease:
         self.sidecar, self.config = f"galera-lease@{self.name}", f"etc/galera-lease/{self.name}.conf"
         self.paths, self.checked_until = {self.config}, 0
 
-    def put(self, files):
+    def write_files(self, files):
         """Writes files on both hosts. remove() deletes them."""
         for machine in self.machines:
             for name, text in files.items():
@@ -58,7 +58,7 @@ class Lease:
     def install(self):
         logs = [f"var/log/work/{self.name}.{part}" for part in self.shape.parts]
         self.paths.update(logs)
-        self.put(self.shape.files)
+        self.write_files(self.shape.files)
         for machine in self.machines:
             for log in logs:
                 write(machine, log, "", 0o666)
@@ -71,7 +71,7 @@ class Lease:
         """Sets the unit up as without galera-lease: enabled on both hosts, and running on the first."""
         unit = self.shape.units[0]
         self.first.run(f"systemctl enable {unit} && systemctl start {unit}")  # --now ignores a SysV script
-        if not self.shape.undo_alias:
+        if not self.shape.disabled_on_second:
             self.second.run(f"systemctl enable {unit}")
 
     def enable(self, extra="", check=True):
@@ -161,7 +161,7 @@ class Lease:
     def other(self, machine):
         return self.second if machine is self.first else self.first
 
-    def settle(self):
+    def wait_settled(self):
         """Waits for a leader that works and a follower. Returns both."""
 
         def roles():
@@ -206,7 +206,7 @@ class Lease:
             seconds,
         )
 
-    def assert_death_is_seen(self, leader, pid):
+    def assert_crash_is_detected(self, leader, pid):
         """Kills a daemon. The sidecar sees that within a second, and restarts the set in a new epoch."""
         epoch, before = self.status(leader)["epoch"], now()
         killed = kill(leader, pid)

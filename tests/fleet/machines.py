@@ -117,7 +117,7 @@ class Machine:
         command("ip", "-n", self.label, "link", "set", "host0", "up")
 
     def remove(self):
-        self.off()
+        self.power_off()
         subprocess.run(["umount", "-l", str(self.root)], check=False)
         subprocess.run(["ip", "netns", "del", self.label], check=False)
         end = time.monotonic() + BOOT_S
@@ -213,7 +213,7 @@ class Machine:
         )
         return done
 
-    def off(self):
+    def power_off(self):
         """Simulates a power cut."""
         pid = self.pid1()
         self.set_link(False)

@@ -18,11 +18,11 @@ class Shape:
     main: str = ""  # a command that prints the main process; the default is that of the first service
     reload: str = ""  # the unit that can be reloaded
     on_demand: bool = False  # a timer or socket starts the main process, so its death needs no new epoch
-    marks_stop: bool = False  # its ExecStop= creates /run/NAME.stopped
+    writes_stop_file: bool = False  # its ExecStop= creates /run/NAME.stopped
     client: str = ""  # a unit outside the set that runs on every host
     prepare: str = "true"  # a command for every host
     stop_timeout: int = 2  # short, because much of the work ignores SIGTERM
-    undo_alias: bool = False  # the second host has the unit disabled, so it lacks the alias
+    disabled_on_second: bool = False  # the second host has the unit disabled, so it lacks the alias
 
 
 def with_child(name):
@@ -42,7 +42,7 @@ Restart=always
 {settings}
 """
     files = {unit.replace("@one", "@"): text, program: f"#!/bin/sh\n{with_child(name)}\n", **(files or {})}
-    return Shape(name, [unit], files, ("main", "child"), reload=unit, marks_stop=True, **extra)
+    return Shape(name, [unit], files, ("main", "child"), reload=unit, writes_stop_file=True, **extra)
 
 
 def worker(log, relation, grace=FOREVER):
@@ -212,7 +212,7 @@ SHAPES = {
             "alias",
             "KillMode=mixed\n[Install]\nAlias=nickname.service",
             options="--unit nickname.service",
-            undo_alias=True,
+            disabled_on_second=True,
         ),
         daemon("dotted", "KillMode=mixed", unit="app2.1.service", options="--unit app2.1"),
         target("target"),

@@ -32,7 +32,7 @@ def switch_over(leader, successor, lease="cmon"):
 
 
 @contextlib.contextmanager
-def changes_of(machine):
+def track_changes(machine):
     """Yields a set. After the block, it holds the files and processes that changed."""
 
     def snapshot():

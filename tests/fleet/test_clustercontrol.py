@@ -13,24 +13,24 @@ import activity
 import cmon_stand_in as stand_in
 import product
 import pytest
-from conftest import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller
+from conftest import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller_pid
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
-PAGE = (product.ROOT / "docs/clustercontrol.md").read_text()
+DOC_TEXT = (product.ROOT / "docs/clustercontrol.md").read_text()
 OWN_UNIT = "etc/systemd/system/cmon.service"
 HAPROXY = "etc/haproxy/haproxy.cfg"
-PAGE_FILES = (
+DOC_FILES = (
     "/usr/local/sbin/cmon-files /var/backups/cmon-files /etc/systemd/system/cmon-* "
     "/etc/systemd/system/cmon.service.d /etc/needrestart/conf.d/galera-lease-cmon.conf"
 )
-HOLD = "while [ -e /run/held ]; do sleep 0.1; done"
-SLOW_SSH = f'#!/bin/sh\n{HOLD}\nexec /usr/bin/ssh "$@"\n'
-numbers = itertools.count(1)
+WAIT_FOR_UNBLOCK = "while [ -e /run/held ]; do sleep 0.1; done"
+SLOW_SSH = f'#!/bin/sh\n{WAIT_FOR_UNBLOCK}\nexec /usr/bin/ssh "$@"\n'
+cluster_numbers = itertools.count(1)
 
 
-def read_page():
-    text = re.sub(r"(?ms)^```.*?^```", "", PAGE)
+def read_doc_blocks():
+    text = re.sub(r"(?ms)^```.*?^```", "", DOC_TEXT)
     blocks = [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^ {4}.*\n)+", text)]
     names = (
         "stop_new_host",
@@ -50,7 +50,7 @@ def read_page():
 
 def run_block(machine, block, **values):
     """Runs a block of the page. Each of its lines must succeed."""
-    text = read_page()[block].replace("10.0.0.", ADDRESS)
+    text = read_doc_blocks()[block].replace("10.0.0.", ADDRESS)
     for name, value in values.items():
         text = text.replace(name.replace("_", "-"), value)
     lines = text.replace("\\\n", "").splitlines()
@@ -71,7 +71,7 @@ def clusters(machine):
 
 def add_cluster(leader):
     """Makes cmon write a new cluster file. Returns the file's name."""
-    number = next(numbers)
+    number = next(cluster_numbers)
     wait_for("an answer of cmon", lambda: get(leader, f"https://localhost/add/{number}").returncode == 0, 30)
     return f"cmon_{number}.cnf"
 
@@ -84,16 +84,16 @@ def without_times(listed):
     return re.sub(r"[\d.]+s\b", "", listed).split()
 
 
-def running(machine):
+def active_unit_count(machine):
     states = machine.run(f"systemctl is-active {stand_in.LEASED}", check=False).stdout.split()
     return states.count("active")
 
 
 class Site(Hosts):
-    def wait_same(self):
+    def wait_files_synced(self):
         """All hosts have the leader's clusters, and their sidecars have seen that."""
 
-        def same():
+        def files_synced():
             leader = self.leader()
             listed = self.machines[0].run("galera-lease list", check=False).stdout
             return (
@@ -104,11 +104,11 @@ class Site(Hosts):
                 and not any(status(m).get("drift", True) for m in self.machines)
             )
 
-        wait_for("the same files on all hosts", same, 60)
+        wait_for("the same files on all hosts", files_synced, 60)
         return self.leader(), *self.followers()
 
-    def wait_interface(self, client, leader, version=None):
-        def answers():
+    def wait_web_interface(self, client, leader, version=None):
+        def reaches_leader():
             words = get(client, "https://127.0.0.1:8443/").stdout.split()
             return (
                 words[:1] == [leader.name]
@@ -116,7 +116,7 @@ class Site(Hosts):
                 and [f"cmon_{n}.cnf" for n in words[2:]] == clusters(leader)
             )
 
-        wait_for(f"{leader.name} behind HAProxy", answers, 30)
+        wait_for(f"{leader.name} behind HAProxy", reaches_leader, 30)
 
     def clear_activity(self):
         super().clear_activity()
@@ -165,36 +165,36 @@ class Site(Hosts):
             stand_in.remove(machine)
             shutil.copy(self.fleet.base / HAPROXY, machine.root / HAPROXY)
             write(machine, OWN_UNIT, UNIT)
-            machine.run(f"rm -rf {PAGE_FILES}; systemctl daemon-reload")
+            machine.run(f"rm -rf {DOC_FILES}; systemctl daemon-reload")
 
         first = self.machines[0]
         self.remove_lease()
         self.on_all(clean)
         first.run(f"systemctl enable --quiet --now cmon && {product.install_section()[1][0]}")
         self.on_all(lambda m: m is first or self.join([m]))
-        self.wait_complete()
+        self.wait_settled()
         self.clear_activity()
 
 
 @pytest.fixture(scope="module")
-def installed(fleet, tmp_path_factory):
+def installed_site(fleet, tmp_path_factory):
     site = Site(fleet)
-    site.wait_complete()
+    site.wait_settled()
     try:
         site.remove_lease()
         site.set_up(stand_in.build(tmp_path_factory.mktemp("cmon"), 1))
-        site.also_without_lease = True  # before enable
+        site.may_run_without_lease = True  # before enable
         yield site
     finally:
         site.restore()
 
 
 @pytest.fixture
-def site(installed):
-    yield installed
-    for machine in installed.machines:
+def site(installed_site):
+    yield installed_site
+    for machine in installed_site.machines:
         print(machine.run("journalctl -q -n 40 -u cmon-files -u galera-lease@cmon", check=False).stdout)
-    installed.assert_exclusive()
+    installed_site.assert_exclusive()
 
 
 @contextlib.contextmanager
@@ -209,7 +209,7 @@ def file_copying_stopped(*machines):
 
 
 @contextlib.contextmanager
-def unplugged(site, machine):
+def link_down(site, machine):
     machine.set_link(False)
     try:
         yield
@@ -245,7 +245,7 @@ def wait_switchover(leader, successor, extra=""):
 
 
 @contextlib.contextmanager
-def held_copy(site, follower, waits_in, prefix):
+def blocked_copy(site, follower, waits_in, prefix):
     """Blocks the fleet's only copy in the process WAITS_IN until the block ends. The follower stays
     electable."""
     result, edit = types.SimpleNamespace(), follower.root / "etc/cmon.d/edit"
@@ -267,8 +267,8 @@ def held_copy(site, follower, waits_in, prefix):
 def test_documented_setup_fails_over(site):
     first, *others = site.machines
     added = add_cluster(first)
-    assert site.wait_same()[0] is first
-    assert [running(m) for m in site.machines] == [4, 0, 0]
+    assert site.wait_files_synced()[0] is first
+    assert [active_unit_count(m) for m in site.machines] == [4, 0, 0]
     for machine in others:
 
         def text(path, on=machine):
@@ -292,26 +292,26 @@ def test_documented_setup_fails_over(site):
             assert text(path) == text(path, first)
         assert f"of-{machine.name}" in backups(machine, "cmon.cnf")[0].read_text()
         assert (machine.root / "var/backups/cmon-files").stat().st_mode & 0o777 == 0o700
-    shown = re.search(r"(?ms)^```\n(.*?)^```", PAGE)[1].replace("10.0.0.", ADDRESS).replace("node", "h")
+    shown = re.search(r"(?ms)^```\n(.*?)^```", DOC_TEXT)[1].replace("10.0.0.", ADDRESS).replace("node", "h")
     assert without_times(run_block(first, "list")) == without_times(shown)
     first.run("galera-lease check")
-    site.wait_interface(others[1], first)
+    site.wait_web_interface(others[1], first)
     redirect = others[0].run("curl -s -o /dev/null -w '%{redirect_url}' http://localhost:8008/redirect")
     assert redirect.stdout == f"https://{first.address}/"
 
-    with unplugged(site, first):
+    with link_down(site, first):
         successor = site.wait_leader(60, other_than=first)
-        site.wait_interface(others[1], successor)
+        site.wait_web_interface(others[1], successor)
         assert added in clusters(successor)
-        assert [running(m) for m in site.machines] == [4 * (m is successor) for m in site.machines]
+        assert [active_unit_count(m) for m in site.machines] == [4 * (m is successor) for m in site.machines]
         assert get(others[1], f"https://{successor.address}:9501/").returncode == 0
         wait_healthy(successor)
 
 
 @pytest.mark.full
-def test_old_files_do_not_spread(site):
+def test_follower_with_old_files_leads_only_when_accepted(site):
     """A follower with old files is not elected, until the operator accepts them. The newer file is kept."""
-    leader, accepted, other = site.wait_same()
+    leader, accepted, other = site.wait_files_synced()
     with file_copying_stopped(accepted, other):
         added = add_cluster(leader)
         wait_drift(accepted)
@@ -327,7 +327,7 @@ def test_old_files_do_not_spread(site):
         assert site.wait_leader() is accepted
     finally:
         leader.run("systemctl start galera-lease@cmon")
-    site.wait_same()
+    site.wait_files_synced()
     assert added not in clusters(leader) and backups(leader, added)
     accepted.run(
         "sed -i 's/^require_match = false/require_match = true/' /etc/galera-lease/cmon.conf && "
@@ -337,13 +337,13 @@ def test_old_files_do_not_spread(site):
 
 @pytest.mark.full
 def test_only_leaders_changes_are_copied(site):
-    leader, edited, _ = site.wait_same()
+    leader, edited, _ = site.wait_files_synced()
     dropped, added = clusters(leader)[0], add_cluster(leader)
     write(edited, "etc/cmon.d/cmon_99.cnf", "cluster_id=99\n")
     assert get(leader, f"https://localhost/drop/{dropped[5:-4]}").returncode == 0
     cloud = (leader.root / stand_in.CLOUD).rename(leader.root / "root/cloud")
     wanted = clusters(leader)
-    site.wait_same()
+    site.wait_files_synced()
     assert added in wanted and dropped not in wanted
     assert [clusters(m) for m in site.machines] == [wanted] * 3
     wait_for("the removal", lambda: not (edited.root / stand_in.CLOUD).exists(), 30)
@@ -356,10 +356,10 @@ def test_only_leaders_changes_are_copied(site):
 @pytest.mark.parametrize("copier_leads", [True, False])
 def test_copy_aborts_when_leader_changes(site, copier_leads):
     """When the transfer continues, its source is a follower with old files."""
-    source, copier, third = site.wait_same()
+    source, copier, third = site.wait_files_synced()
     successor = copier if copier_leads else third
     write(copier, "root/slow/ssh", SLOW_SSH, 0o755)
-    with held_copy(site, copier, "rsync .*--files-from", "PATH=/root/slow:$PATH") as copy:
+    with blocked_copy(site, copier, "rsync .*--files-from", "PATH=/root/slow:$PATH") as copy:
         wait_switchover(source, successor)
         added = add_cluster(successor)
         if not copier_leads:
@@ -371,9 +371,9 @@ def test_copy_aborts_when_leader_changes(site, copier_leads):
 @pytest.mark.full
 def test_copy_and_start_exclude_each_other(site):
     """The test holds the lock. cmon's start waits for it, and so does a copy that is outdated by then."""
-    leader, successor, _ = site.wait_same()
-    lock = f"flock /run/cmon-files.lock sh -c 'touch /run/locked; {HOLD}' >/dev/null 2>&1 &"
-    with held_copy(site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;") as copy:
+    leader, successor, _ = site.wait_files_synced()
+    lock = f"flock /run/cmon-files.lock sh -c 'touch /run/locked; {WAIT_FOR_UNBLOCK}' >/dev/null 2>&1 &"
+    with blocked_copy(site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;") as copy:
         wait_switchover(leader, successor, "--no-wait")
         wait_for(
             "a start that waits",
@@ -381,14 +381,14 @@ def test_copy_and_start_exclude_each_other(site):
             30,
         )
         with pytest.raises(AssertionError, match="cmon: not within"):
-            wait_for("cmon", lambda: controller(successor) != "0", 2)
+            wait_for("cmon", lambda: controller_pid(successor) != "0", 2)
     assert "the leader has changed" in copy.errors
-    site.wait_interface(leader, successor)
+    site.wait_web_interface(leader, successor)
 
 
 @pytest.mark.full
 def test_failed_copy_changes_nothing(site):
-    _, follower, _ = site.wait_same()
+    _, follower, _ = site.wait_files_synced()
     edit, config = follower.root / "etc/cmon.d/edit", follower.root / "etc/galera-lease/cmon.conf"
     text = config.read_text()
     write(follower, "root/broken/ssh", "#!/bin/sh\nexit 255\n", 0o755)
@@ -408,17 +408,17 @@ def test_failed_copy_changes_nothing(site):
 
 @pytest.mark.full
 def test_unhealthy_cmon_is_restarted(site):
-    leader, *_ = site.wait_same()
+    leader, *_ = site.wait_files_synced()
     wait_healthy(leader)
-    old_pid = controller(leader)
+    old_pid = controller_pid(leader)
     leader.run("touch /run/cmon/unhealthy")
-    wait_for("another cmon", lambda: controller(leader) not in (old_pid, "0"), 60)
-    site.wait_interface(leader, leader)
+    wait_for("another cmon", lambda: controller_pid(leader) not in (old_pid, "0"), 60)
+    site.wait_web_interface(leader, leader)
 
 
 @pytest.mark.full
 def test_documented_upgrade_works(site, tmp_path):
-    leader, *_ = site.wait_same()
+    leader, *_ = site.wait_files_synced()
     package = stand_in.build(tmp_path, 2)
 
     def migrated():
@@ -428,11 +428,11 @@ def test_documented_upgrade_works(site, tmp_path):
     for machine in site.machines:
         shutil.copy(package, machine.root / "root")
         run_block(machine, "upgrade", PACKAGES=f"./{package.name}")
-        assert running(machine) == 0
+        assert active_unit_count(machine) == 0
     assert not migrated()
     run_block(leader, "start")
-    leader, successor, _ = site.wait_same()
-    site.wait_interface(leader, leader, "2")
+    leader, successor, _ = site.wait_files_synced()
+    site.wait_web_interface(leader, leader, "2")
     assert migrated()
     switch_over(leader, successor)
-    site.wait_interface(leader, successor, "2")
+    site.wait_web_interface(leader, successor, "2")

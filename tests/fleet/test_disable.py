@@ -1,25 +1,25 @@
 """disable blocks a host while others may lead. The last member retires the lease and keeps its controller."""
 
 import pytest
-from conftest import UNIT, assert_blocked, assert_free, controller
-from steps import changes_of, wait_for, write
+from conftest import UNIT, assert_blocked, assert_ungated, controller_pid
+from steps import track_changes, wait_for, write
 
 SIDECAR = "galera-lease@cmon"
 
 
 def running_controller(machine):
-    wait_for(f"the controller on {machine.name}", lambda: controller(machine) != "0", 30)
-    return controller(machine)
+    wait_for(f"the controller on {machine.name}", lambda: controller_pid(machine) != "0", 30)
+    return controller_pid(machine)
 
 
-def is_last(machine):
+def is_last_member(machine):
     return "retire the lease" in machine.run("galera-lease disable --dry-run").stdout
 
 
 def enable_all(hosts, first):
     for machine in sorted(hosts.machines, key=lambda m: m is not first):
         machine.run("galera-lease enable")
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 def test_retired_lease_blocks_returning_members(hosts):
@@ -29,16 +29,16 @@ def test_retired_lease_blocks_returning_members(hosts):
     for machine in others:
         machine.run(f"systemctl stop {SIDECAR}")
     assert "keeps running here without a lease" in last.run("galera-lease disable").stdout
-    assert_free(last)
-    with changes_of(last) as changed:
+    assert_ungated(last)
+    with track_changes(last) as changed:
         assert last.run("galera-lease disable").stdout.startswith("Nothing to change")
-    assert not changed and controller(last) == pid
+    assert not changed and controller_pid(last) == pid
 
     for machine in others:
         machine.run(f"systemctl start {SIDECAR}; galera-lease init && ! galera-lease start")
         assert f"its last member, {last.name}," in machine.run("! galera-lease enable").stderr
     wait_for("the reason", lambda: all("retired" in m.run("galera-lease status").stdout for m in others), 30)
-    assert hosts.leader() is None and controller(last) == pid
+    assert hosts.leader() is None and controller_pid(last) == pid
     assert "The last member runs it" in others[0].run("galera-lease disable").stdout
     assert_blocked(others[0])
 
@@ -66,36 +66,36 @@ def test_only_electable_member_is_successor(hosts):
     try:
         config.write_text(text + "priority = 0;\n")
         spare.run(f"systemctl restart {SIDECAR}")
-        assert not is_last(leader)
+        assert not is_last_member(leader)
         without_program.run("mv /usr/local/sbin/vendor /root")
-        wait_for("no successor", lambda: is_last(leader), 60)
+        wait_for("no successor", lambda: is_last_member(leader), 60)
     finally:
         without_program.run("mv /root/vendor /usr/local/sbin", check=False)
         config.write_text(text)
         spare.run(f"systemctl restart {SIDECAR}")
-    wait_for("a successor", lambda: not is_last(leader), 60)
+    wait_for("a successor", lambda: not is_last_member(leader), 60)
 
 
 @pytest.mark.full
-def test_wall_clocks_do_not_decide_who_is_last(hosts):
+def test_last_member_check_ignores_wall_clocks(hosts):
     """The followers' heartbeats are dated yesterday, as by a node whose clock is wrong."""
     leader = hosts.leader()
     leader.run(f"""mariadb galera_lease -e "CREATE TRIGGER late BEFORE UPDATE ON member FOR EACH ROW
         SET NEW.seen_at = NEW.seen_at - INTERVAL (NEW.name <> '{leader.name}') DAY" """)
     try:
         wait_for("old times", lambda: leader.run("galera-lease list").stdout.count("Not seen") == 2, 30)
-        assert not is_last(leader)
+        assert not is_last_member(leader)
     finally:
         leader.run("mariadb galera_lease -e 'DROP TRIGGER late'")
 
 
 @pytest.mark.full
 def test_concurrent_disables_leave_one_controller(hosts):
-    hosts.also_without_lease = True
+    hosts.may_run_without_lease = True
     hosts.on_all(lambda m: m.run("galera-lease disable"))
-    [last] = [m for m in hosts.machines if controller(m) != "0"]
+    [last] = [m for m in hosts.machines if controller_pid(m) != "0"]
     for machine in hosts.machines:
-        (assert_free if machine is last else assert_blocked)(machine)
+        (assert_ungated if machine is last else assert_blocked)(machine)
     enable_all(hosts, last)
 
 
@@ -107,7 +107,7 @@ def test_nothing_starts_while_lease_is_stopped(hosts):
             assert "The lease is stopped" in machine.run("galera-lease disable").stdout
             assert_blocked(machine)
         assert "does not run until galera-lease start" in first.run("galera-lease enable").stderr
-        assert controller(first) == "0"
+        assert controller_pid(first) == "0"
     finally:
         first.run("galera-lease enable; galera-lease start")
     enable_all(hosts, first)
@@ -132,7 +132,7 @@ def test_wanted_unit_stays_blocked_after_boot(hosts):
 
 
 @pytest.mark.full
-def test_linked_unit_file_stays(hosts):
+def test_disable_keeps_linked_unit_file(hosts):
     """systemctl disable would remove the link, and with it the unit."""
     link = "etc/systemd/system/cmon.service"
     last, others = hosts.leader(), hosts.followers()
@@ -143,7 +143,7 @@ def test_linked_unit_file_stays(hosts):
         for machine in (*others, last):
             machine.run("galera-lease disable")
             assert machine.run("systemctl show -p LoadState --value cmon").stdout == "loaded\n"
-        assert controller(last) == pid
+        assert controller_pid(last) == pid
     finally:
         for machine in hosts.machines:
             machine.run(f"rm -f /{link} /opt/cmon.service")

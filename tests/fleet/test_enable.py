@@ -1,8 +1,8 @@
 """enable converges, honours or refuses each option, and warns where two controllers may run."""
 
 import pytest
-from conftest import DROP_IN, assert_blocked, controller
-from steps import changes_of, wait_for, write
+from conftest import DROP_IN, assert_blocked, controller_pid
+from steps import track_changes, wait_for, write
 
 ENABLE = "galera-lease enable --unit cmon.service"
 CA = "/etc/mysql/tls/ca.pem"
@@ -15,11 +15,11 @@ OTHER_CA = (
 def test_dry_run_and_second_run_change_nothing(hosts):
     machine = hosts.followers()[0]
     for verb in ("disable", "enable"):
-        with changes_of(machine) as changed:
+        with track_changes(machine) as changed:
             plan = machine.run(f"galera-lease {verb} --dry-run").stdout
         assert not changed and f"write {DROP_IN}\n" in plan
         assert machine.run(f"galera-lease {verb}").stdout.startswith(plan)
-        with changes_of(machine) as changed:
+        with track_changes(machine) as changed:
             assert machine.run(f"galera-lease {verb}").stdout.startswith("Nothing to change")
         assert not changed
     assert "cmon\\.service" in machine.run("cat /etc/needrestart/conf.d/galera-lease-cmon.conf").stdout
@@ -29,7 +29,7 @@ def test_dry_run_and_second_run_change_nothing(hosts):
 def test_options_are_honoured_or_refused(hosts):
     machine, other = hosts.followers()
     machine.run(OTHER_CA)
-    with changes_of(machine) as changed:
+    with track_changes(machine) as changed:
         for options in (
             f"--tls-ca {CA} --endpoint {other.address}:3306",
             "--change-password --accept-cluster",
@@ -57,7 +57,7 @@ def test_foreign_file_is_not_overwritten(hosts):
     machine = hosts.followers()[0]
     machine.run("galera-lease disable")
     write(machine, DROP_IN[1:], "[Unit]\nConditionPathExists=/never\n")
-    with changes_of(machine) as changed:
+    with track_changes(machine) as changed:
         assert f"{DROP_IN} exists, and galera-lease did not" in machine.run("! galera-lease enable").stderr
     assert not changed
     machine.run(f"rm {DROP_IN}; galera-lease enable")
@@ -99,9 +99,9 @@ def test_duplicate_member_name_is_refused(hosts):
 
 
 @pytest.mark.full
-def test_enable_warns_if_standby_comes_first(bare):
+def test_enable_warns_if_standby_comes_first(unconfigured_hosts):
     """A playbook runs the same command everywhere. Both hosts warn, and the printed remedy resolves it."""
-    active, standby, third = bare.machines
+    active, standby, third = unconfigured_hosts.machines
     active.run("systemctl start cmon")
     assert "This host will start it" in standby.run(ENABLE).stderr
     refused = active.run(f"! {ENABLE}").stderr
@@ -110,6 +110,6 @@ def test_enable_warns_if_standby_comes_first(bare):
     remedy = [line for line in refused.splitlines() if line.startswith("  ")]
     for machine in (active, third):
         machine.run(" && ".join(remedy))
-    bare.wait_complete()
-    wait_for("one controller", lambda: [m for m in bare.machines if controller(m) != "0"] == [standby], 15)
-    bare.clear_activity()  # the overlap was expected
+    unconfigured_hosts.wait_settled()
+    wait_for("one controller", lambda: [m for m in unconfigured_hosts.machines if controller_pid(m) != "0"] == [standby], 15)
+    unconfigured_hosts.clear_activity()  # the overlap was expected

@@ -31,13 +31,13 @@ def test_unit_migrates_beyond_promote_budget(install, fleet):
     write(second, "var/log/migrations", "")
     lease.paths.add("var/log/migrations")
     epoch = lease.status(first)["epoch"]
-    bystanders = [machine.run("systemctl show -p MainPID cmon").stdout for machine in fleet.machines]
+    cmon_pids = [machine.run("systemctl show -p MainPID cmon").stdout for machine in fleet.machines]
 
     switch_over(first, second, lease.name)
 
     wait_for("the end of the start", lambda: lease.status(second)["role"] != "promoting", 3 * MIGRATION_S)
     assert (second.root / "var/log/migrations").read_text().split() == ["begin", "end"]
-    assert lease.settle() == (second, first)
+    assert lease.wait_settled() == (second, first)
     assert lease.status(second)["epoch"] == epoch + 1
     assert "ALARM" not in lease.run(second, "list").stdout
-    assert [machine.run("systemctl show -p MainPID cmon").stdout for machine in fleet.machines] == bystanders
+    assert [machine.run("systemctl show -p MainPID cmon").stdout for machine in fleet.machines] == cmon_pids

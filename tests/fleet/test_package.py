@@ -6,14 +6,14 @@ import subprocess
 import activity
 import product
 import pytest
-from conftest import DROP_IN, UNIT, assert_blocked, assert_free, controller
+from conftest import DROP_IN, UNIT, assert_blocked, assert_ungated, controller_pid
 from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
 
 
 def wait_controller(machine):
-    wait_for(f"the controller on {machine.name}", lambda: controller(machine) != "0", 15)
+    wait_for(f"the controller on {machine.name}", lambda: controller_pid(machine) != "0", 15)
 
 
 def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
@@ -28,7 +28,7 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     assert leader.run(pids).stdout == before and hosts.role(leader) == "leader"
     assert "another build is installed" in leader.run("galera-lease check", check=False).stdout
     leader.run("systemctl restart galera-lease@cmon")
-    hosts.wait_complete()
+    hosts.wait_settled()
     assert "another build is installed" not in leader.run("galera-lease check", check=False).stdout
 
 
@@ -36,21 +36,21 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
 def test_last_host_keeps_controller_after_removal(hosts):
     """Removes the package from a follower, the leader and the last member. After a purge, a new install
     works."""
-    hosts.also_without_lease = True
+    hosts.may_run_without_lease = True
     leader = hosts.leader()
     follower, last = hosts.followers()
     wait_controller(leader)
-    pid = controller(leader)
+    pid = controller_pid(leader)
 
     apt(follower, "remove galera-lease")
     assert_blocked(follower)
-    assert controller(leader) == pid
+    assert controller_pid(leader) == pid
     apt(leader, "remove galera-lease")
     assert_blocked(leader)
     assert hosts.wait_leader() is last
     wait_controller(last)
     assert "keeps running here without a lease" in apt(last, "remove galera-lease")
-    assert_free(last)
+    assert_ungated(last)
     assert last.run("systemctl is-active cmon; systemctl is-enabled cmon").stdout == "active\nenabled\n"
 
     apt(last, "purge galera-lease")
@@ -61,24 +61,24 @@ def test_last_host_keeps_controller_after_removal(hosts):
         assert machine.run(FIND_LEFTOVERS).stdout == DROP_IN + "\n"
         assert_blocked(machine)
         machine.run(f"rm {DROP_IN}; systemctl start cmon")
-        assert controller(machine) != "0"
+        assert controller_pid(machine) != "0"
         machine.run("systemctl disable --now cmon; systemctl daemon-reload")
     first = hosts.machines[0]
     first.run("systemctl enable --now cmon")
-    pid = controller(first)
+    pid = controller_pid(first)
     apt(first, "install ./build-deb/galera-lease_*.deb")
-    assert controller(first) == pid
-    assert_free(first)
+    assert controller_pid(first) == pid
+    assert_ungated(first)
 
     enable = "galera-lease enable --unit cmon.service"
     # the purge has left the account in the database
     assert "add --change-password here" in first.run(enable, check=False).stderr
     first.run(enable + " --change-password --i-stopped-it")
-    assert controller(first) == pid
+    assert controller_pid(first) == pid
     for machine in hosts.machines[1:]:
         apt(machine, "install ./build-deb/galera-lease_*.deb")
     hosts.join(hosts.machines[1:])
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 @pytest.mark.full
@@ -97,7 +97,7 @@ def test_removal_blocks_unit_without_database(hosts):
         leader.run("systemctl start mariadb")
     apt(leader, "install ./build-deb/galera-lease_*.deb")
     leader.run("galera-lease enable")
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 def test_removal_blocks_unit_despite_config_error(hosts):
@@ -113,7 +113,7 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     config.write_text(good)
     apt(leader, "install ./build-deb/galera-lease_*.deb")
     leader.run("galera-lease enable")
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 def test_reinstalled_host_rejoins(hosts):
@@ -127,11 +127,11 @@ def test_reinstalled_host_rejoins(hosts):
             f"&& scp -rp {leader.address}:/etc/galera-lease /etc/"
         )
         output = machine.run("galera-lease enable").stdout
-        hosts.wait_complete()
+        hosts.wait_settled()
     finally:
         write(machine, "etc/systemd/system/cmon.service", UNIT)
     machine.run("systemctl daemon-reload && systemctl enable --now cmon")
-    assert controller(machine) == "0" and activity.spans([machine]) == []
+    assert controller_pid(machine) == "0" and activity.spans([machine]) == []
     switch_over(leader, machine)
     wait_controller(machine)
     assert "cmon.service is not installed here" in output
@@ -159,7 +159,7 @@ def test_build_with_another_prefix_works(hosts, built_for_opt):
             "rm -rf /opt/lease /usr/local/lib/systemd/system/galera-lease@.service"
         )
         machine.run("cd && dpkg --install build-deb/galera-lease_*.deb && galera-lease enable")
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 def test_purge_keeps_operator_files(hosts):

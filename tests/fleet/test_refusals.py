@@ -27,7 +27,7 @@ def job_without_timer(name):
     return dataclasses.replace(shapes.timer(name), options=f"--unit {name}.service")
 
 
-def loose_target(name):
+def target_with_unbound_worker(name):
     """The target wants worker b, which has no PartOf=."""
     shape = shapes.target(name, grace=0)
     return dataclasses.replace(shape, files={**shape.files, f"{name}-b.service": IDLE}, parts=("a",))
@@ -78,7 +78,7 @@ RISKY = [
 ]
 IMPOSSIBLE = [
     (job_without_timer("report"), "report.service", "report.timer"),
-    (loose_target("loose"), "loose-b.service", "--unit", "--exclude-unit"),
+    (target_with_unbound_worker("loose"), "loose-b.service", "--unit", "--exclude-unit"),
     (units("db", "--unit db.service --unit mariadb.service", service=IDLE), "mariadb.service", "database"),
     (
         units("self", "--unit self.service --unit galera-lease@self.service", service=IDLE),
@@ -137,7 +137,7 @@ def test_impossible_shape_is_always_refused(install, shape, words):
 def test_user_setting_works_instead_of_su(install):
     lease = install(through_su("user"))
     assert_refused(lease, ["User="])
-    lease.put({"user.service": f"[Service]\nUser=worker\nExecStart={WORK} user.main\n"})
+    lease.write_files({"user.service": f"[Service]\nUser=worker\nExecStart={WORK} user.main\n"})
     lease.adopt()
     assert_hands_over(lease)
 
@@ -157,14 +157,14 @@ def test_replaced_lxc_drop_in_is_accepted(install):
     lease = install(service("guest", f"ExecStart={WORK} guest.main", LXC))
     replacement = "/etc/systemd/system/guest.service.d/zzz-lxc-service.conf"
     assert_refused(lease, [replacement])
-    lease.put({replacement: "[Service]\n"})
+    lease.write_files({replacement: "[Service]\n"})
     lease.adopt()
     assert_hands_over(lease)
 
 
 def test_excluded_service_outlives_handover(install):
     """The excluded service has no gate, and outlives a handover."""
-    lease = install(loose_target("suite"))
+    lease = install(target_with_unbound_worker("suite"))
     lease.start_by_hand()
     assert_refused(lease, ["--exclude-unit"])
     lease.shape.options = "--unit suite.target --exclude-unit suite-b.service"
@@ -211,8 +211,8 @@ def test_check_finds_later_edits(install):
             "extra.service": "[Unit]\nPartOf=edited.target\n" + IDLE,
         },
     }.items():
-        lease.put(files)
+        lease.write_files(files)
         for machine in lease.machines:
             assert word in lease.findings(machine, "FAIL")
-        lease.put(dict.fromkeys(files, "# undone\n"))
+        lease.write_files(dict.fromkeys(files, "# undone\n"))
         assert lease.findings(lease.first, "FAIL") == ""

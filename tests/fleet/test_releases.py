@@ -13,13 +13,13 @@ from steps import apt, wait_for, write
 SERVICE = "sidecar-of-cmon"  # users chose this name themselves
 
 
-def unit():
+def released_unit_file():
     """The unit file from the released manual."""
     manual = released.FIRST.source("packaging/man/galera-lease.1.scd")
     return manual.split("\n# UNDER SYSTEMD\n")[1].split("```\n")[1]
 
 
-def sample(machine, machines):
+def released_sample_config(machine, machines):
     """The released sample configuration, with the settings that every user must change."""
     text = released.FIRST.source("packaging/galera-lease.conf.sample")
     others = [m.address for m in machines if m is not machine]
@@ -44,8 +44,8 @@ def released_hosts(fleet):
     hosts.purge()
     for machine in hosts.machines:
         subprocess.run(["cp", "-a", f"{tree}/.", str(machine.root)], check=True)
-        write(machine, f"etc/systemd/system/{SERVICE}.service", unit())
-        write(machine, "etc/galera-lease/cmon.conf", sample(machine, hosts.machines))
+        write(machine, f"etc/systemd/system/{SERVICE}.service", released_unit_file())
+        write(machine, "etc/galera-lease/cmon.conf", released_sample_config(machine, hosts.machines))
         write(machine, "etc/galera-lease/password", "0123456789abcdef\n", 0o600)
         write(
             machine,
@@ -63,7 +63,7 @@ def released_hosts(fleet):
             check=False,
         )
     )
-    hosts.renew()
+    hosts.reinstall()
 
 
 @pytest.fixture
@@ -74,7 +74,7 @@ def old_hosts(released_hosts):
         if not (program := machine.root / "usr/local/bin/galera-lease").exists():
             shutil.copy2(released.FIRST.tree() / "usr/local/bin/galera-lease", program)
         machine.run(f"systemctl daemon-reload; systemctl enable --now {SERVICE}")
-    released_hosts.wait_complete()
+    released_hosts.wait_settled()
     released_hosts.assert_exclusive()  # this checks the downgrade, too
     wait_for("its controller", lambda: len(activity.spans(released_hosts.machines)) == 1, 10)
     yield released_hosts
@@ -98,7 +98,7 @@ def test_rolling_upgrade_causes_one_handover(old_hosts):
     for machine in [*old_hosts.followers(), leader]:
         assert [s.run for s in activity.spans(old_hosts.machines)] == [s.run for s in before]
         migrate(machine)
-        old_hosts.wait_complete()
+        old_hosts.wait_settled()
     wait_for("the next controller", lambda: len(activity.spans(old_hosts.machines)) == 2, 10)
     [gap] = activity.gaps(old_hosts.machines)
     print(f"nobody acted for {gap:.1f} s")
@@ -111,7 +111,7 @@ def test_rolling_upgrade_causes_one_handover(old_hosts):
 def test_simultaneous_upgrade_causes_one_handover(old_hosts):
     old_hosts.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
     old_hosts.on_all(migrate)
-    old_hosts.wait_complete()
+    old_hosts.wait_settled()
     wait_for("the next controller", lambda: len(activity.spans(old_hosts.machines)) == 2, 10)
     [gap] = activity.gaps(old_hosts.machines)
     print(f"nobody acted for {gap:.1f} s")

@@ -4,7 +4,7 @@ import shutil
 
 import activity
 import pytest
-from conftest import controller
+from conftest import controller_pid
 from steps import switch_over, wait_for
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"
@@ -14,7 +14,7 @@ PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 
 def released(hosts, released_package):
     """The released package runs on all hosts, and the first one leads."""
     first, *others = hosts.machines
-    hosts.also_without_lease = True
+    hosts.may_run_without_lease = True
     hosts.purge()
     try:
         for machine in hosts.machines:
@@ -22,10 +22,10 @@ def released(hosts, released_package):
         hosts.on_all(lambda machine: machine.run("apt-get install -qy /root/released.deb"))
         first.run("systemctl enable --quiet --now cmon && galera-lease enable --unit cmon.service")
         hosts.join(others)
-        hosts.wait_complete()
+        hosts.wait_settled()
         yield hosts
     finally:
-        hosts.renew()
+        hosts.reinstall()
 
 
 def test_upgrade_restarts_nothing_until_one_handover(released):
@@ -41,10 +41,10 @@ def test_upgrade_restarts_nothing_until_one_handover(released):
 
     for machine in successor, third:
         machine.run("systemctl restart galera-lease@cmon")
-        hosts.wait_complete()
+        hosts.wait_settled()
     switch_over(leader, successor)
     leader.run("systemctl restart galera-lease@cmon")
-    hosts.wait_complete()
+    hosts.wait_settled()
     for machine in hosts.machines:
         machine.run("galera-lease enable")
     successor.run("galera-lease init")
@@ -52,6 +52,6 @@ def test_upgrade_restarts_nothing_until_one_handover(released):
     versions = "mariadb -Ne \"SELECT DISTINCT sidecar FROM galera_lease.member WHERE lease = 'cmon'\""
     wanted = leader.run("galera-lease version").stdout.split()[1:]
     wait_for("all heartbeats", lambda: leader.run(versions).stdout.split() == wanted, 30)
-    assert controller(successor) != "0"
+    assert controller_pid(successor) != "0"
     assert [span.host for span in activity.spans(hosts.machines)] == [leader.name, successor.name]
-    assert activity.problems(hosts.machines, also_without_lease=True) == []
+    assert activity.problems(hosts.machines, may_run_without_lease=True) == []

@@ -7,7 +7,7 @@ from steps import wait_for
 
 SERVICE = "galera-lease@cmon"
 CONFIG = "etc/galera-lease/cmon.conf"
-LEADER = r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/80; printf "GET /leader HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
+GET_LEADER = r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/80; printf "GET /leader HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
 
 
 def restart_with(machine, text):
@@ -33,15 +33,15 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
     good = (successor.root / CONFIG).read_text()
     try:
         restart_with(successor, good + 'http_listen = "127.0.0.1:80";\nstate_dir = "/root/lease";\n')
-        hosts.wait_complete()
+        hosts.wait_settled()
         assert successor.run('ps -o user= -p "$(pgrep -xf galera-lease-http)"').stdout == "nobody\n"
         assert successor.run(
             f'ps -o nice= -p "$(systemctl show -P MainPID {SERVICE})"'
         ).stdout == successor.run("nice -n -10 nice 2>/dev/null").stdout.rjust(4)
-        assert " 503 " in successor.run(LEADER).stdout
+        assert " 503 " in successor.run(GET_LEADER).stdout
         third.run(f"systemctl stop {SERVICE}")  # a priority does not guarantee the win
         leader.run(f"systemctl kill --kill-who=main -s STOP {SERVICE}")
-        wait_for("200 from /leader", lambda: " 200 " in successor.run(LEADER, check=False).stdout, 60)
+        wait_for("200 from /leader", lambda: " 200 " in successor.run(GET_LEADER, check=False).stdout, 60)
         assert (successor.root / "root/lease/lock").exists()
     finally:
         leader.run(f"systemctl kill --kill-who=main -s CONT {SERVICE}")
@@ -51,11 +51,11 @@ def test_failover_works_with_custom_dirs_and_port_80(hosts):
 
 @pytest.mark.full
 @pytest.mark.parametrize("edit", ['state_dir = "/usr/local/lease";', 'notify = "/bin/true";'])
-def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
+def test_edit_outside_sandbox_needs_another_enable(hosts, edit):
     follower = hosts.followers()[0]
     good = (follower.root / CONFIG).read_text()
 
-    def advice():
+    def advice_is_logged():
         """Whether the sidecar's last start logged the advice."""
         # Not by invocation id: the journal may read that only when the process has ended.
         start = follower.run(f"systemctl show -P ExecMainPID {SERVICE}").stdout.strip()
@@ -64,12 +64,12 @@ def test_edit_outside_sandbox_asks_for_enable(hosts, edit):
 
     try:
         restart_with(follower, f"{good}{edit}\n")
-        wait_for("the advice", advice, 10)
+        wait_for("the advice", advice_is_logged, 10)
         assert "Run galera-lease enable again" in follower.run("galera-lease run --check-config").stderr
         assert "run galera-lease enable again" in follower.run("galera-lease check", check=False).stdout
         follower.run(f"galera-lease enable && systemctl restart {SERVICE}")
-        hosts.wait_complete()
-        assert not advice()
+        hosts.wait_settled()
+        assert not advice_is_logged()
     finally:
         (follower.root / CONFIG).write_text(good)
         follower.run(f"galera-lease enable && systemctl restart {SERVICE}")

@@ -4,8 +4,8 @@ import random
 import time
 
 import pytest
-from conftest import controller
-from steps import changes_of, wait_for
+from conftest import controller_pid
+from steps import track_changes, wait_for
 
 INSTALL = "cd && dpkg --install build-deb/galera-lease_*.deb"
 
@@ -16,15 +16,15 @@ class Model:
         self.last, self.stopped = None, False  # last: the host that runs the controller without the lease
         self.config = hosts.machines[0].run("tar -C /etc -c galera-lease | base64").stdout
 
-    def program(self, machine):
+    def ensure_installed(self, machine):
         if machine not in self.installed:
             machine.run(f"{INSTALL} && echo '{self.config}' | base64 -d | tar -C /etc -x")
             self.installed.add(machine)
         return machine
 
     def run_twice(self, machine, verb):
-        self.program(machine).run(f"galera-lease {verb}")
-        with changes_of(machine) as changed:
+        self.ensure_installed(machine).run(f"galera-lease {verb}")
+        with track_changes(machine) as changed:
             assert "Nothing to change" in machine.run(f"galera-lease {verb}").stdout
         assert not changed
 
@@ -35,7 +35,7 @@ class Model:
 
     def enable(self, machine):
         if self.last not in (None, machine):
-            assert "is retired" in self.program(machine).run("! galera-lease enable").stderr
+            assert "is retired" in self.ensure_installed(machine).run("! galera-lease enable").stderr
             return
         self.run_twice(machine, "enable")
         self.members.add(machine)
@@ -60,7 +60,7 @@ class Model:
 
     def stop_or_start(self, machine):
         if self.members:
-            self.program(machine).run("galera-lease " + ("start" if self.stopped else "stop --reason test"))
+            self.ensure_installed(machine).run("galera-lease " + ("start" if self.stopped else "stop --reason test"))
             self.stopped = not self.stopped
 
     def verify(self):
@@ -68,7 +68,7 @@ class Model:
         allowed = {self.last} if self.last else set() if self.stopped else self.members
 
         def matches_model():
-            running = {m for m in self.hosts.machines if controller(m) != "0"}
+            running = {m for m in self.hosts.machines if controller_pid(m) != "0"}
             return running <= allowed and len(running) == min(1, len(allowed))
 
         wait_for(f"one controller on {sorted(m.name for m in allowed)}", matches_model, 90)
@@ -90,14 +90,14 @@ class Model:
             self.enable(machine)
         if self.stopped:
             self.stop_or_start(self.hosts.machines[0])
-        self.hosts.wait_complete()
+        self.hosts.wait_settled()
 
 
 @pytest.mark.parametrize(
     "seed, length", [(10, 8), *(pytest.param(seed, 25, marks=pytest.mark.full) for seed in (1, 9, 12))]
 )
 def test_random_sequence_matches_model(hosts, seed, length):
-    hosts.also_without_lease = True
+    hosts.may_run_without_lease = True
     model, rng = Model(hosts), random.Random(seed)
     weights = {
         model.enable: 5,

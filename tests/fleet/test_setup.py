@@ -4,7 +4,7 @@ import concurrent.futures
 import json
 
 import pytest
-from conftest import controller
+from conftest import controller_pid
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
@@ -35,7 +35,7 @@ def test_haproxy_example_follows_leader(hosts):
             "&& systemctl restart galera-lease@cmon"
         )
     )
-    hosts.wait_complete()
+    hosts.wait_settled()
     leader, (successor, client) = hosts.leader(), hosts.followers()
 
     def listed():
@@ -65,45 +65,45 @@ def test_haproxy_example_follows_leader(hosts):
 
 
 @pytest.mark.full
-def test_killed_first_enable_can_be_repeated(bare):
+def test_killed_first_enable_can_be_repeated(unconfigured_hosts):
     """enable is killed with -9 at any point. A second run continues the work."""
-    first, *others = bare.machines
+    first, *others = unconfigured_hosts.machines
     first.run("systemctl enable --now cmon")
-    pid = controller(first)
+    pid = controller_pid(first)
     planned = first.run("galera-lease enable --unit cmon.service --dry-run").stdout
     assert 'controller_unit = "cmon.service"' in planned and "galera-lease@cmon" in planned
     assert not (first.root / "etc/galera-lease").exists()
 
-    ends = [
+    exit_codes = [
         first.run(
             f"timeout -s KILL {seconds} galera-lease enable --unit cmon.service", check=False
         ).returncode
         for seconds in KILLED_AFTER_S
     ]
-    assert ends[0] == 137, ends
+    assert exit_codes[0] == 137, exit_codes
     first.run("galera-lease enable --unit cmon.service")
-    assert bare.wait_leader(30) is first and controller(first) == pid
+    assert unconfigured_hosts.wait_leader(30) is first and controller_pid(first) == pid
 
     refused = others[0].run("galera-lease enable --unit cmon.service", check=False)
     assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr
     assert not (others[0].root / "etc/galera-lease").exists()
-    bare.join(others)
-    bare.wait_complete()
+    unconfigured_hosts.join(others)
+    unconfigured_hosts.wait_settled()
     first.run("galera-lease step-down")
-    assert bare.wait_leader(10, other_than=first)
+    assert unconfigured_hosts.wait_leader(10, other_than=first)
 
 
 @pytest.mark.full
-def test_only_one_of_two_first_enables_succeeds(bare):
+def test_only_one_of_two_first_enables_succeeds(unconfigured_hosts):
     """One host creates the account. The other keeps no unusable password and prints advice, even if it finds
     an old password file."""
     enable = "galera-lease enable --unit cmon.service"
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        answers = list(pool.map(lambda m: m.run(enable, check=False), bare.machines[:2]))
-    assert sorted(a.returncode for a in answers) == [0, 1], answers
-    first, second = (bare.machines[[a.returncode for a in answers].index(code)] for code in (0, 1))
+        results = list(pool.map(lambda m: m.run(enable, check=False), unconfigured_hosts.machines[:2]))
+    assert sorted(a.returncode for a in results) == [0, 1], results
+    first, second = (unconfigured_hosts.machines[[a.returncode for a in results].index(code)] for code in (0, 1))
     password = second.root / "etc/galera-lease/password"
-    assert "scp -rp" in answers[bare.machines.index(second)].stderr and not password.exists(), answers
+    assert "scp -rp" in results[unconfigured_hosts.machines.index(second)].stderr and not password.exists(), results
     password.parent.mkdir(exist_ok=True)
     password.write_text("Gl-left-behind\n")
     password.chmod(0o600)
@@ -111,5 +111,5 @@ def test_only_one_of_two_first_enables_succeeds(bare):
     assert refused.returncode == 1 and f"scp -rp {first.address}:/etc/galera-lease /etc/" in refused.stderr, (
         refused.stderr
     )
-    bare.join([m for m in bare.machines if m is not first], first)
-    bare.wait_complete()
+    unconfigured_hosts.join([m for m in unconfigured_hosts.machines if m is not first], first)
+    unconfigured_hosts.wait_settled()

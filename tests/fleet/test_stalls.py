@@ -30,15 +30,15 @@ def test_disable_waits_for_late_heartbeats(hosts):
         for machine in followers:
             machine.run(f"systemctl kill --kill-who=main --signal={name} galera-lease@cmon")
 
-    def is_last():
+    def is_last_member():
         return "retire the lease" in leader.run("galera-lease disable --dry-run").stdout
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         signal_followers("STOP")
         try:
             wait_for("silence", lambda: leader.run("galera-lease list").stdout.count("Not seen") == 2, 15)
-            assert is_last()
-            verdict = pool.submit(is_last)
+            assert is_last_member()
+            verdict = pool.submit(is_last_member)
             time.sleep(3)
         finally:
             signal_followers("CONT")

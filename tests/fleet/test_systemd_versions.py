@@ -5,7 +5,7 @@ from shapes import WORK, Shape
 from steps import write
 
 
-def probe(machine, settings):
+def start_pre_runs(machine, settings):
     """Starts a unit with these settings. Returns whether its ExecStartPre= has run."""
     write(
         machine,
@@ -31,7 +31,7 @@ def service(name, settings):
 @pytest.mark.full
 def test_ungated_start_pre_is_a_risk(install):
     lease = install(service("ungated", ""))
-    ungated = probe(lease.first, "LoadCredential=gate:/run/closed")
+    ungated = start_pre_runs(lease.first, "LoadCredential=gate:/run/closed")
     done = lease.enable("--dry-run", check=False)
     assert (done.returncode, "without reading the gate" in done.stderr) == (ungated, ungated), done.stderr
     lease.enable("--dry-run --accept-risk")
@@ -41,6 +41,6 @@ def test_ungated_start_pre_is_a_risk(install):
 @pytest.mark.parametrize("sandbox", ["PrivateTmp=yes", "ProtectSystem=full", "ReadOnlyPaths=/usr"])
 def test_unit_that_the_gate_would_break_is_refused(install, sandbox):
     lease = install(service("sandboxed", sandbox))
-    broken = not probe(lease.first, f"LoadCredential=gate:/etc/hostname\n{sandbox}")
+    broken = not start_pre_runs(lease.first, f"LoadCredential=gate:/etc/hostname\n{sandbox}")
     done = lease.enable("--dry-run --accept-risk", check=False)
     assert (done.returncode, "could not start with our" in done.stderr) == (broken, broken), done.stderr

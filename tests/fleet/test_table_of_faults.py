@@ -23,7 +23,7 @@ class Table:
         self.leases = {name: Lease(fleet, SHAPES[name]) for _, name in cells}
         self.first, self.second = fleet.machines[:2]
 
-    def once(self, key, action):
+    def run_once(self, key, action):
         """Later calls get the same result, or the same failure."""
         if key not in self.results:
             try:
@@ -35,24 +35,24 @@ class Table:
         return self.results[key]
 
     def adopt(self, lease):
-        return self.once(lease.name, lambda: lease.install().adopt())
+        return self.run_once(lease.name, lambda: lease.install().adopt())
 
-    def share(self, column, lease, leader, fault):
+    def run_shared_fault(self, column, lease, leader, fault):
         """Runs FAULT once, with the leases of the column on LEADER. A broken lease fails only its cell."""
 
         def prepare(one):
             self.adopt(one)
-            if one.settle()[0] is not leader:
+            if one.wait_settled()[0] is not leader:
                 one.move_to(leader)
-                one.settle()
+                one.wait_settled()
             return one
 
         ready = []
         for name in (name for selected, name in self.cells if selected is column):
             with contextlib.suppress(AssertionError):  # raised again in its own cell
-                ready.append(self.once((column, name), lambda: prepare(self.leases[name])))
-        self.once((column, lease.name), None)
-        return self.once(column, lambda: fault(ready))
+                ready.append(self.run_once((column, name), lambda: prepare(self.leases[name])))
+        self.run_once((column, lease.name), None)
+        return self.run_once(column, lambda: fault(ready))
 
 
 def wait_failover(leases, successor):
@@ -81,12 +81,12 @@ def adoption(table, lease):
 
 
 def switchover(table, lease):
-    leader, follower = lease.settle()
+    leader, follower = lease.wait_settled()
     epoch = lease.status(leader)["epoch"]
     lease.move_to(follower)
     lease.wait_work(follower)
     assert lease.status(follower)["epoch"] == epoch + 1, "the first start has failed"
-    if lease.shape.marks_stop:
+    if lease.shape.writes_stop_file:
         leader.run(f"rm /run/{lease.name}.stopped")  # ExecStop= runs although the gate is closed
 
 
@@ -104,19 +104,19 @@ def reload(table, lease):
         time.sleep(CHECK_INTERVAL_S + 1)
         return epochs, done
 
-    epochs, done = table.share(reload, lease, leader, fault)
+    epochs, done = table.run_shared_fault(reload, lease, leader, fault)
     assert done[lease].returncode == 0, done[lease].stderr
     assert lease.status(leader)["epoch"] == epochs[lease]
 
 
 def main_killed(table, lease):
-    leader, _ = lease.settle()
+    leader, _ = lease.wait_settled()
     pid, before = lease.main_pid(leader), now()
     if lease.shape.on_demand:
         kill(leader, pid)
         lease.wait_work(leader, started_after=before)
     else:
-        lease.assert_death_is_seen(leader, pid)
+        lease.assert_crash_is_detected(leader, pid)
 
 
 def cut(table, lease):
@@ -128,7 +128,7 @@ def cut(table, lease):
             table.second.set_link(True)
             table.hosts.wait_database()
 
-    assert lease in table.share(cut, lease, table.second, fault), "no failover"
+    assert lease in table.run_shared_fault(cut, lease, table.second, fault), "no failover"
 
 
 def follower_rebooted(table, lease):
@@ -141,7 +141,7 @@ def follower_rebooted(table, lease):
         time.sleep(2)  # a timer would fire
         return epochs, begin
 
-    epochs, begin = table.share(follower_rebooted, lease, table.first, fault)
+    epochs, begin = table.run_shared_fault(follower_rebooted, lease, table.first, fault)
     assert [span for span in lease.spans(table.second) if span.end > begin] == []
     assert lease.status(table.first)["epoch"] == epochs[lease]
 
@@ -163,7 +163,7 @@ def sidecar_killed(table, lease):
             sidecars = " ".join(one.sidecar for one in leases)
             leader.run(f"rm -r {no_restart} && systemctl daemon-reload && systemctl start {sidecars}")
 
-    assert lease in table.share(sidecar_killed, lease, leader, fault), "no failover"
+    assert lease in table.run_shared_fault(sidecar_killed, lease, leader, fault), "no failover"
 
 
 # In this order, each column leaves the leases where the next one needs them.
@@ -179,7 +179,7 @@ def table(fleet, request):
     yield table
     for lease in table.leases.values():
         lease.remove()
-    table.hosts.wait_complete()
+    table.hosts.wait_settled()
     table.hosts.assert_exclusive()
 
 
@@ -193,7 +193,7 @@ def test_shape_survives_fault(table, column, shape):
     try:
         table.adopt(lease)
         column(table, lease)
-        lease.settle()
+        lease.wait_settled()
         lease.assert_exclusive()
     except AssertionError:
         lease.print_journals(since)

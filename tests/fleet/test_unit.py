@@ -130,7 +130,7 @@ def test_reboot_releases_lease(hosts):
 def test_lease_fails_over_after_power_cut(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
-    leader.off()
+    leader.power_off()
     successor = hosts.wait_leader(60, other_than=leader)
     wait_started(successor, 1)
     leader.boot()
@@ -148,7 +148,7 @@ def test_disable_hands_over_and_blocks_unit(hosts):
     assert f"remove {DROP_IN}" in output
     assert_blocked(leader)
     leader.run("galera-lease enable")
-    hosts.wait_complete()
+    hosts.wait_settled()
 
 
 def test_enable_stops_second_controller(hosts):
@@ -157,7 +157,7 @@ def test_enable_stops_second_controller(hosts):
     other = hosts.followers()[0]
     other.run(f"galera-lease disable; rm {DROP_IN}; systemctl daemon-reload; systemctl enable --now cmon")
     assert "is stopped now" in other.run("galera-lease enable").stdout
-    hosts.wait_complete()
+    hosts.wait_settled()
     assert hosts.leader() is leader
     assert other.run("systemctl is-active cmon", check=False).stdout == "inactive\n"
     hosts.clear_activity()  # the overlap was expected

@@ -97,7 +97,7 @@ def test_worker_may_exit_and_restart_itself(install):
 def test_killed_worker_restarts_the_set(install):
     lease = install(shapes.with_workers("shop"))
     lease.adopt()
-    lease.assert_death_is_seen(lease.first, lease.main_pid(lease.first, "shop-part.service"))
+    lease.assert_crash_is_detected(lease.first, lease.main_pid(lease.first, "shop-part.service"))
 
 
 @pytest.mark.full
@@ -114,8 +114,8 @@ def test_cron_restart_by_hand_gets_new_epoch(install):
 @pytest.mark.parametrize("relation", ["Requires", pytest.param("Wants", marks=pytest.mark.full)])
 def test_restart_does_not_cancel_database_stop(fleet, install, relation):
     """A web application delays that stop. The controller ends meanwhile. Its start would need MariaDB."""
-    needs = f"KillMode=mixed\n[Unit]\n{relation}=mariadb.service\nAfter=mariadb.service"
-    lease = install(shapes.daemon(relation.lower(), needs))
+    settings = f"KillMode=mixed\n[Unit]\n{relation}=mariadb.service\nAfter=mariadb.service"
+    lease = install(shapes.daemon(relation.lower(), settings))
     lease.adopt()
     lease.first.run(
         "systemd-run -p Requires=mariadb.service -p After=mariadb.service "
@@ -137,10 +137,10 @@ def test_restart_does_not_cancel_database_stop(fleet, install, relation):
 @pytest.mark.parametrize("relation", ["Requires", "Wants"])
 def test_start_leaves_stopped_service_stopped(install, relation):
     """The controller depends on it through another service. Its stop is over before the next start."""
-    name, sleeps = f"far-{relation.lower()}", "[Service]\nExecStart=/bin/sleep infinity\n"
+    name, idle_service = f"far-{relation.lower()}", "[Service]\nExecStart=/bin/sleep infinity\n"
     shape = shapes.daemon(name, f"KillMode=mixed\n[Unit]\nRequires={name}-cache.service")
-    shape.files[f"{name}-cache.service"] = f"[Unit]\n{relation}={name}-store.service\n{sleeps}"
-    shape.files[f"{name}-store.service"] = f"{sleeps}[Install]\nWantedBy=multi-user.target\n"
+    shape.files[f"{name}-cache.service"] = f"[Unit]\n{relation}={name}-store.service\n{idle_service}"
+    shape.files[f"{name}-store.service"] = f"{idle_service}[Install]\nWantedBy=multi-user.target\n"
     lease = install(shape)
     lease.adopt()
     before = now()
@@ -211,7 +211,7 @@ def test_fence_works_with_init_frozen(install, shape):
     ],
     ids=lambda s: s.name,
 )
-def test_disable_frees_every_member(install, shape):
+def test_disable_blocks_first_host_and_frees_units_of_last(install, shape):
     """The leader hands over, and is blocked. The last member keeps the set running, without a restart."""
     lease = install(shape)
     lease.adopt()

@@ -9,17 +9,17 @@ from shapes import WORK, Shape
 from steps import wait_for
 
 UNIT = "/etc/systemd/system/cmon.service"
-SHIPPED = "/lib/systemd/system/cmon.service"
+PACKAGED_UNIT = "/lib/systemd/system/cmon.service"
 VENDOR = "/usr/local/sbin/vendor"
 RUN_DIR = "/run/galera-lease/cmon"
 RELOAD = "systemctl daemon-reload"
-FOLLOWS = "Accepting heartbeats."
+FOLLOWER_COMMENT = "Accepting heartbeats."
 
 # Columns: the damage to a standby, the text in list, the remedy, and its commands (None: the remedy is a
 # command).
 CAUSES = {
     "masked": (
-        f"mv {UNIT} {SHIPPED} && systemctl mask cmon",
+        f"mv {UNIT} {PACKAGED_UNIT} && systemctl mask cmon",
         "cmon.service is masked",
         "systemctl unmask cmon.service",
         None,
@@ -57,13 +57,13 @@ CAUSES = {
 }
 
 
-def comment(client, machine, lease="cmon"):
+def list_comment(client, machine, lease="cmon"):
     listed = json.loads(client.run(f"galera-lease list --json --lease {lease}", check=False).stdout)
     return next(m["comment"] for m in listed["members"] if m["name"] == machine.name)
 
 
 def wait_comment(client, machine, message, lease="cmon"):
-    wait_for(f'"{message}" of {machine.name}', lambda: message in comment(client, machine, lease), 30)
+    wait_for(f'"{message}" of {machine.name}', lambda: message in list_comment(client, machine, lease), 30)
 
 
 def wait_healthy(machine):
@@ -89,13 +89,13 @@ def test_remedy_makes_member_electable(hosts, cause):
         printed = re.search("(?m)^do: +(.*)", standby.run("galera-lease status --lease cmon").stdout)[1]
         assert remedy in printed
         standby.run(commands or printed)
-        wait_comment(leader, standby, FOLLOWS)
+        wait_comment(leader, standby, FOLLOWER_COMMENT)
         wait_healthy(standby)
     finally:
         standby.run(
-            f"systemctl unmask cmon; mv {SHIPPED} {UNIT}; {commands or 'true'}; {RELOAD}", check=False
+            f"systemctl unmask cmon; mv {PACKAGED_UNIT} {UNIT}; {commands or 'true'}; {RELOAD}", check=False
         )
-    wait_comment(leader, standby, FOLLOWS)
+    wait_comment(leader, standby, FOLLOWER_COMMENT)
     assert hosts.leader() is leader
 
 
@@ -109,7 +109,7 @@ def test_full_run_dir_makes_member_unelectable(hosts):
         wait_comment(leader, standby, f"run_dir {RUN_DIR} is full")
     finally:
         standby.run(f"rm /run/fill; mount -o remount,size={size} /run")
-    wait_comment(leader, standby, FOLLOWS)
+    wait_comment(leader, standby, FOLLOWER_COMMENT)
 
 
 def mount(name):
@@ -117,7 +117,7 @@ def mount(name):
 
 
 # The program is missing on a standby until the unit starts. Columns: service settings, other units.
-PROVIDED = {
+PROVIDED_AT_START = {
     "pre": (f"ExecStartPre=/bin/cp {WORK} /run/pre\nExecStopPost=/bin/rm /run/pre\nExecStart=/run/pre", {}),
     "optional": (f"ExecStartPre=-/no/program\nExecStart={WORK}", {}),
     "bound": ("BindReadOnlyPaths=/usr/local/sbin:/media\nExecStart=/media/work", {}),
@@ -128,22 +128,22 @@ PROVIDED = {
         {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"},
     ),
 }
-NEEDS = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.service\nAfter=fetch.service"}
+DEPENDENCIES = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.service\nAfter=fetch.service"}
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("name", PROVIDED)
+@pytest.mark.parametrize("name", PROVIDED_AT_START)
 def test_program_provided_at_start_is_accepted(install, name):
-    settings, files = PROVIDED[name]
-    unit = f"[Unit]\n{NEEDS.get(name, '')}\n[Service]\n{settings} {name}.main\n"
+    settings, files = PROVIDED_AT_START[name]
+    unit = f"[Unit]\n{DEPENDENCIES.get(name, '')}\n[Service]\n{settings} {name}.main\n"
     lease = install(Shape(name, [f"{name}.service"], {f"{name}.service": unit, **files}))
     try:
         lease.enable()
         lease.join()
-        wait_comment(lease.first, lease.second, FOLLOWS, name)
+        wait_comment(lease.first, lease.second, FOLLOWER_COMMENT, name)
         lease.second.run(f"systemctl stop 'srv-{name}.*' && systemctl daemon-reload")
         time.sleep(3)  # more than check_interval
-        assert comment(lease.first, lease.second, name) == FOLLOWS
+        assert list_comment(lease.first, lease.second, name) == FOLLOWER_COMMENT
         assert lease.findings(lease.second, "FAIL") == ""
         lease.move_to(lease.second)
         lease.wait_work(lease.second)

@@ -22,7 +22,7 @@ RISKY = shapes.Shape(
     },
 )
 # Today its workers would have to be members.
-PARTIAL = shapes.Shape(
+INCOMPLETE_SET = shapes.Shape(
     "old-part",
     ["old-part.service", "old-worker.service"],
     {
@@ -36,7 +36,7 @@ PARTIAL = shapes.Shape(
 def upgraded(fleet, package, released_package):
     """The new files are installed. All sidecars and guardians are still the released ones."""
     hosts = Hosts(fleet)
-    all_shapes = (*(shapes.daemon(name, "KillMode=mixed") for name in DAEMONS), RISKY, PARTIAL)
+    all_shapes = (*(shapes.daemon(name, "KillMode=mixed") for name in DAEMONS), RISKY, INCOMPLETE_SET)
     leases = {shape.name: Lease(fleet, shape) for shape in all_shapes}
     first, second = machines = fleet.machines[:2]
 
@@ -65,13 +65,13 @@ def upgraded(fleet, package, released_package):
     finally:
         for lease in leases.values():
             lease.remove()
-        hosts.renew()
+        hosts.reinstall()
 
 
 @pytest.fixture
 def lease(upgraded, name):
     lease = upgraded[name]
-    assert lease.settle()[0] is lease.second
+    assert lease.wait_settled()[0] is lease.second
     assert len(lease.spans(lease.second, "main")) == 1, "the upgrade has restarted the controller"
     yield lease
     lease.print_journals()
@@ -94,21 +94,21 @@ def restart_sidecars(lease):
         old = lease.status(machine)["pid"]
         machine.run(f"systemctl restart {lease.sidecar}")
         wait_for("the status of the new sidecar", lambda: lease.status(machine).get("pid", old) != old, 30)
-        lease.settle()
+        lease.wait_settled()
         assert not runs_old_build(lease, machine)
-    return lease.settle()
+    return lease.wait_settled()
 
 
 def assert_gate_holds(lease):
     """The follower cannot start the unit, and a restart on the leader gets a new epoch."""
-    (leader, follower), unit, before = lease.settle(), lease.shape.units[0], now()
+    (leader, follower), unit, before = lease.wait_settled(), lease.shape.units[0], now()
     started = follower.run(f"systemctl start {unit}; systemctl is-active {unit}", check=False)
     assert started.stdout in ("inactive\n", "failed\n")  # a fence leaves it failed
     leader.run(f"systemctl restart {unit}")
     lease.wait_work(leader, started_after=before)
     old, new = lease.spans(leader, "main")[-2:]
     assert int(new.epoch) > int(old.epoch)
-    lease.settle()
+    lease.wait_settled()
 
 
 @pytest.mark.parametrize("name", ["old-guardian"])
@@ -167,7 +167,7 @@ def test_bad_shape_gets_warnings_and_keeps_its_drop_in(lease, word):
 def test_last_member_leaves_with_old_sidecar_and_schema(upgraded):
     """disable upgrades the schema to retire the lease. The old sidecar stops the unit, so it is restarted."""
     lease = upgraded["old-last"]
-    last, other = lease.settle()
+    last, other = lease.wait_settled()
     other.run(f"systemctl stop {lease.sidecar}")
     output = lease.run(last, "disable").stdout
     assert "upgrade the schema" in output and "keeps running here" in output

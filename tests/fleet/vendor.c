@@ -4,8 +4,8 @@
  *     vendor [--pidfile FILE]         goes into the background with FILE, as Type=forking wants it
  *     vendor --sigterm-ends-child     its child ends on SIGTERM, too
  *
- * An act is a line "MICROSECONDS RUN EPOCH" in $ACTIVITY_LOG, or in /var/log/activity. RUN is the main process, also
- * where the child acts; EPOCH is "-" if the environment has no epoch.
+ * An act is a line "MICROSECONDS RUN EPOCH" in $ACTIVITY_LOG, or in /var/log/activity. RUN is the main
+ * process, also where the child acts; EPOCH is "-" if the environment has no epoch.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -17,15 +17,15 @@
 
 #define PAUSE_US 5000
 
-static volatile sig_atomic_t ended;
+static volatile sig_atomic_t terminated;
 
-static void end(int signal)
+static void on_sigterm(int signal)
 {
     (void)signal;
-    ended = 1;
+    terminated = 1;
 }
 
-static void act(int log, pid_t run)
+static void log_activity(int log, pid_t run)
 {
     const char *epoch = getenv("GALERA_LEASE_EPOCH");
     struct timespec now;
@@ -40,7 +40,7 @@ static void act(int log, pid_t run)
 }
 
 /* The parent tells systemd who the main process is. */
-static void go_into_background(const char *pidfile)
+static void daemonize(const char *pidfile)
 {
     pid_t child = fork();
 
@@ -62,16 +62,16 @@ int main(int argc, char *argv[])
     int log = open(path ? path : "/var/log/activity", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
 
     if (argc == 3 && strcmp(argv[1], "--pidfile") == 0)
-        go_into_background(argv[2]);
+        daemonize(argv[2]);
     if (argc != 2 || strcmp(argv[1], "--sigterm-ends-child") != 0)
         signal(SIGTERM, SIG_IGN);
     pid_t run = getpid();
 
     if (fork() == 0)
         for (;; usleep(PAUSE_US))
-            act(log, run);
-    signal(SIGTERM, end);
-    for (; !ended; usleep(PAUSE_US))
-        act(log, run);
+            log_activity(log, run);
+    signal(SIGTERM, on_sigterm);
+    for (; !terminated; usleep(PAUSE_US))
+        log_activity(log, run);
     return 0;
 }

@@ -14,20 +14,20 @@ STORED_S = 6.0  # seconds that were left when the state file was written
 def write_state(path):
     """Writes a current state file of this boot. Returns its time."""
     boot = open("/proc/sys/kernel/random/boot_id", encoding="ascii").read().strip()
-    at = [
+    now_ns = [
         time.clock_gettime_ns(c)
         for c in (time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC_RAW, time.CLOCK_MONOTONIC)
     ]
     text = (
         f"galera-lease state 1\nboot {boot}\nepoch_seen 7\nnonce {'ab' * 16}\nepoch 7\nremaining_ns "
         f"{int(STORED_S * 1e9)}\n"
-        f"at {at[0]} {at[1]} {at[2]}\n"
+        f"at {now_ns[0]} {now_ns[1]} {now_ns[2]}\n"
     )
-    total = 0xCBF29CE484222325
+    checksum = 0xCBF29CE484222325
     for byte in text.encode():
-        total = (total ^ byte) * 0x100000001B3 % 2**64
-    path.write_text(f"{text}sum {total:016x}\n")
-    return at[0] / 1e9
+        checksum = (checksum ^ byte) * 0x100000001B3 % 2**64
+    path.write_text(f"{text}sum {checksum:016x}\n")
+    return now_ns[0] / 1e9
 
 
 def test_delay_at_start_does_not_extend_stored_deadline(tmp_path):
@@ -104,7 +104,7 @@ def test_incarnation_of_another_boot_is_ignored(tmp_path):
     assert previous_incarnation(tmp_path) == []
     first = (tmp_path / "run/incarnation").read_bytes()[-16:].hex()
     assert previous_incarnation(tmp_path) == [first]
-    other = [
+    with_other_boot_id = [
         "unshare",
         "--mount",
         "sh",
@@ -112,6 +112,6 @@ def test_incarnation_of_another_boot_is_ignored(tmp_path):
         f'mount --bind {tmp_path}/boot /proc/sys/kernel/random/boot_id && exec "$@"',
         "sh",
     ]
-    assert previous_incarnation(tmp_path, other) == []
+    assert previous_incarnation(tmp_path, with_other_boot_id) == []
     (tmp_path / "run/incarnation").write_bytes(b"x" * 16)  # an older version's format, without a boot id
     assert previous_incarnation(tmp_path) == []

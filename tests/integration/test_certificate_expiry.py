@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from certificates import Authority  # noqa: E402
 
 
-def warnings(directory, option, *certificates):
+def certificate_warnings(directory, option, *certificates):
     """CERTIFICATES: the name and the days of each one in the file."""
     authority, cert, key = Authority(directory), directory / "one.pem", directory / "one.key"
     with open(directory / "all.pem", "w") as file:
@@ -47,4 +47,4 @@ REQUIRED_OPTIONS = {
     ],
 )
 def test_warning_names_the_first_needed_certificate_to_expire(tmp_path, option, certificates, expected):
-    assert warnings(tmp_path, option, *certificates) == ([expected] if expected else [])
+    assert certificate_warnings(tmp_path, option, *certificates) == ([expected] if expected else [])

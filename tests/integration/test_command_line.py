@@ -55,11 +55,11 @@ def test_verb_rejects_bad_arguments(directory, verb):
         ("--help=x",): f"galera-lease {verb}: option '--help' doesn't allow an argument\n",
     }
     if VERBS[verb] is not None:
-        second = f"is a second configuration: give one --config or --lease; {help_hint}"
+        second_config_error = f"is a second configuration: give one --config or --lease; {help_hint}"
         bad |= {
             ("--config",): f"galera-lease {verb}: option '--config' requires an argument\n",
-            ("--config", "y"): f'galera-lease {verb}: "y" {second}',
-            ("--lease", "a"): f'galera-lease {verb}: "a" {second}',
+            ("--config", "y"): f'galera-lease {verb}: "y" {second_config_error}',
+            ("--lease", "a"): f'galera-lease {verb}: "a" {second_config_error}',
         }
         if verb == "enable":
             assert "galera-lease enable --unit NAME.service" in run(*args, *VERBS[verb])[2]

@@ -11,7 +11,7 @@ from program import BINARY, VALID_CONFIG, run
 CLEAN = VALID_CONFIG + '# für alle\nttl = "12s";\nfiles = ("/etc/passwd", "/etc/group");\naddress = "db-1";\n'
 
 
-ACCEPTED = {
+EQUIVALENT_FORMS = {
     "crlf": lambda t: t.replace("\n", "\r\n").encode(),
     "cr_alone": lambda t: t.replace("\n", "\r").encode(),
     "byte_order_mark": lambda t: t.encode("utf-8-sig"),
@@ -33,26 +33,26 @@ ACCEPTED = {
 }
 
 
-def values(path):
+def effective_values(path):
     """The effective values, without their source locations."""
     code, out, err = run("run", "--print-config", "--json", "--config", str(path))
     assert (code, err) == (0, ""), err
     return {option["name"]: option["value"] for option in json.loads(out)["options"]}
 
 
-@pytest.mark.parametrize("form", ACCEPTED)
+@pytest.mark.parametrize("form", EQUIVALENT_FORMS)
 def test_equivalent_encoding_is_accepted(directory, form):
     path = directory / "x.conf"
     path.write_text(CLEAN)
-    clean = values(path)
+    clean = effective_values(path)
     assert clean["ttl"] == "12s"
-    path.write_bytes(ACCEPTED[form](CLEAN))
-    assert values(path) == clean
+    path.write_bytes(EQUIVALENT_FORMS[form](CLEAN))
+    assert effective_values(path) == clean
     assert run("run", "--check-config", "--config", str(path))[::2] == (0, "")
 
 
 OTHER_QUOTE = 'is the wrong kind of quote: write "..."'
-REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
+MALFORMED_FORMS = {  # text to append to VALID_CONFIG, or the whole file as bytes
     "utf16": (CLEAN.encode("utf-16"), f"CONF: {NO_TEXT}"),
     "utf16_without_mark": (CLEAN.encode("utf-16-be"), f"CONF: {NO_TEXT}"),
     "typographic_quotes": ("ttl = “20s”;\n", f"CONF:2: ttl: “ {OTHER_QUOTE}"),
@@ -128,9 +128,9 @@ REFUSED = {  # text to append to VALID_CONFIG, or the whole file as bytes
 }
 
 
-@pytest.mark.parametrize("form", REFUSED)
-def test_bad_encoding_is_refused(directory, form):
-    text, message = REFUSED[form]
+@pytest.mark.parametrize("form", MALFORMED_FORMS)
+def test_malformed_file_gets_its_message(directory, form):
+    text, message = MALFORMED_FORMS[form]
     path = directory / "x.conf"
     path.write_bytes(text if isinstance(text, bytes) else (VALID_CONFIG + text).encode())
     code, out, err = run("run", "--check-config", "--config", str(path))
@@ -233,7 +233,7 @@ def test_include_is_relative_to_the_including_file(directory):
     (inner / "b.conf").write_text("restarts = 7 # the end")
     (directory / "b.conf").write_text("restarts = 8;\n")
 
-    def print_or_check(option):
+    def run_with_option(option):
         return subprocess.run(
             [BINARY, "run", option, "--config", "conf/x.conf"],
             cwd=directory,
@@ -243,7 +243,7 @@ def test_include_is_relative_to_the_including_file(directory):
         )
 
     def check_config():
-        done = print_or_check("--check-config")
+        done = run_with_option("--check-config")
         return done.returncode, done.stderr.splitlines()
 
     assert check_config() == (2, ["conf/inner/a.conf:4: address: its value is missing"])
@@ -253,7 +253,7 @@ def test_include_is_relative_to_the_including_file(directory):
     assert check_config() == (0, [])
     shown = next(
         line
-        for line in print_or_check("--print-config").stdout.splitlines()
+        for line in run_with_option("--print-config").stdout.splitlines()
         if line.startswith("restarts = 7;")
     )
     assert shown.endswith("# conf/inner/b.conf:1")

@@ -14,7 +14,7 @@ def test_valid_configuration_is_accepted(directory):
 
 # ---- one error, or all kinds at once
 
-TEXTS = {
+INVALID_TEXTS = {
     "unknown_key": (VALID_CONFIG + 'tlt = "6s";\n', ["CONF:2: tlt: there is no such option"]),
     "duplicate_key": (VALID_CONFIG + 'ttl = "6s";\nttl = "7s";\n', ["CONF:3: duplicate setting name"]),
     "duplicate_of_the_first_line": (VALID_CONFIG + 'name = "b";\n', ["CONF:2: duplicate setting name"]),
@@ -233,9 +233,9 @@ TEXTS = {
 }
 
 
-@pytest.mark.parametrize("case", TEXTS)
+@pytest.mark.parametrize("case", INVALID_TEXTS)
 def test_invalid_text_gets_its_message(directory, case):
-    text, expected = TEXTS[case]
+    text, expected = INVALID_TEXTS[case]
     code, message = check(directory, text)
     assert code == 2
     if expected is None:

@@ -57,7 +57,7 @@ def test_both_servers_are_checked_after_a_change(scheduler_host):
     assert scheduler_host.run("check") == (STOPPED, "")
 
 
-def test_refused_login_at_new_server_is_not_stopped(scheduler_host):
+def test_refused_login_at_new_server_does_not_count_as_stopped(scheduler_host):
     assert scheduler_host.run("check") == (STOPPED, "")
     (scheduler_host.dir / "second.sock").write_text("ERROR 1045 (28000): Access denied\n")
     scheduler_host.conf.write_text(f'SOCKET="{scheduler_host.dir}/second.sock"\n')

@@ -8,7 +8,7 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from hook_host import STARTS_NOTHING, STATE_UNKNOWN, STOPPED, Host  # noqa: E402
 
-ADDRESSES = [
+INVALID_ADDRESSES = [
     "10.0.0.070/24",
     "010.0.0.1",
     "10.0.0.00",
@@ -31,14 +31,14 @@ ADDRESSES = [
 ]
 
 
-@pytest.mark.parametrize("address", ADDRESSES)
+@pytest.mark.parametrize("address", INVALID_ADDRESSES)
 def test_invalid_address_is_refused(tmp_path, address):
     host = Host(tmp_path, "floating-ip")
     host.conf.write_text(f'ADDRESS="{address}"\nINTERFACE=eth0\n')
-    zero = ": a number may not begin with 0" if address in ADDRESSES[:4] else ""
+    leading_zero_hint = ": a number may not begin with 0" if address in INVALID_ADDRESSES[:4] else ""
     shown = address if "/" in address else f"{address}/32"
     message = (
-        f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{zero}. '
+        f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{leading_zero_hint}. '
     )
     assert host.run("promote") == (1, f"{message}{STARTS_NOTHING}\n")
     assert host.run("check") == (1, f"{message}{STATE_UNKNOWN} this host has the address\n")

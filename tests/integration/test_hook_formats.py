@@ -51,7 +51,7 @@ def test_hook_file_forms_get_their_message(directory, form):
     )
 
 
-def test_hook_with_crlf_lines_is_refused(directory):
+def test_hook_with_crlf_lines_gets_a_warning(directory):
     hooks = mkdir(directory / "h", 0o755)
     write(hooks / "1", 0o755, text="#!/bin/sh\n# stop\r\nexit 0\r\n")
     for hook in '"DIR/h/1"', '"DIR/h"':

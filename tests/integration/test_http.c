@@ -21,15 +21,15 @@
 
 #include "http/server.h"
 
-#define MANY    500
-#define IDLE_NS LEASE_NS_PER_S
+#define STALLED_COUNT 500
+#define IDLE_NS       LEASE_NS_PER_S
 
 static struct http_server *server;
 static struct http_config config;
 static pthread_t thread;
 static struct http_counts last_counts;
 static atomic_uint postponed;
-static atomic_bool ready; /* /late has its reply */
+static atomic_bool late_reply_ready; /* /late has its reply */
 static char listen_text[32];
 static struct sockaddr_in server_address;
 
@@ -38,7 +38,7 @@ static bool echo_path(void *userdata, const char *path, const struct http_counts
 {
     (void)userdata;
     last_counts = *counts;
-    if (strcmp(path, "/late") == 0 && !ready) {
+    if (strcmp(path, "/late") == 0 && !late_reply_ready) {
         postponed++;
         return false;
     }
@@ -75,7 +75,7 @@ static int open_server(void **state)
     (void)state;
     snprintf(listen_text, sizeof listen_text, "127.0.0.1:%d", find_port());
     config = (struct http_config){.stop_fd = eventfd(0, 0), .idle_ns = IDLE_NS, .handler = echo_path};
-    ready = false;
+    late_reply_ready = false;
     postponed = 0;
     assert_int_equal(http_server_listen(listen_text, &config.listen_fd), 0);
     assert_int_equal(http_server_new(&config, &server), 0);
@@ -110,7 +110,7 @@ static void send_text(int fd, const char *text)
 }
 
 /* Reads until the server closes, is silent for @timeout_ms, or has sent @last. */
-static const char *read_to(int fd, int timeout_ms, const char *last)
+static const char *read_until(int fd, int timeout_ms, const char *last)
 {
     static char buf[8192];
     size_t size = 0;
@@ -131,7 +131,7 @@ static const char *read_to(int fd, int timeout_ms, const char *last)
 
 static const char *read_all(int fd, int timeout_ms)
 {
-    return read_to(fd, timeout_ms, NULL);
+    return read_until(fd, timeout_ms, NULL);
 }
 
 /* The reply to one request on a connection of its own. */
@@ -146,7 +146,7 @@ static const char *send_request(const char *request)
     return reply;
 }
 
-static void assert_has(const char *text, const char *part)
+static void assert_contains(const char *text, const char *part)
 {
     if (!strstr(text, part))
         fail_msg("\"%s\" is not in: %s", part, text);
@@ -157,16 +157,16 @@ static void test_only_get_head_and_options_are_allowed(void **state)
     (void)state;
     const char *reply = send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
 
-    assert_has(reply, "HTTP/1.1 200 ");
-    assert_has(reply, "Cache-Control: no-store\r\n");
-    assert_has(reply, "\r\n\r\nyou asked for /x\n");
+    assert_contains(reply, "HTTP/1.1 200 ");
+    assert_contains(reply, "Cache-Control: no-store\r\n");
+    assert_contains(reply, "\r\n\r\nyou asked for /x\n");
     reply = send_request("HEAD /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
-    assert_has(reply, "HTTP/1.1 200 ");
-    assert_has(reply, "Content-Length: 17\r\n");
+    assert_contains(reply, "HTTP/1.1 200 ");
+    assert_contains(reply, "Content-Length: 17\r\n");
     assert_null(strstr(reply, "you asked"));
     reply = send_request("OPTIONS /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
-    assert_has(reply, "HTTP/1.1 204 ");
-    assert_has(reply, "Allow: GET, HEAD, OPTIONS\r\n");
+    assert_contains(reply, "HTTP/1.1 204 ");
+    assert_contains(reply, "Allow: GET, HEAD, OPTIONS\r\n");
     const char *const others[] = {"POST", "PUT", "DELETE", "TRACE", "PATCH", "CONNECT", "get", "BREW"};
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -176,11 +176,11 @@ static void test_only_get_head_and_options_are_allowed(void **state)
         snprintf(request, sizeof request, "%s /x HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n",
                  others[i]);
         reply = send_request(request);
-        assert_has(reply, "HTTP/1.1 405 ");
-        assert_has(reply, "Allow: GET, HEAD, OPTIONS\r\n");
+        assert_contains(reply, "HTTP/1.1 405 ");
+        assert_contains(reply, "Allow: GET, HEAD, OPTIONS\r\n");
     }
-    assert_has(send_request("GET /hop HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
-               "Location: http://elsewhere/\r\n");
+    assert_contains(send_request("GET /hop HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+                    "Location: http://elsewhere/\r\n");
 }
 
 /* One connection serves many requests, even with unwanted bodies. */
@@ -191,13 +191,13 @@ static void test_connection_serves_many_requests(void **state)
     (void)state;
     for (unsigned i = 0; i < 100; i++) {
         send_text(fd, "GET /a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello");
-        assert_has(read_to(fd, 2000, "/a\n"), "you asked for /a\n");
+        assert_contains(read_until(fd, 2000, "/a\n"), "you asked for /a\n");
     }
     send_text(fd, "GET /b HTTP/1.1\r\nHost: h\r\n\r\nGET /c HTTP/1.1\r\nHost: h\r\n\r\n");
-    const char *both = read_to(fd, 2000, "/c\n");
+    const char *both = read_until(fd, 2000, "/c\n");
 
-    assert_has(both, "you asked for /b\n");
-    assert_has(both, "you asked for /c\n");
+    assert_contains(both, "you asked for /b\n");
+    assert_contains(both, "you asked for /c\n");
     close(fd);
 }
 
@@ -208,24 +208,25 @@ static void test_oversized_request_is_rejected(void **state)
     (void)state;
     memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
     strcat(request, "\r\n\r\n");
-    assert_has(send_request(request), "HTTP/1.1 431 ");
+    assert_contains(send_request(request), "HTTP/1.1 431 ");
     strcpy(request, "GET /");
     memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
     strcpy(request + 5 + 2 * HTTP_MEMORY, " HTTP/1.1\r\nHost: h\r\n\r\n");
-    assert_has(send_request(request), " 414 URI Too Long");
-    assert_has(send_request("no request at all\r\n\r\n"), "HTTP/1.1 40"); /* 400, or 405 in older versions */
-    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200");
+    assert_contains(send_request(request), " 414 URI Too Long");
+    assert_contains(send_request("no request at all\r\n\r\n"),
+                    "HTTP/1.1 40"); /* 400, or 405 in older versions */
+    assert_contains(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200");
 }
 
 /* Stalled clients with half a request occupy all slots. A new client is still answered at once. */
 static void test_stalled_clients_do_not_block_a_new_one(void **state)
 {
-    static int stalled[MANY];
+    static int stalled[STALLED_COUNT];
     struct timespec begin, end;
     unsigned open = 0;
 
     (void)state;
-    for (unsigned i = 0; i < MANY; i++) {
+    for (unsigned i = 0; i < STALLED_COUNT; i++) {
         stalled[i] = connect_to_server();
         send(stalled[i], "GET /leader HT", 14, MSG_NOSIGNAL);
         if (i % 100 == 99)
@@ -233,19 +234,19 @@ static void test_stalled_clients_do_not_block_a_new_one(void **state)
     }
     for (unsigned i = 0; i < 20; i++) {
         clock_gettime(CLOCK_MONOTONIC, &begin);
-        assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
-                   "you asked for /x\n");
+        assert_contains(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+                        "you asked for /x\n");
         clock_gettime(CLOCK_MONOTONIC, &end);
         int64_t took_ms = (end.tv_sec - begin.tv_sec) * 1000 + (end.tv_nsec - begin.tv_nsec) / 1000000;
         assert_in_range(took_ms, 0, 999);
     }
-    for (unsigned i = 0; i < MANY; i++) {
+    for (unsigned i = 0; i < STALLED_COUNT; i++) {
         open += poll(&(struct pollfd){.fd = stalled[i], .events = POLLIN}, 1, 0) == 0;
         close(stalled[i]);
     }
     /* Most have been closed: there are few slots. */
     assert_in_range(open, 1, HTTP_CONNECTIONS_MAX);
-    assert_in_range(last_counts.dropped, MANY - HTTP_CONNECTIONS_MAX, MANY);
+    assert_in_range(last_counts.dropped, STALLED_COUNT - HTTP_CONNECTIONS_MAX, STALLED_COUNT);
     assert_in_range(last_counts.connections, 1, HTTP_CONNECTIONS_MAX + 8);
 }
 
@@ -258,7 +259,8 @@ static void test_no_client_is_dropped_while_all_fit(void **state)
     for (unsigned i = 0; i < count; i++)
         idle[i] = (struct pollfd){.fd = connect_to_server(), .events = POLLIN};
     poll(NULL, 0, 100); /* so that the last client is accepted by itself */
-    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+    assert_contains(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+                    "you asked for /x\n");
     assert_int_equal(poll(idle, count, 0), 0);
     for (unsigned i = 0; i < count; i++)
         close(idle[i].fd);
@@ -304,15 +306,16 @@ static void test_postponed_replies_do_not_block_others(void **state)
     (void)state;
     for (unsigned i = 0; i < 2 * HTTP_CONNECTIONS_MAX; i++)
         waiting[i] = request_late();
-    assert_has(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "you asked for /x\n");
+    assert_contains(send_request("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"),
+                    "you asked for /x\n");
     for (unsigned i = 0; i < 2 * HTTP_CONNECTIONS_MAX; i++)
         close(waiting[i]);
     int fd = request_late();
 
     assert_string_equal(read_all(fd, 50), "");
     assert_true(postponed > 0);
-    ready = true;
-    assert_has(read_to(fd, 2000, "/late\n"), "you asked for /late\n");
+    late_reply_ready = true;
+    assert_contains(read_until(fd, 2000, "/late\n"), "you asked for /late\n");
     close(fd);
 }
 

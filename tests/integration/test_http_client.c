@@ -21,7 +21,7 @@
 
 #define MS UINT64_C(1000000)
 
-static int hang_lookups(void **state)
+static int block_lookups(void **state)
 {
     static const char only_files[] = "hosts: files\n";
 
@@ -34,7 +34,7 @@ static int hang_lookups(void **state)
     return http_client_init();
 }
 
-static void end_lookups(void)
+static void unblock_lookups(void)
 {
     int fd = open("/etc/hosts", O_RDWR);
 
@@ -42,7 +42,7 @@ static void end_lookups(void)
     close(fd);
 }
 
-static unsigned entries(const char *directory)
+static unsigned count_entries(const char *directory)
 {
     DIR *d = opendir(directory);
     unsigned count = 0;
@@ -68,19 +68,19 @@ static void expect_request_error(uint64_t timeout_ns, const char *error)
 
 static void test_lookups_do_not_pile_up(void **state)
 {
-    unsigned threads = entries("/proc/self/task"), files = entries("/proc/self/fd");
+    unsigned threads = count_entries("/proc/self/task"), files = count_entries("/proc/self/fd");
 
     (void)state;
     for (unsigned i = 0; i < 5; i++)
         expect_request_error(500 * MS, "Resolving timed out");
-    assert_in_range(entries("/proc/self/task"), threads + 1, threads + 2);
-    assert_in_range(entries("/proc/self/fd"), files, files + 6);
-    end_lookups();
+    assert_in_range(count_entries("/proc/self/task"), threads + 1, threads + 2);
+    assert_in_range(count_entries("/proc/self/fd"), files, files + 6);
+    unblock_lookups();
     expect_request_error(10000 * MS, "Could not resolve host");
-    for (unsigned i = 0; i < 500 && entries("/proc/self/task") > threads; i++)
+    for (unsigned i = 0; i < 500 && count_entries("/proc/self/task") > threads; i++)
         poll(NULL, 0, 10); /* the kernel lists a joined thread for a moment */
-    assert_int_equal(entries("/proc/self/task"), threads);
-    assert_int_equal(entries("/proc/self/fd"), files);
+    assert_int_equal(count_entries("/proc/self/task"), threads);
+    assert_int_equal(count_entries("/proc/self/fd"), files);
 }
 
 int main(void)
@@ -88,5 +88,5 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_lookups_do_not_pile_up)};
 
     as_root_require();
-    return cmocka_run_group_tests(tests, hang_lookups, NULL);
+    return cmocka_run_group_tests(tests, block_lookups, NULL);
 }

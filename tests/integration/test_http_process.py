@@ -18,7 +18,7 @@ from program import BINARY, BUILD, HOOK_DIR, VALID_CONFIG, needs_root
 
 pytestmark = needs_root
 
-NOBODY, OTHER = 65534, 4711
+NOBODY, OTHER_UID = 65534, 4711
 SECRET = "the-password-of-the-database"
 PIDFD_GETFD = 438
 libc = ctypes.CDLL(None, use_errno=True)
@@ -70,7 +70,7 @@ class Sidecar:
             )
         return self
 
-    def issue(self, name):
+    def issue_certificate(self, name):
         command = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} "
         command += f"-keyout {name}.key -out {name}.pem"
         subprocess.run(command.split(), cwd=self.dir, check=True, capture_output=True)
@@ -91,7 +91,7 @@ class Sidecar:
         finally:
             connection.close()
 
-    def child(self, other_than=None):
+    def wait_http_pid(self, other_than=None):
         """The pid of the HTTP process, once it answers."""
 
         def find_pid():
@@ -138,7 +138,7 @@ def assert_confined(pid, uid):
 
 
 def test_root_serves_port_80_as_nobody(sidecar):
-    pid = sidecar.start("setpriv", "--groups", "0,6").child()
+    pid = sidecar.start("setpriv", "--groups", "0,6").wait_http_pid()
     assert_confined(pid, NOBODY)
     assert proc_status(pid)["Groups"] == []
     assert sidecar.get("/leader") == (503, "not the leader\n")
@@ -148,32 +148,32 @@ def test_root_serves_port_80_as_nobody(sidecar):
 
 
 def test_dedicated_account_is_preferred(sidecar):
-    (sidecar.dir / "passwd").write_text(f"galera-lease-http:x:{OTHER}:{OTHER}::/:/bin/false\n")
+    (sidecar.dir / "passwd").write_text(f"galera-lease-http:x:{OTHER_UID}:{OTHER_UID}::/:/bin/false\n")
     script = f'mount --bind {sidecar.dir}/passwd /etc/passwd; exec "$@"'
     sidecar.start("unshare", "--mount", "sh", "-c", script, "sh")
-    assert_confined(sidecar.child(), OTHER)
+    assert_confined(sidecar.wait_http_pid(), OTHER_UID)
 
 
 def test_unprivileged_sidecar_confines_http_process(sidecar):
     sidecar.start(
         "setpriv",
-        f"--reuid={OTHER}",
-        f"--regid={OTHER}",
+        f"--reuid={OTHER_UID}",
+        f"--regid={OTHER_UID}",
         "--clear-groups",
         "--inh-caps=+net_bind_service",
         "--ambient-caps=+net_bind_service",
-        user=OTHER,
+        user=OTHER_UID,
     )
-    assert_confined(sidecar.child(), OTHER)
+    assert_confined(sidecar.wait_http_pid(), OTHER_UID)
 
 
 def test_failed_user_change_is_logged(sidecar):
-    assert_confined(sidecar.start("setpriv", "--bounding-set=-setuid,-setgid").child(), 0)
+    assert_confined(sidecar.start("setpriv", "--bounding-set=-setuid,-setgid").wait_http_pid(), 0)
     wait_for("the warning", lambda: "It runs as root, without capabilities" in sidecar.log())
 
 
 def test_http_process_inherits_nothing(sidecar):
-    pid = sidecar.start().child()
+    pid = sidecar.start().wait_http_pid()
     os.kill(pid, signal.SIGSTOP)  # or it may close a connection during the check
     wait_for("its stop", lambda: proc_status(pid)["State"][0] == "T")
     open_files = {os.readlink(fd) for fd in pathlib.Path(f"/proc/{pid}/fd").iterdir()}
@@ -190,19 +190,19 @@ def test_http_process_inherits_nothing(sidecar):
 
 
 def test_http_process_restarts_from_the_running_build(sidecar):
-    first = sidecar.start().child()
+    first = sidecar.start().wait_http_pid()
     (sidecar.dir / "new").write_text("#!/bin/sh\nexit 9\n")
     (sidecar.dir / "new").chmod(0o755)
     (sidecar.dir / "new").rename(sidecar.dir / "galera-lease")
     os.kill(first, signal.SIGKILL)
-    assert_confined(sidecar.child(other_than=first), NOBODY)
+    assert_confined(sidecar.wait_http_pid(other_than=first), NOBODY)
     assert 'error="signal 9" msg="The HTTP process has ended' in sidecar.log()
     assert re.search(r"(?m)^galera_lease_old_build\S* 1$", sidecar.get("/metrics")[1])
 
 
 @pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
 def test_hung_http_process_ends_with_the_sidecar(sidecar, end):
-    pid = sidecar.start().child()
+    pid = sidecar.start().wait_http_pid()
     os.kill(pid, signal.SIGSTOP)
     sidecar.process.send_signal(end)
     sidecar.process.wait(20)
@@ -210,8 +210,8 @@ def test_hung_http_process_ends_with_the_sidecar(sidecar, end):
     assert sidecar.get("/leader") is None
 
 
-def test_stopped_sidecar_is_reported(sidecar):
-    sidecar.start().child()
+def test_frozen_sidecar_is_reported_in_health(sidecar):
+    sidecar.start().wait_http_pid()
     sidecar.process.send_signal(signal.SIGSTOP)
     wait_for("the hang in /health", lambda: sidecar.get("/health") == (503, "the sidecar's loop hangs\n"))
 
@@ -222,7 +222,7 @@ def test_stopped_sidecar_is_reported(sidecar):
     ids=["short", "long", "unknown", "too-many"],
 )
 def test_malformed_report_ends_only_the_http_process(sidecar, reports):
-    pid = sidecar.start().child()
+    pid = sidecar.start().wait_http_pid()
     pidfd = os.pidfd_open(pid)
     with socket.socket(fileno=libc.syscall(PIDFD_GETFD, pidfd, 5, 0)) as channel:
         os.close(pidfd)
@@ -231,7 +231,7 @@ def test_malformed_report_ends_only_the_http_process(sidecar, reports):
                 channel.send(report)
         except OSError:
             pass  # the sidecar has closed it already
-    sidecar.child(other_than=pid)
+    sidecar.wait_http_pid(other_than=pid)
     assert sidecar.log().count("The HTTP server listens") < 20
 
 
@@ -247,7 +247,7 @@ def served_name():
 
 def test_root_only_key_is_reloaded(sidecar):
     """The new key is wrong at first, and is then repaired without a change of size or time."""
-    (old_cert, old_key), (new_cert, new_key) = sidecar.issue("old"), sidecar.issue("new")
+    (old_cert, old_key), (new_cert, new_key) = sidecar.issue_certificate("old"), sidecar.issue_certificate("new")
     cert, key = sidecar.dir / "cert", sidecar.dir / "key"
     cert.write_text(old_cert)
     key.write_text(old_key)

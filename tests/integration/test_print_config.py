@@ -12,7 +12,7 @@ UNITS = {"h": 3600 * 10**9, "m": 60 * 10**9, "s": 10**9, "ms": 10**6}
 
 
 @pytest.fixture
-def config(tmp_path):
+def write_config(tmp_path):
     def write(text, name="x.conf"):
         (tmp_path / name).write_text(text)
         return str(tmp_path / name)
@@ -20,13 +20,13 @@ def config(tmp_path):
     return write
 
 
-def printed(path):
+def print_config_json(path):
     code, out, err = run("run", "--print-config", "--json", "--config", path)
     return code, json.loads(out), err
 
 
-def test_text_output_has_values_and_sources(config):
-    path = config(VALID_CONFIG + 'ttl = "6s"; margin = "400ms";\npriority = 7;\n')
+def test_text_output_has_values_and_sources(write_config):
+    path = write_config(VALID_CONFIG + 'ttl = "6s"; margin = "400ms";\npriority = 7;\n')
     code, out, err = run("run", "--print-config", "--config", path)
     assert (code, err) == (0, "")
     lines = out.splitlines()
@@ -49,9 +49,9 @@ def test_text_output_has_values_and_sources(config):
         assert line.replace("PATH", path) in lines
 
 
-def test_printed_text_reads_back_unchanged(config):
+def test_printed_text_reads_back_unchanged(write_config):
     """Printed, read again and printed: the same values."""
-    path = config(
+    path = write_config(
         VALID_CONFIG
         + 'ttl = "7s"; address = "a \\"b\\" \\\\ c"; tls_cert = ""; restart_window = "90s"; tls = false;\n'
         'controller_endpoint = "unix:/s"; check_failures = 9;\n'
@@ -59,8 +59,8 @@ def test_printed_text_reads_back_unchanged(config):
         '"http://i"; } );\n'
         'files = ("/a", "/b"); ignore_lines = ("^\\\\["); require_match = true;\n'
     )
-    again = config(run("run", "--print-config", "--config", path)[1], "again.conf")
-    first, second = printed(path), printed(again)
+    reprinted = write_config(run("run", "--print-config", "--config", path)[1], "again.conf")
+    first, second = print_config_json(path), print_config_json(reprinted)
     assert first[0] == second[0] == 0
     assert [(o["name"], o["value"], o["default"]) for o in first[1]["options"]] == [
         (o["name"], o["value"], o["default"]) for o in second[1]["options"]
@@ -79,10 +79,10 @@ def test_printed_text_reads_back_unchanged(config):
     assert two["events"] == ["role", "alarm"] and two["tries"] == 5
 
 
-def test_included_files_are_named(config, tmp_path):
-    other = config('\nttl = "8s";\n', "times.conf")
-    path = config(VALID_CONFIG + f'@include "{other}"\n')
-    code, found, _ = printed(path)
+def test_included_files_are_named(write_config, tmp_path):
+    other = write_config('\nttl = "8s";\n', "times.conf")
+    path = write_config(VALID_CONFIG + f'@include "{other}"\n')
+    code, found, _ = print_config_json(path)
     assert code == 0
     ttl = next(o for o in found["options"] if o["name"] == "ttl")
     assert (ttl["value"], ttl["ns"], ttl["file"], ttl["line"], ttl["default"]) == (
@@ -102,7 +102,7 @@ def evaluate_formula(text):
     return eval(text.replace("/", "/F(1)/"), {"F": Fraction})  # noqa: S307
 
 
-def test_printed_formulas_give_printed_values(config):
+def test_printed_formulas_give_printed_values(write_config):
     """Each formula gives the printed value. A rule holds exactly when its formula does, and a broken rule
     makes the configuration invalid."""
     seed = 20
@@ -120,8 +120,8 @@ def test_printed_formulas_give_printed_values(config):
         ):
             if rng.random() < 0.4:
                 times[name] = max(0, int(times["ttl"] / part * rng.choice([0, 0.3, 0.9, 1, 1.1, 2, 4])))
-        path = config(VALID_CONFIG + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
-        code, found, err = printed(path)
+        path = write_config(VALID_CONFIG + "".join(f'{k} = "{v}ms";\n' for k, v in times.items()))
+        code, found, err = print_config_json(path)
         where = f"seed {seed} iteration {iteration}: {times}"
         for row in found["times"]:
             assert (
@@ -137,8 +137,8 @@ def test_printed_formulas_give_printed_values(config):
     assert refused > 20 and allowed > 20
 
 
-def test_refused_times_are_shown(config):
-    path = config(VALID_CONFIG + 'ttl = "4s";\nrenew = "2s"; poll = "0s";\n')
+def test_refused_times_are_shown(write_config):
+    path = write_config(VALID_CONFIG + 'ttl = "4s";\nrenew = "2s"; poll = "0s";\n')
     code, out, err = run("run", "--print-config", "--config", path)
     assert code == 2
     assert 'ttl = "4s"' not in out
@@ -154,6 +154,6 @@ def test_refused_times_are_shown(config):
 
 
 @pytest.mark.parametrize("text", ['ttl = "4";\n', "ttl = 4;\n", "ttl = = 4;\n"])
-def test_unparsable_times_print_only_the_error(config, text):
-    code, out, err = run("run", "--print-config", "--config", config(VALID_CONFIG + text))
+def test_unparsable_times_print_only_the_error(write_config, text):
+    code, out, err = run("run", "--print-config", "--config", write_config(VALID_CONFIG + text))
     assert (code, out) == (2, "") and len(err.splitlines()) == 1

@@ -58,7 +58,7 @@ def recording(tmp_path):
             sidecar.stop(signal.SIGKILL)
 
 
-def edit(sidecar, old, new):
+def edit_trace(sidecar, old, new):
     """Replaces the first occurrence, and returns its line number."""
     text = sidecar.trace.read_text()
     assert old in text
@@ -101,7 +101,7 @@ def test_trace_continues_after_a_kill(recording):
 
 
 def test_changed_command_is_reported(recording):
-    line = edit(recording, "  READ op=1\n", "  READ op=7 causal\n")
+    line = edit_trace(recording, "  READ op=1\n", "  READ op=7 causal\n")
     assert run("replay", str(recording.trace)) == (
         1,
         "",
@@ -111,14 +111,14 @@ def test_changed_command_is_reported(recording):
 
 
 def test_damaged_trace_is_reported_with_its_line(recording):
-    line = edit(recording, " answer=", " answer\x1b=")
+    line = edit_trace(recording, " answer=", " answer\x1b=")
     code, out, err = run("replay", str(recording.trace))
     assert (code, out) == (2, "") and err.startswith(f"{recording.trace}:{line}: column "), err
     assert "\x1b" not in err
 
 
 def test_trace_of_another_build_is_refused(recording):
-    edit(recording, " core=", " core=00")
+    edit_trace(recording, " core=", " core=00")
     text = recording.trace.read_text()
     recording.trace.write_text(re.sub(r"( core=00[0-9a-f]{30})[0-9a-f]{2}", r"\1", text))
     code, out, err = run("replay", str(recording.trace))

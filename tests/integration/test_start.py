@@ -14,7 +14,7 @@ GUARDIAN, LAUNCHER = "galera-lease-guardian", "galera-lease-launch"
 
 
 @pytest.fixture
-def sidecar(tmp_path):
+def sidecar_files(tmp_path):
     """(configuration, libexec_dir with both helpers). No database is needed."""
     libexec = tmp_path / "libexec"
     libexec.mkdir()
@@ -31,9 +31,9 @@ def sidecar(tmp_path):
 
 
 @pytest.fixture
-def small_run_dir(sidecar):
+def small_run_dir(sidecar_files):
     """Its run_dir, on a file system of 256 KiB."""
-    directory = sidecar[0].parent / "run"
+    directory = sidecar_files[0].parent / "run"
     directory.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=256k,mode=755", "tmpfs", str(directory)], check=True)
     yield directory
@@ -62,23 +62,23 @@ def missing_program_line(path, error):
 
 
 @pytest.mark.parametrize("name", [GUARDIAN, LAUNCHER])
-def test_missing_helper_prevents_the_start(sidecar, name):
-    config, libexec = sidecar
+def test_missing_helper_prevents_the_start(sidecar_files, name):
+    config, libexec = sidecar_files
     (libexec / name).unlink()
     assert start_errors(config) == [missing_program_line(libexec / name, "No such file or directory")]
     assert not (libexec.parent / "state").exists()
 
 
-def test_wrong_libexec_dir_prevents_the_start(sidecar):
-    config, libexec = sidecar
+def test_wrong_libexec_dir_prevents_the_start(sidecar_files):
+    config, libexec = sidecar_files
     libexec.rename(libexec.parent / "elsewhere")
     assert start_errors(config) == [
         missing_program_line(libexec / name, "No such file or directory") for name in (GUARDIAN, LAUNCHER)
     ]
 
 
-def test_non_executable_helper_prevents_the_start(sidecar):
-    config, libexec = sidecar
+def test_non_executable_helper_prevents_the_start(sidecar_files):
+    config, libexec = sidecar_files
     (libexec / GUARDIAN).chmod(0o644)
     assert start_errors(config) == [missing_program_line(libexec / GUARDIAN, "Permission denied")]
 
@@ -91,9 +91,9 @@ def test_non_executable_helper_prevents_the_start(sidecar):
         ("#!/nonexistent\n", 'error="No such file or directory" msg="Cannot start the guardian'),
     ],
 )
-def test_crashing_guardian_does_not_flood_the_log(sidecar, text, expected):
+def test_crashing_guardian_does_not_flood_the_log(sidecar_files, text, expected):
     """It is started ten times a second, and the log stays readable."""
-    config, libexec = sidecar
+    config, libexec = sidecar_files
     (libexec / GUARDIAN).write_text(text)
     process = subprocess.Popen(
         [BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
@@ -105,10 +105,10 @@ def test_crashing_guardian_does_not_flood_the_log(sidecar, text, expected):
 
 
 @needs_root
-def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
+def test_full_run_dir_is_not_reported_as_a_hang(sidecar_files, small_run_dir):
     """Controller output can fill run_dir. Log, status and check report that, and do not advise restarting a
     sidecar that may be the leader."""
-    config, directory = sidecar[0], small_run_dir
+    config, directory = sidecar_files[0], small_run_dir
     config.write_text(config.read_text() + 'ttl = "6s";\n')
     process = subprocess.Popen(
         [BINARY, "run", "--config", str(config)], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
@@ -145,13 +145,13 @@ def test_full_run_dir_is_not_reported_as_a_hang(sidecar, small_run_dir):
 
 
 @needs_root
-def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
+def test_full_run_dir_does_not_prevent_the_start(sidecar_files, small_run_dir):
     """The sidecar warns, and still starts."""
     with open(small_run_dir / "controller.log", "wb", buffering=0) as log, pytest.raises(OSError):
         while True:
             log.write(b"x" * 4096)
     process = subprocess.Popen(
-        [BINARY, "run", "--config", str(sidecar[0])],
+        [BINARY, "run", "--config", str(sidecar_files[0])],
         stdin=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,
@@ -165,10 +165,10 @@ def test_full_run_dir_does_not_prevent_the_start(sidecar, small_run_dir):
     ), output
 
 
-def test_unwritten_history_is_counted_at_exit(sidecar):
+def test_unwritten_history_is_counted_at_exit(sidecar_files):
     """The sidecar exits without waiting for the unreachable database."""
     process = subprocess.Popen(
-        [BINARY, "run", "--config", str(sidecar[0])],
+        [BINARY, "run", "--config", str(sidecar_files[0])],
         stdin=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,
@@ -186,9 +186,9 @@ def test_unwritten_history_is_counted_at_exit(sidecar):
     ), lines
 
 
-def test_trace_overwrites_no_other_file(sidecar):
+def test_trace_overwrites_no_other_file(sidecar_files):
     """A trace also uses FILE.1, so that file is checked too before anything is written."""
-    config, directory = sidecar[0], sidecar[0].parent
+    config, directory = sidecar_files[0], sidecar_files[0].parent
     (directory / "trace.1").write_text("unrelated\n")
     done = run("run", "--config", str(config), "--trace", str(directory / "trace"))
     assert done[0] == 2 and "with .1 after this name there is no trace" in done[2], done
@@ -196,9 +196,9 @@ def test_trace_overwrites_no_other_file(sidecar):
 
 
 @needs_root
-def test_full_trace_disk_does_not_prevent_the_start(sidecar):
+def test_full_trace_disk_does_not_prevent_the_start(sidecar_files):
     """A wrong path is an error, and the sidecar does not start. A full disk does not prevent the start."""
-    config, directory = sidecar[0], sidecar[0].parent / "full"
+    config, directory = sidecar_files[0], sidecar_files[0].parent / "full"
     assert run("run", "--config", str(config), "--trace", str(directory / "trace"))[0] == 2
     directory.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "nr_inodes=1", "tmpfs", str(directory)], check=True)
@@ -223,7 +223,7 @@ def test_full_trace_disk_does_not_prevent_the_start(sidecar):
     ), trace
 
 
-def test_exit_runs_no_exit_handlers(sidecar):
+def test_exit_runs_no_exit_handlers(sidecar_files):
     """A hanging thread is left running, so exit handlers must not free what it uses."""
     environment = os.environ | {
         "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"),
@@ -232,7 +232,7 @@ def test_exit_runs_no_exit_handlers(sidecar):
     done = subprocess.run([BINARY, "version"], capture_output=True, text=True, env=environment, timeout=20)
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
     process = subprocess.Popen(
-        [BINARY, "run", "--config", str(sidecar[0])],
+        [BINARY, "run", "--config", str(sidecar_files[0])],
         stdin=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,

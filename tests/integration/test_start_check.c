@@ -30,7 +30,7 @@ static void shell(const char *script)
     assert_int_equal(system(line), 0);
 }
 
-static const char *inside(const char *name)
+static const char *path_in_root(const char *name)
 {
     static char path[CONFIG_PATH_MAX];
 
@@ -48,9 +48,9 @@ static int setup(void **state)
           "for h in own process systemd; do echo '#!/bin/sh' >hooks/$h; done && chmod +x hooks/*");
     config = (struct config){0};
     check = (struct start_check){0};
-    strcpy(config.state_dir, inside("state"));
-    strcpy(config.run_dir, inside("run"));
-    strcpy(config.promote, inside("hooks/own"));
+    strcpy(config.state_dir, path_in_root("state"));
+    strcpy(config.run_dir, path_in_root("run"));
+    strcpy(config.promote, path_in_root("hooks/own"));
     return 0;
 }
 
@@ -63,13 +63,14 @@ static int teardown(void **state)
 }
 
 /* @expected NULL: the controller can start. */
-static void expect(const char *expected)
+static void assert_problem(const char *expected)
 {
-    struct start_problem o = {0};
-    bool found = start_check_fails(&check, &config, &o);
+    struct start_problem problem = {0};
+    bool found = start_check_fails(&check, &config, &problem);
 
-    if (expected ? !found || !strstr(o.reason, expected) || !o.remedy[0] : found)
-        fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", o.reason, o.remedy);
+    if (expected ? !found || !strstr(problem.reason, expected) || !problem.remedy[0] : found)
+        fail_msg("expected \"%s\", found \"%s\": %s", expected ? expected : "", problem.reason,
+                 problem.remedy);
 }
 
 static void test_full_or_read_only_state_dir_is_found(void **state)
@@ -85,9 +86,9 @@ static void test_full_or_read_only_state_dir_is_found(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         shell(rows[i].damage);
-        expect(rows[i].expected);
+        assert_problem(rows[i].expected);
         shell(rows[i].repair);
-        expect(NULL); /* little space is enough */
+        assert_problem(NULL); /* little space is enough */
     }
     shell("test -z \"$(ls state)\"");
 }
@@ -96,12 +97,12 @@ static void test_state_dir_is_written_only_after_failed_save(void **state)
 {
     (void)state;
     shell("mount -o remount,size=8m,nr_inodes=1k state && touch -d @1 state");
-    expect(NULL);
+    assert_problem(NULL);
     shell("test $(stat -c %Y state) = 1");
     check.save_failed = true;
-    expect(NULL);
+    assert_problem(NULL);
     shell("test $(stat -c %Y state) != 1 && touch -d @1 state");
-    expect(NULL);
+    assert_problem(NULL);
     shell("test $(stat -c %Y state) = 1");
 }
 
@@ -109,33 +110,33 @@ static void test_full_run_dir_counts_where_the_hook_needs_space(void **state)
 {
     (void)state;
     shell(FILL("run"));
-    expect(NULL);
-    strcpy(config.promote, inside("hooks/systemd"));
-    expect("/run is full");
-    strcpy(config.promote, inside("hooks/process"));
-    expect("/run is full");
+    assert_problem(NULL);
+    strcpy(config.promote, path_in_root("hooks/systemd"));
+    assert_problem("/run is full");
+    strcpy(config.promote, path_in_root("hooks/process"));
+    assert_problem("/run is full");
     shell("rm run/fill && echo record >run/process.started && " FILL("run"));
-    expect(NULL);
+    assert_problem(NULL);
     shell("mount -o remount,ro run");
-    expect("/run is read-only");
+    assert_problem("/run is read-only");
 }
 
 static void test_broken_promote_hook_is_found(void **state)
 {
     (void)state;
     shell("chmod -x hooks/own");
-    expect("hooks/own is not executable");
+    assert_problem("hooks/own is not executable");
     shell("echo '#!/no/shell' >hooks/own && chmod +x hooks/own");
-    expect("its first line names \"/no/shell\"");
+    assert_problem("its first line names \"/no/shell\"");
     shell("rm hooks/own");
-    expect("hooks/own is missing");
+    assert_problem("hooks/own is missing");
     shell("mkdir hooks/own && ln -s ../gone hooks/own/20-start");
-    expect("own/20-start is missing");
+    assert_problem("own/20-start is missing");
     shell("cp hooks/process hooks/own/10-mount");
-    expect(NULL);
+    assert_problem(NULL);
     shell("mv hooks/own 'hooks/own[1]' && rm hooks/own?1?/10-mount");
-    strcpy(config.promote, inside("hooks/own[1]"));
-    expect("own[1]/20-start is missing");
+    strcpy(config.promote, path_in_root("hooks/own[1]"));
+    assert_problem("own[1]/20-start is missing");
 }
 
 static void test_missing_or_non_executable_command_is_found(void **state)
@@ -154,29 +155,29 @@ static void test_missing_or_non_executable_command_is_found(void **state)
     };
 
     (void)state;
-    strcpy(config.promote, inside("hooks/process"));
+    strcpy(config.promote, path_in_root("hooks/process"));
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         strcpy(config.controller_command, rows[i].command);
-        expect(rows[i].expected);
+        assert_problem(rows[i].expected);
     }
     strcpy(config.controller_command, "/no/program");
     shell("touch state/process.conf");
-    expect(NULL);
+    assert_problem(NULL);
     shell("rm state/process.conf");
-    strcpy(config.promote, inside("hooks/own"));
-    expect(NULL);
+    strcpy(config.promote, path_in_root("hooks/own"));
+    assert_problem(NULL);
 }
 
 static void test_links_are_followed(void **state)
 {
     (void)state;
     shell("ln -s hooks near && ln -s \"$PWD/near\" far && ln -s ../far/own run/up && ln -s loop loop");
-    assert_null(executable_error(inside("run/up")));
-    assert_null(executable_error(inside("loop")));
-    assert_string_equal(executable_error(inside("far")), "is not executable");
-    assert_string_equal(executable_error(inside("far/own/below")), "is missing");
+    assert_null(executable_error(path_in_root("run/up")));
+    assert_null(executable_error(path_in_root("loop")));
+    assert_string_equal(executable_error(path_in_root("far")), "is not executable");
+    assert_string_equal(executable_error(path_in_root("far/own/below")), "is missing");
     shell("rm hooks/own");
-    assert_string_equal(executable_error(inside("run/up")), "is missing");
+    assert_string_equal(executable_error(path_in_root("run/up")), "is missing");
 }
 
 int main(void)

@@ -15,12 +15,12 @@ from sidecars import BINARY, ROOT  # noqa: E402
 DEBIAN_12 = 'ID=debian\nVERSION_ID="12"\n'
 
 
-def output(*args):
+def command_output(*args):
     return subprocess.run(args, capture_output=True, text=True, check=True).stdout.strip()
 
 
 def git(tree, *args):
-    return output("git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *args)
+    return command_output("git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *args)
 
 
 def make_source_tree(tree):
@@ -32,7 +32,7 @@ def make_source_tree(tree):
 
 def package_version(tree, os_release=DEBIAN_12):
     (tree / "os-release").write_text(os_release)
-    return output(tree / "packaging/version", "--deb", tree / "os-release")
+    return command_output(tree / "packaging/version", "--deb", tree / "os-release")
 
 
 def assert_rising(versions):
@@ -50,10 +50,10 @@ def clone(tmp_path):
 
 
 def test_program_prints_the_version():
-    version = json.loads(output(BINARY, "version", "--json"))["version"]
-    assert output(BINARY, "version") == output(BINARY, "--version") == f"galera-lease {version}"
+    version = json.loads(command_output(BINARY, "version", "--json"))["version"]
+    assert command_output(BINARY, "version") == command_output(BINARY, "--version") == f"galera-lease {version}"
     assert re.fullmatch(r"\d+\.\d+\.\d+(\+git\d+\.[0-9a-f]{7,})?", version)
-    assert version.split("+")[0] == output(ROOT / "packaging/version").split("+")[0]
+    assert version.split("+")[0] == command_output(ROOT / "packaging/version").split("+")[0]
     assert_rising(["0.1.0~deb13u1", f"{version}~deb11u1"])  # the released packages
 
 
@@ -67,7 +67,7 @@ def test_each_commit_is_an_upgrade(clone):
 
 
 def test_sources_without_git_ignore_a_repository_above(clone):
-    assert output(make_source_tree(clone / "unpacked") / "packaging/version") == "1.2.3"
+    assert command_output(make_source_tree(clone / "unpacked") / "packaging/version") == "1.2.3"
 
 
 def test_shallow_clone_warns(clone, tmp_path):

@@ -95,9 +95,9 @@ def config(request, server, tmp_path):
     return tmp_path / "x.conf"
 
 
-def run(*args, inside=()):
+def run(*args, wrapper=()):
     return subprocess.run(
-        [*inside, BINARY, *args],
+        [*wrapper, BINARY, *args],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -107,31 +107,31 @@ def run(*args, inside=()):
 
 
 @pytest.mark.parametrize("verb", VERBS, ids=lambda verb: verb[0])
-def test_verb_names_the_server(server, config, verb):
+def test_verb_reports_unsupported_mysql(server, config, verb):
     done = run(*verb, "--config", config)
     assert done.returncode != 0 and re.search(server[1], done.stdout), done.stdout
     assert "use a Galera cluster of MariaDB" in done.stdout
 
 
-def test_enable_names_the_server(server, config):
+def test_enable_reports_unsupported_mysql(server, config):
     """It reads only /etc/galera-lease, so it gets an /etc of its own."""
-    own = config.parent / "etc"
+    private_etc = config.parent / "etc"
     script = (
-        f"mkdir {own} && mount -t tmpfs own {own} && mkdir {own}/upper {own}/temporary && "
-        f"mount -t overlay own -o lowerdir=/etc,upperdir={own}/upper,workdir={own}/temporary /etc && "
+        f"mkdir {private_etc} && mount -t tmpfs own {private_etc} && mkdir {private_etc}/upper {private_etc}/temporary && "
+        f"mount -t overlay own -o lowerdir=/etc,upperdir={private_etc}/upper,workdir={private_etc}/temporary /etc && "
         'install -D -m 644 "$0" /etc/galera-lease/x.conf && exec "$@"'
     )
-    done = run("enable", "--dry-run", "--lease", "x", inside=["unshare", "-m", "sh", "-c", script, config])
+    done = run("enable", "--dry-run", "--lease", "x", wrapper=["unshare", "-m", "sh", "-c", script, config])
     assert done.returncode != 0 and re.search(server[1], done.stdout), done.stdout
 
 
-def test_first_enable_names_the_server(server):
+def test_first_enable_reports_unsupported_mysql(server):
     path = server[0]["socket"].removeprefix("unix:")
     done = run("enable", "--dry-run", "--lease", "x", "--command", "/bin/sleep 600", "--socket", path)
     assert done.returncode != 0 and re.search(server[1], done.stdout), done.stdout
 
 
-def test_sidecar_names_the_server_and_does_not_lead(server, config):
+def test_sidecar_reports_unsupported_mysql_and_does_not_lead(server, config):
     with subprocess.Popen([BINARY, "run", "--config", config], stderr=subprocess.PIPE, text=True) as sidecar:
         try:
             wait_for("the status", lambda: re.search(server[1], run("status", "--config", config).stdout), 10)

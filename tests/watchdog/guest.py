@@ -125,28 +125,28 @@ class Guest:
         self.events = {}  # QEMU's events: name -> time.monotonic() of the first one
         for name in ("bin", "modules", "etc"):
             (self.root / name).mkdir(parents=True)
-        self.put("/bin/busybox", "/bin/busybox")
+        self.copy_in("/bin/busybox", "/bin/busybox")
         helpers = [LIBEXEC / f"galera-lease-{name}" for name in ("guardian", "launch", "process")]
         for program in (BINARY, *helpers, TICKER):
-            self.put_program(program, f"/opt/{program.name}")
+            self.copy_program_in(program, f"/opt/{program.name}")
         # hooks/process needs the GNU tools; busybox's shell prefers its own
         for program in ("/bin/sh", "/bin/grep", "/bin/sed"):
-            self.put_program(program, program)
-        self.put(HOOK_DIR / "process", "/opt/hooks/process")
+            self.copy_program_in(program, program)
+        self.copy_in(HOOK_DIR / "process", "/opt/hooks/process")
         for module in MODULES:
-            self.put(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
+            self.copy_in(KERNEL / f"{module}.ko", f"/modules/{module}.ko")
         self.write("/etc/passwd", "root:x:0:0:root:/:/bin/sh\n")
 
-    def put(self, source, path):
+    def copy_in(self, source, path):
         target = self.root / path[1:]
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, target)
 
-    def put_program(self, source, path):
-        self.put(source, path)
+    def copy_program_in(self, source, path):
+        self.copy_in(source, path)
         for library in libraries(source):
             if not (self.root / library[1:]).exists():
-                self.put(library, library)
+                self.copy_in(library, library)
 
     def write(self, path, text, mode=0o644):
         target = self.root / path[1:]
@@ -199,18 +199,18 @@ class Guest:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
         )
-        threading.Thread(target=self._listen, daemon=True).start()
-        threading.Thread(target=self._note_events, daemon=True).start()
+        threading.Thread(target=self._read_console, daemon=True).start()
+        threading.Thread(target=self._record_events, daemon=True).start()
         wait_for(
             "the guest", lambda: "the-guest-is-up" in self.console or self.process.poll() is not None, 60
         )
         self.run("true")
 
-    def _listen(self):
+    def _read_console(self):
         while data := os.read(self.process.stdout.fileno(), 65536):
             self.console += data.decode(errors="replace")
 
-    def _note_events(self):
+    def _record_events(self):
         out = os.open(self.dir / "qmp.out", os.O_RDWR)
         os.write(os.open(self.dir / "qmp.in", os.O_RDWR), b'{"execute": "qmp_capabilities"}\n')
         with open(out, "rb") as lines:
@@ -221,7 +221,7 @@ class Guest:
                     age = time.time() - stamp["seconds"] - stamp["microseconds"] / 1e6
                     self.events.setdefault(output["event"], time.monotonic() - age)
 
-    def type(self, command):
+    def send_line(self, command):
         self.process.stdin.write(command.encode() + b"\n")
         self.process.stdin.flush()
 
@@ -230,12 +230,12 @@ class Guest:
         number = time.monotonic_ns()
         begin, end = f"begin{number}", f"end{number}"
         # one line, so that no prompt comes in between
-        self.type(f"echo begin''{number}; {command}; echo end''{number}")
+        self.send_line(f"echo begin''{number}; {command}; echo end''{number}")
         wait_for(command, lambda: end in self.console or self.process.poll() is not None, timeout)
         assert end in self.console, f"the guest has ended: {self.console[-2000:]}"
         return self.console.partition(begin)[2].partition(end)[0].replace("\r", "").strip()
 
-    def was_reset(self):
+    def reset_time(self):
         """The time of the reset, by time.monotonic(). None if there was no reset."""
         return self.events.get("WATCHDOG")
 

@@ -85,7 +85,7 @@ class Member:
             lambda s: s["role"] == "leader" and not s["starting"] and s["watchdog"]["armed"] == armed,
         )
 
-    def signal_both(self, name):
+    def signal_both_command(self, name):
         """Freezes both processes first, so that neither reacts to the other's death."""
         both = f"{self.pid} {self.status()['guardian_pid']}"
         return f"kill -STOP {both}; kill -{name} {both}"
@@ -94,7 +94,7 @@ class Member:
         url = f"http://127.0.0.1:{self.port}/metrics"
         return self.guest.run(f"wget -q -O - {url} | grep ^galera_lease_watchdog")
 
-    def assert_reports(self, fault, advice=""):
+    def assert_fault_reported(self, fault, advice=""):
         text = FAULTS[fault]
         self.wait_status(fault, lambda s: text in s["watchdog"]["fault"] and not s["watchdog"]["armed"])
         assert text in self.guest.run(f"grep 'event=watchdog.*armed=' {self.dir}/log | tail -n 1")
@@ -106,23 +106,23 @@ class Member:
         assert f'fault="{fault}"}} 1' in self.metrics()
 
 
-def device(guest, attribute="state"):
+def watchdog_attribute(guest, attribute="state"):
     return guest.run(f"cat /sys/class/watchdog/watchdog0/{attribute}")
 
 
 def assert_disarmed(guest):
-    wait_for("the magic close", lambda: device(guest) == "inactive", 10)
+    wait_for("the magic close", lambda: watchdog_attribute(guest) == "inactive", 10)
 
 
-def row(group, column):
+def lease_column(group, column):
     query = f"SELECT {column} FROM galera_lease.lease WHERE name = %s"
     return group.lab.nodes[0].query(query, (group.lease,))[0][0]
 
 
 def assert_reset_before_the_deadline(guest, group, ttl_s=TTL_S):
     """The deadline is counted from the last renewal that the database has."""
-    reset = wait_for("the reset", guest.was_reset, 3 * ttl_s)
-    renewed_us = row(group, "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', renewed_at)")
+    reset = wait_for("the reset", guest.reset_time, 3 * ttl_s)
+    renewed_us = lease_column(group, "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', renewed_at)")
     renewed = float(renewed_us) / 1e6 - time.time() + time.monotonic()
     early = renewed + 0.99 * ttl_s - reset
     print(f"reset {early:.2f} s before the deadline")

@@ -4,22 +4,22 @@ timely reset. unit/test_watchdog.c covers drivers that no emulator has."""
 import re
 
 import pytest
-from member import assert_reset_before_the_deadline, device, row
+from member import assert_reset_before_the_deadline, watchdog_attribute, lease_column
 from sidecars import wait_for
 
 pytestmark = pytest.mark.full
 CHECK_CONFIG = "run --check-config"
 
 
-def refusal(member, group, fault: str) -> str:
+def assert_refused_with_advice(member, group, fault: str) -> str:
     """Runs the sidecar once. Returns the advice, which --check-config, status and check must agree on."""
     before = member.cli(CHECK_CONFIG)
     assert member.exit_code() == 2 and "does not lead. " in before, before
     advice = before.partition("does not lead. ")[2].splitlines()[0]
     assert advice in member.cli("check")
-    member.start().assert_reports(fault, advice)
+    member.start().assert_fault_reported(fault, advice)
     member.stop()
-    assert row(group, "epoch") == 0
+    assert lease_column(group, "epoch") == 0
     return advice
 
 
@@ -39,9 +39,9 @@ def set_advised_times(member, advice: str) -> tuple[float, int]:
 def test_advised_times_give_timely_reset(member, guest, group, driver):
     """This chip resets the host at the second expiry of its time-out."""
     guest.boot(driver)
-    assert device(guest, "identity") == driver
-    _, ttl_s = set_advised_times(member, refusal(member, group, "too-slow"))
-    guest.type(member.signal_both("KILL"))
+    assert watchdog_attribute(guest, "identity") == driver
+    _, ttl_s = set_advised_times(member, assert_refused_with_advice(member, group, "too-slow"))
+    guest.send_line(member.signal_both_command("KILL"))
     assert_reset_before_the_deadline(guest, group, ttl_s)
 
 
@@ -57,13 +57,13 @@ def test_itco_leaves_time_for_fence(member, guest, group):
 @pytest.mark.parametrize("driver, fault", [("iTCO_wdt", "too-slow"), ("ipmi_watchdog", "undescribed")])
 def test_advised_driver_gives_timely_reset(member, guest, group, driver, fault):
     guest.boot(driver)
-    found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", refusal(member, group, fault))
+    found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", assert_refused_with_advice(member, group, fault))
     assert found
     guest.end()
     guest.boot(driver, blacklist=[found[1]], load=[found[2]])
     member.start().wait_leader()
-    assert device(guest, "identity") == "Software Watchdog"
-    guest.type(member.signal_both("KILL"))
+    assert watchdog_attribute(guest, "identity") == "Software Watchdog"
+    guest.send_line(member.signal_both_command("KILL"))
     # QEMU takes softdog's reset for a reboot.
     guest.events["WATCHDOG"] = wait_for("the reset", lambda: guest.events.get("SHUTDOWN"), 30)
     assert_reset_before_the_deadline(guest, group)

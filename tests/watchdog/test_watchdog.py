@@ -6,7 +6,7 @@ one guest runs several cases. unit/test_watchdog.c covers unusual drivers."""
 import time
 
 import pytest
-from member import TTL_S, Member, assert_disarmed, assert_reset_before_the_deadline, device, row
+from member import TTL_S, Member, assert_disarmed, assert_reset_before_the_deadline, watchdog_attribute, lease_column
 from sidecars import wait_for
 
 DRIVER = "/sys/bus/pci/drivers/i6300*"
@@ -27,7 +27,7 @@ def test_orderly_exit_never_resets(member, guest):
     guest.run(f"cp /conf {member.dir}/conf")
     member.cli("hold --for 10m --reason test")
     member.wait_status(
-        "a long time-out", lambda s: s["hold_left_ms"] and int(device(guest, "timeout")) > TTL_S
+        "a long time-out", lambda s: s["hold_left_ms"] and int(watchdog_attribute(guest, "timeout")) > TTL_S
     )
     guest.run(
         f"ip route add unreachable {guest.node.address}; sleep {TTL_S + 1}; "
@@ -36,9 +36,9 @@ def test_orderly_exit_never_resets(member, guest):
     )
     member.cli("unhold")
     member.wait_status(
-        "a short time-out", lambda s: not s["hold_left_ms"] and int(device(guest, "timeout")) < TTL_S
+        "a short time-out", lambda s: not s["hold_left_ms"] and int(watchdog_attribute(guest, "timeout")) < TTL_S
     )
-    assert member.wait_leader()["epoch"] == first["epoch"] and device(guest) == "active"
+    assert member.wait_leader()["epoch"] == first["epoch"] and watchdog_attribute(guest) == "active"
 
     # An upgrade: the files are replaced, then the service is restarted.
     guest.run("for f in /opt/galera-lease*; do cp $f /new; mv /new $f; done")
@@ -55,9 +55,9 @@ def test_orderly_exit_never_resets(member, guest):
     # A reboot: every process gets SIGTERM at once.
     guest.run("kill -TERM -1; wait", 30)
     assert_disarmed(guest)
-    guest.type("reboot -f")
+    guest.send_line("reboot -f")
     wait_for("the reboot", lambda: "SHUTDOWN" in guest.events, 20)
-    assert not guest.was_reset()
+    assert not guest.reset_time()
 
 
 def test_unkillable_controller_causes_reset(member, guest, group):
@@ -79,19 +79,19 @@ def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     guest.boot()
 
     guest.run("rmmod i6300esb")
-    member.start().assert_reports("missing")
+    member.start().assert_fault_reported("missing")
     guest.run("insmod /modules/i6300esb.ko nowayout=1")
-    member.assert_reports("nowayout")
+    member.assert_fault_reported("nowayout")
     guest.run("rmmod i6300esb")
     other.start().wait_leader(armed=False)
-    other.assert_reports("missing")
+    other.assert_fault_reported("missing")
 
     # A device appears, and the other lease gets it first.
     guest.run(f"kill -STOP {member.status()['guardian_pid']}; insmod /modules/i6300esb.ko")
     other.wait_leader()
     guest.run(f"kill -CONT {member.status()['guardian_pid']}")
-    member.assert_reports("busy")
-    assert row(group, "epoch") == 0 and guest.run("ls /data | cat") == "automatic"
+    member.assert_fault_reported("busy")
+    assert lease_column(group, "epoch") == 0 and guest.run("ls /data | cat") == "automatic"
     other.stop()
     member.wait_leader()
     assert "fault" not in member.metrics()
@@ -100,15 +100,15 @@ def test_device_problems_are_reported_and_freeze_resets(member, guest, group):
     guest.run(f"cd {DRIVER}; echo 0000:* >unbind; cd /")
     gone = time.monotonic()
     member.wait_status("a step-down", lambda s: s["role"] == "follower")
-    member.assert_reports("missing")
-    assert row(group, "state") == "free" and guest.run("pidof ticker") == ""
+    member.assert_fault_reported("missing")
+    assert lease_column(group, "state") == "free" and guest.run("pidof ticker") == ""
     time.sleep(max(0, gone + TTL_S - time.monotonic()))
-    assert not guest.was_reset()
+    assert not guest.reset_time()
 
     # The device returns, and resets the guest.
     guest.run("rmmod i6300esb; insmod /modules/i6300esb.ko")
     member.wait_leader()
-    guest.type(member.signal_both("STOP"))
+    guest.send_line(member.signal_both_command("STOP"))
     assert_reset_before_the_deadline(guest, group)
 
 
@@ -119,13 +119,13 @@ def test_host_resets_unless_orphan_confirms_stop(member, guest, group):
     gone = "wait; while pidof galera-lease-guardian; do sleep 0.1; done"
 
     # Under systemd ExecStopPost kills the controller, and stops the device.
-    guest.run(f"{member.signal_both('KILL')}; {gone}; {orphan}")
-    assert device(guest) == "inactive" and guest.run("pidof ticker") == ""
+    guest.run(f"{member.signal_both_command('KILL')}; {gone}; {orphan}")
+    assert watchdog_attribute(guest) == "inactive" and guest.run("pidof ticker") == ""
     member.start().wait_leader()
 
     # Without a record of the controller, it confirms nothing.
-    guest.type(
-        f"{member.signal_both('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
+    guest.send_line(
+        f"{member.signal_both_command('KILL')}; {gone}; mkdir /only; cp {member.dir}/run/watchdog /only; "
         + orphan.replace(f"{member.dir}/run", "/only")
     )
     assert_reset_before_the_deadline(guest, group)

@@ -69,17 +69,17 @@ static void test_uptime_grows_only_while_connected(void **state)
     assert_true(result.facts.up_ns <= up_ns);
     /* A new connection proves nothing about the time before it: the server may have changed. */
     struct worker *other = NULL;
-    struct worker_result of_other;
-    uint64_t again_ns = now_ns();
+    struct worker_result other_result;
+    uint64_t reconnect_ns = now_ns();
     assert_int_equal(worker_submit(worker, 4, WORKER_CONNECT, false, NULL), 0);
     wait_worker(worker, &result);
     assert_true(result.connected);
-    again_ns = now_ns() - again_ns;
+    reconnect_ns = now_ns() - reconnect_ns;
     assert_int_equal(worker_new(&config, &other), 0);
     assert_int_equal(worker_submit(other, 1, WORKER_CONNECT, false, NULL), 0);
-    wait_worker(other, &of_other);
-    assert_true(of_other.connected);
-    assert_true(result.facts.up_ns <= of_other.facts.up_ns + again_ns);
+    wait_worker(other, &other_result);
+    assert_true(other_result.connected);
+    assert_true(result.facts.up_ns <= other_result.facts.up_ns + reconnect_ns);
     worker_free(other);
     worker_free(worker);
 }
@@ -143,10 +143,10 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
         client_dispatch(client);
         client_get_status(client, &status);
     } while (!status.connections[CLIENT_SPARE].connected || status.connections[CLIENT_SPARE].busy);
-    kill(server, SIGSTOP);
+    kill(server_pid, SIGSTOP);
     assert_int_equal(client_write(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
     client_cancel(client, 2);
-    kill(server, SIGCONT);
+    kill(server_pid, SIGCONT);
     assert_int_equal(client_read(client, 3, false, false), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.id, 3);
@@ -210,9 +210,9 @@ static void test_reads_are_refused_without_a_server(void **state)
 
     assert_int_equal(client_read(client, 1, false, false), 0);
     wait_answer(client, &answers);
-    kill(server, SIGKILL);
-    waitpid(server, NULL, 0);
-    server = 0;
+    kill(server_pid, SIGKILL);
+    waitpid(server_pid, NULL, 0);
+    server_pid = 0;
     for (uint32_t id = 2; id < 6; id++) {
         assert_int_equal(client_read(client, id, false, false), 0);
         wait_answer(client, &answers);

@@ -19,7 +19,7 @@
 
 static char directory[64];
 static const char *server_user;
-pid_t server;
+pid_t server_pid;
 struct access_endpoint root_endpoint;
 
 uint64_t now_ns(void)
@@ -29,7 +29,7 @@ uint64_t now_ns(void)
     return (uint64_t)ts.tv_sec * LEASE_NS_PER_S + (uint64_t)ts.tv_nsec;
 }
 
-static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+static int remove_entry(const char *path, const struct stat *st, int flag, struct FTW *ftw)
 {
     (void)st, (void)flag, (void)ftw;
     return remove(path);
@@ -87,19 +87,19 @@ static bool start_server(const char *options)
         "gmcast.listen_addr=tcp://127.0.0.1:%u;ist.recv_addr=127.0.0.1:%u;gcache.size=8M' %s > %s/out 2>&1",
         directory, server_user, directory, directory, directory, free_port(), directory, free_port(),
         free_port(), options, directory);
-    server = spawn(command);
+    server_pid = spawn(command);
     for (int i = 0; i < 300; i++) {
         struct blocking *db = open_as("root", NULL, false, &error);
         bool primary = db && blocking_facts(db)->primary && blocking_facts(db)->galera;
         blocking_close(db);
         if (primary)
             return true;
-        if (waitpid(server, &status, WNOHANG) != 0)
+        if (waitpid(server_pid, &status, WNOHANG) != 0)
             break;
         poll(NULL, 0, 100);
     }
     print_error("the database did not start, see %s/err: %u %s\n", directory, error.error, error.text);
-    server = 0;
+    server_pid = 0;
     return false;
 }
 
@@ -137,8 +137,8 @@ void restart_server(const char *options)
 {
     bool started = false;
 
-    kill(server, SIGTERM); /* it can bootstrap again only after a clean stop */
-    assert_int_equal(waitpid(server, NULL, 0), server);
+    kill(server_pid, SIGTERM); /* it can bootstrap again only after a clean stop */
+    assert_int_equal(waitpid(server_pid, NULL, 0), server_pid);
     for (int i = 0; i < 3 && !started; i++)
         started = start_server(options);
     assert_true(started);
@@ -147,11 +147,11 @@ void restart_server(const char *options)
 int fixture_teardown(void **state)
 {
     (void)state;
-    if (server > 0) {
-        kill(server, SIGKILL);
-        waitpid(server, NULL, 0);
+    if (server_pid > 0) {
+        kill(server_pid, SIGKILL);
+        waitpid(server_pid, NULL, 0);
     }
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    nftw(directory, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
     return 0;
 }
 
@@ -242,10 +242,11 @@ enum lease_result write_row(struct client *client, struct answers *answers, enum
 
 struct lease_row take_lease(struct client *client, struct answers *answers)
 {
-    struct lease_row was = read_row(client, answers),
-                     held = wanted_row(&was.version, was.version.epoch + 1,
-                                       (uint8_t)(was.version.counter % 100 + 10));
+    struct lease_row old_row = read_row(client, answers),
+                     held = wanted_row(&old_row.version, old_row.version.epoch + 1,
+                                       (uint8_t)(old_row.version.counter % 100 + 10));
 
-    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &was.version, &held), LEASE_RESULT_OK);
+    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &old_row.version, &held),
+                     LEASE_RESULT_OK);
     return held;
 }

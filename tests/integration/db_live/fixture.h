@@ -18,7 +18,7 @@
 #include "db/blocking.h"
 #include "db/worker.h"
 
-extern pid_t server; /* 0: none runs */
+extern pid_t server_pid; /* 0: none runs */
 extern struct access_endpoint root_endpoint;
 
 uint64_t now_ns(void);

@@ -8,10 +8,10 @@
 
 #define SET_ROW(columns) "UPDATE galera_lease.lease SET " columns " WHERE name = 'pulsing'"
 
-static const struct lease_nonce ours = {{'a'}}, theirs = {{'b'}};
+static const struct lease_nonce own_nonce = {{'a'}}, other_nonce = {{'b'}};
 static struct blocking_error error;
 
-static int open_marked(void **state)
+static int open_with_marked_row(void **state)
 {
     struct schema_plan plan = {.lease = "pulsing", .ttl_ms = 20000};
     char step[128];
@@ -54,7 +54,7 @@ static void test_pulse_rises_when_the_clock_goes_back(void **state)
     for (int i = 0; i < 3; i++) {
         uint64_t before = read_pulse(*state);
 
-        assert_true(probe(*state, &ours).ok);
+        assert_true(probe(*state, &own_nonce).ok);
         assert_true(read_pulse(*state) > before);
         exec_expect(*state, "SET timestamp = 1000", 0);
     }
@@ -64,9 +64,9 @@ static void test_pulse_needs_our_mark(void **state)
 {
     uint64_t before = read_pulse(*state);
 
-    assert_false(probe(*state, &theirs).ok);
+    assert_false(probe(*state, &other_nonce).ok);
     exec_expect(*state, SET_ROW("mark = NULL"), 0);
-    assert_false(probe(*state, &ours).ok);
+    assert_false(probe(*state, &own_nonce).ok);
     assert_true(read_pulse(*state) == before);
 }
 
@@ -108,11 +108,13 @@ static void test_claim_that_ignores_the_mark_is_refused(void **state)
 int db_live_pulse(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_pulse_rises_when_the_clock_goes_back, open_marked, close_db),
-        cmocka_unit_test_setup_teardown(test_pulse_needs_our_mark, open_marked, close_db),
-        cmocka_unit_test_setup_teardown(test_survey_does_not_pulse, open_marked, close_db),
-        cmocka_unit_test_setup_teardown(test_survey_does_not_wait_for_a_lock, open_marked, close_db),
-        cmocka_unit_test_setup_teardown(test_claim_that_ignores_the_mark_is_refused, open_marked, close_db),
+        cmocka_unit_test_setup_teardown(test_pulse_rises_when_the_clock_goes_back, open_with_marked_row,
+                                        close_db),
+        cmocka_unit_test_setup_teardown(test_pulse_needs_our_mark, open_with_marked_row, close_db),
+        cmocka_unit_test_setup_teardown(test_survey_does_not_pulse, open_with_marked_row, close_db),
+        cmocka_unit_test_setup_teardown(test_survey_does_not_wait_for_a_lock, open_with_marked_row, close_db),
+        cmocka_unit_test_setup_teardown(test_claim_that_ignores_the_mark_is_refused, open_with_marked_row,
+                                        close_db),
     };
 
     return cmocka_run_group_tests_name("pulse", tests, NULL, NULL);

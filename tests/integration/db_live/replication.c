@@ -7,19 +7,19 @@
 #include "fixture.h"
 
 /* A claim must be refused with @reason, and change nothing. */
-static void refuse_claim(struct client *client, struct answers *answers, const char *reason)
+static void assert_claim_refused(struct client *client, struct answers *answers, const char *reason)
 {
-    struct lease_row was = read_row(client, answers),
-                     wanted = wanted_row(&was.version, was.version.epoch + 1, 9);
+    struct lease_row old_row = read_row(client, answers),
+                     wanted = wanted_row(&old_row.version, old_row.version.epoch + 1, 9);
 
-    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &was.version, &wanted),
+    assert_int_equal(write_row(client, answers, LEASE_WRITE_ACQUIRE, &old_row.version, &wanted),
                      LEASE_RESULT_REFUSED);
     if (!strstr(answers->text, reason))
         print_error("%u %s\n", answers->last.error, answers->text);
     assert_non_null(strstr(answers->text, reason));
-    struct lease_row is = read_row(client, answers);
+    struct lease_row new_row = read_row(client, answers);
 
-    assert_memory_equal(&is.version, &was.version, sizeof is.version);
+    assert_memory_equal(&new_row.version, &old_row.version, sizeof new_row.version);
 }
 
 static void test_write_to_unreplicated_engine_does_not_count(void **state)
@@ -41,7 +41,7 @@ static void test_write_to_unreplicated_engine_does_not_count(void **state)
         assert_int_equal(write_row(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed),
                          LEASE_RESULT_UNKNOWN);
         assert_non_null(strstr(answers.text, engines[i]));
-        refuse_claim(client, &answers, engines[i]);
+        assert_claim_refused(client, &answers, engines[i]);
         exec_expect(root, "ALTER TABLE galera_lease.lease ENGINE = InnoDB", 0);
     }
     take_lease(client, &answers);
@@ -151,7 +151,7 @@ static void test_renewal_reports_open_requests(void **state)
     client_free(client);
 }
 
-static uint64_t count(const char *table)
+static uint64_t count_rows(const char *table)
 {
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
@@ -170,19 +170,19 @@ static uint64_t count(const char *table)
 /*
  * init must refuse: its lock would exist on one node only, so several runs could create the schema at once.
  */
-static void refuse_init(void)
+static void assert_init_refused(void)
 {
     struct schema_plan plan = {.lease = "another", .ttl_ms = 20000};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
-    uint64_t leases = count("lease"), locks = count("schema_lock");
+    uint64_t leases = count_rows("lease"), locks = count_rows("schema_lock");
     char step[128];
 
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_NOT_REPLICATED);
     assert_non_null(strstr(error.text, "binlog_ignore_db or binlog_do_db"));
     exec_expect(root, "SELECT 1 FROM galera_lease.alarms", ER_NO_SUCH_TABLE);
-    assert_true(count("lease") == leases && count("schema_lock") == locks);
+    assert_true(count_rows("lease") == leases && count_rows("schema_lock") == locks);
     plan.standalone = true; /* a single server needs no replication */
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
     exec_expect(root, "DELETE FROM galera_lease.lease WHERE name = 'another'", 0);
@@ -198,21 +198,21 @@ static void test_binlog_filter_refuses_all_writes(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
-        uint64_t members = count("member"), events = count("event");
+        uint64_t members = count_rows("member"), events = count_rows("event");
 
         restart_server(options[i]);
         struct answers answers = {};
         struct client *client = client_open(&answers, 2);
 
-        refuse_claim(client, &answers, "binlog_ignore_db or binlog_do_db");
+        assert_claim_refused(client, &answers, "binlog_ignore_db or binlog_do_db");
         assert_int_equal(client_send_heartbeat(client, &beat), 0);
         wait_answer(client, &answers);
         assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(client_send_event(client, &event), 0);
         client_flush(client);
         client_free(client);
-        assert_true(count("member") == members && count("event") == events);
-        refuse_init();
+        assert_true(count_rows("member") == members && count_rows("event") == events);
+        assert_init_refused();
     }
     restart_server("--binlog-do-db=galera_lease --binlog-ignore-db=app --wsrep-gtid-mode=ON");
     struct answers answers = {};
@@ -237,9 +237,9 @@ static void test_lease_works_without_the_proof_table(void **state)
     exec_expect(root, "ALTER TABLE galera_lease.event ENGINE = InnoDB", 0);
     exec_expect(root, "REVOKE DELETE ON galera_lease.event FROM galera_lease_sidecar", 0);
     client = client_open(&answers, 1);
-    uint64_t events = count("event");
+    uint64_t events = count_rows("event");
     struct lease_row held = take_lease(client, &answers);
-    assert_int_equal(count("event"), events);
+    assert_int_equal(count_rows("event"), events);
     client_free(client);
     /* Committed, and not only seen by the connection that wrote it. */
     client = client_open(&answers, 1);
@@ -251,7 +251,7 @@ static void test_lease_works_without_the_proof_table(void **state)
 
 #define OTHER_CLUSTER "00c0ffee-0000-11f1-8000-000000000000"
 
-static void lead_again(void)
+static void take_lease_with_new_client(void)
 {
     struct answers answers = {};
     struct client *client = client_open(&answers, 1);
@@ -309,7 +309,7 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     assert_null(client_unusable_reason(client));
     client_free(client);
-    lead_again();
+    take_lease_with_new_client();
     blocking_close(root);
 }
 
@@ -322,18 +322,18 @@ static void test_any_cluster_works_without_a_record(void **state)
 
     exec_expect(root, "UPDATE galera_lease.cluster SET uuid = '" OTHER_CLUSTER "'", 0);
     exec_expect(root, "REVOKE SELECT ON galera_lease.cluster FROM galera_lease_reader", 0);
-    lead_again(); /* an account that may not read it */
+    take_lease_with_new_client(); /* an account that may not read it */
     exec_expect(root, "DROP TABLE galera_lease.cluster", 0);
-    lead_again();
+    take_lease_with_new_client();
     run_init(root);
     exec_expect(root, "DELETE FROM galera_lease.cluster", 0);
-    lead_again();
+    take_lease_with_new_client();
     /* Now the account may read it. */
     exec_expect(root, "INSERT INTO galera_lease.cluster VALUES (1, '" OTHER_CLUSTER "', NOW())", 0);
     assert_null(open_as("sc", "it's\\secret", true, &error));
     assert_int_equal(error.error, WORKER_ERROR_OTHER_CLUSTER);
     run_init(root);
-    lead_again();
+    take_lease_with_new_client();
     blocking_close(root);
 }
 

@@ -18,13 +18,13 @@ static void write_expect(struct client *client, struct answers *answers, enum le
     assert_int_equal(answers->last.id, 5);
 }
 
-static bool query_true(struct blocking *db, const char *question)
+static bool query_true(struct blocking *db, const char *sql)
 {
     struct blocking_error error;
     struct table *table = NULL;
     uint64_t answer = 0;
 
-    assert_int_equal(blocking_query(db, false, question, &table, &error), 0);
+    assert_int_equal(blocking_query(db, false, sql, &table, &error), 0);
     assert_true(table_u64(table, 0, 0, &answer));
     table_free(table);
     return answer == 1;

@@ -116,14 +116,14 @@ static void test_log_less_shrinks_write_sets(void **state)
     char step[128];
     (void)state;
 
-    uint64_t with = heartbeat_bytes(root);
+    uint64_t reduced_bytes = heartbeat_bytes(root);
 
     exec_expect(root, "DROP PROCEDURE galera_lease.log_less", 0);
-    uint64_t without = heartbeat_bytes(root);
+    uint64_t full_bytes = heartbeat_bytes(root);
 
-    assert_true(with > 0 && with < 600 && without > 3 * with);
+    assert_true(reduced_bytes > 0 && reduced_bytes < 600 && full_bytes > 3 * reduced_bytes);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_OK);
-    assert_int_equal(heartbeat_bytes(root), with);
+    assert_int_equal(heartbeat_bytes(root), reduced_bytes);
     blocking_close(root);
 }
 

@@ -5,7 +5,7 @@
 #include "fixture.h"
 
 /* What every new session gets, each alone. */
-static const char *const defaults[] = {
+static const char *const server_defaults[] = {
     "autocommit = 0",
     "completion_type = 'CHAIN'",
     "completion_type = 'RELEASE'",
@@ -33,7 +33,7 @@ static const char *const defaults[] = {
 };
 
 /* As they were before the test; root's own sessions get them, too. */
-static void reset(struct blocking *root)
+static void reset_defaults(struct blocking *root)
 {
     exec_expect(root,
                 "SET GLOBAL autocommit = 1, GLOBAL completion_type = 0, GLOBAL tx_read_only = 0, GLOBAL "
@@ -56,11 +56,11 @@ static void test_server_defaults_do_not_affect_the_session(void **state)
     char sql[256];
     (void)state;
 
-    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
+    for (size_t i = 0; i < sizeof server_defaults / sizeof server_defaults[0]; i++) {
         struct answers answers = {}, other = {};
 
-        print_message("%s\n", defaults[i]); /* names the case if it fails */
-        snprintf(sql, sizeof sql, "SET GLOBAL %s", defaults[i]);
+        print_message("%s\n", server_defaults[i]); /* names the case if it fails */
+        snprintf(sql, sizeof sql, "SET GLOBAL %s", server_defaults[i]);
         exec_expect(root, sql, 0);
         struct client *client = client_open(&answers, 1), *second = client_open(&other, 1);
         struct lease_row held = take_lease(client, &answers), row = read_row(second, &other);
@@ -68,7 +68,7 @@ static void test_server_defaults_do_not_affect_the_session(void **state)
         assert_memory_equal(&row.version, &held.version, sizeof row.version);
         client_free(client);
         client_free(second);
-        reset(root);
+        reset_defaults(root);
     }
     blocking_close(root);
 }

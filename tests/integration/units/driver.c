@@ -8,9 +8,9 @@
 #include "proc/pidref.h"
 #include "systemd/health.h"
 
-#define LEAVE "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
+#define LEAVE_CGROUP "echo 0 >$CGROUPS/session-1.scope/cgroup.procs; "
 
-static void record(enum record_kind kind_of_b, uint64_t main_of_b)
+static void write_record(enum record_kind kind_of_b, uint64_t main_of_b)
 {
     struct record_entry entries[] = {
         {RECORD_PASSIVE, "a.timer"}, {RECORD_PASSIVE, "a.service"}, {kind_of_b, "b.service", main_of_b}};
@@ -31,26 +31,26 @@ static void kill_until_stopped(void)
     assert_int_equal(unit_probe(run_dir), CONTROLLER_STOPPED);
 }
 
-static void test_every_member_is_killed(void **state)
+static void test_every_unit_of_the_set_is_killed(void **state)
 {
     (void)state;
     uint64_t a = spawn("a.service", SLEEPER), b = spawn("b.service/nested", SLEEPER),
              other = spawn("c.service", SLEEPER);
 
-    record(RECORD_DAEMON, 0);
+    write_record(RECORD_DAEMON, 0);
     assert_true(unit_known_running(run_dir));
     kill_until_stopped();
-    await_end(a);
-    await_end(b);
+    wait_exit(a);
+    wait_exit(b);
     assert_true(pidref_alive(other));
-    await_end(spawn("c.service", "rmdir $CGROUPS/b.service/nested; echo $$"));
+    wait_exit(spawn("c.service", "rmdir $CGROUPS/b.service/nested; echo $$"));
 }
 
-static void test_open_gate_is_not_stopped(void **state)
+static void test_open_gate_does_not_count_as_stopped(void **state)
 {
     (void)state;
     assert_false(unit_known_stopped(run_dir)); /* no record */
-    record(RECORD_PASSIVE, 0);
+    write_record(RECORD_PASSIVE, 0);
     assert_int_equal(unit_gate_open(run_dir, 7), 0);
     assert_false(unit_known_stopped(run_dir));
     kill_until_stopped();
@@ -74,11 +74,11 @@ static void test_fenced_gate_cannot_be_resumed(void **state)
 static void test_child_in_another_cgroup_is_killed(void **state)
 {
     (void)state;
-    record(RECORD_PASSIVE, 0);
-    uint64_t child = spawn("a.service", "sh -c '" LEAVE SLEEPER "' & wait");
+    write_record(RECORD_PASSIVE, 0);
+    uint64_t child = spawn("a.service", "sh -c '" LEAVE_CGROUP SLEEPER "' & wait");
 
     kill_until_stopped();
-    await_end(child);
+    wait_exit(child);
 }
 
 static void test_scope_is_followed_after_first_process_ends(void **state)
@@ -86,23 +86,23 @@ static void test_scope_is_followed_after_first_process_ends(void **state)
     (void)state;
     uint64_t first = spawn("session-1.scope", SLEEPER);
 
-    record(RECORD_DAEMON, first);
+    write_record(RECORD_DAEMON, first);
     unit_track_escaped(run_dir);
     uint64_t daemon = spawn("session-1.scope", SLEEPER);
 
     pidref_kill(first, SIGKILL);
-    await_end(first);
+    wait_exit(first);
     kill_until_stopped();
-    await_end(daemon);
+    wait_exit(daemon);
 }
 
-static void test_administrators_session_is_spared(void **state)
+static void test_administrator_session_is_not_killed(void **state)
 {
     (void)state;
     uint64_t shell = spawn("session-1.scope", "sleep 0.02; " SLEEPER),
              main = spawn("session-1.scope", SLEEPER);
 
-    record(RECORD_DAEMON, main);
+    write_record(RECORD_DAEMON, main);
     kill_until_stopped();
     assert_false(pidref_alive(main));
     assert_true(pidref_alive(shell));
@@ -111,20 +111,20 @@ static void test_administrators_session_is_spared(void **state)
 static void test_unit_without_process_needs_its_stop_command(void **state)
 {
     (void)state;
-    record(RECORD_EXTERNAL, 0);
+    write_record(RECORD_EXTERNAL, 0);
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
     uint64_t stop = spawn("b.service", "echo $$; until [ -e go ]; do sleep 0.01; done; : >done");
 
     unit_kill(run_dir);
     write_file("go", "");
-    await_end(stop);
+    wait_exit(stop);
     assert_true(file_exists("done"));
 }
 
 static void test_records_are_removed_only_after_stop(void **state)
 {
     (void)state;
-    record(RECORD_PASSIVE, 0);
+    write_record(RECORD_PASSIVE, 0);
     spawn("a.service", SLEEPER);
     unit_remove_records(run_dir);
     kill_until_stopped();
@@ -138,7 +138,7 @@ static void test_detached_units_are_left_alone(void **state)
     (void)state;
     uint64_t inside = spawn("a.service", SLEEPER), escaped = spawn("session-1.scope", SLEEPER);
 
-    record(RECORD_DAEMON, escaped);
+    write_record(RECORD_DAEMON, escaped);
     unit_track_escaped(run_dir);
     assert_int_equal(unit_gate_open(run_dir, 7), 0);
     assert_int_equal(unit_detach(run_dir), 0);
@@ -156,8 +156,8 @@ static void test_detached_units_are_left_alone(void **state)
 static void test_damaged_record_is_unknown(void **state)
 {
     (void)state;
-    record(RECORD_PASSIVE, 0);
-    await_end(spawn("c.service", "echo nonsense >>" UNIT_RECORD "; echo $$"));
+    write_record(RECORD_PASSIVE, 0);
+    wait_exit(spawn("c.service", "echo nonsense >>" UNIT_RECORD "; echo $$"));
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
 }
 
@@ -171,7 +171,7 @@ static bool hook_exits_with(const char *hook, int code)
              "GALERA_LEASE_RUNDIR=$PWD "
              "GALERA_LEASE_BUDGET_MS=5000 \"$HOOK\" >output; : >code.$?; echo $$",
              hook);
-    await_end(spawn("hook", script));
+    wait_exit(spawn("hook", script));
     snprintf(script, sizeof script, "code.%d", code);
     return file_exists(script);
 }
@@ -184,7 +184,7 @@ static void test_hook_fences_by_the_old_record(void **state)
 
     assert_true(hook_exits_with("check", 0));
     assert_true(hook_exits_with("fence", 0));
-    await_end(a);
+    wait_exit(a);
     assert_true(hook_exits_with("check", 3));
     write_file("unit.remains", "");
     assert_true(hook_exits_with("check", 1));
@@ -201,12 +201,12 @@ static void test_check_fails_with_record_of_another_unit(void **state)
 int driver_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_every_member_is_killed),
-        TEST(test_open_gate_is_not_stopped),
+        TEST(test_every_unit_of_the_set_is_killed),
+        TEST(test_open_gate_does_not_count_as_stopped),
         TEST(test_fenced_gate_cannot_be_resumed),
         TEST(test_child_in_another_cgroup_is_killed),
         TEST(test_scope_is_followed_after_first_process_ends),
-        TEST(test_administrators_session_is_spared),
+        TEST(test_administrator_session_is_not_killed),
         TEST(test_unit_without_process_needs_its_stop_command),
         TEST(test_records_are_removed_only_after_stop),
         TEST(test_detached_units_are_left_alone),

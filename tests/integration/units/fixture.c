@@ -25,7 +25,7 @@ int fixture_teardown(void **state)
 {
     (void)state;
     unit_set_free(&set);
-    await_end(spawn("cleanup", "rm -r \"$PWD\"; echo $$"));
+    wait_exit(spawn("cleanup", "rm -r \"$PWD\"; echo $$"));
     while (cgroup_populated(base)) {
         cgroup_kill(base);
         poll(NULL, 0, 1);
@@ -80,7 +80,7 @@ uint64_t spawn(const char *name, const char *script)
     return pidref_from_pid(pid);
 }
 
-void await_end(uint64_t process)
+void wait_exit(uint64_t process)
 {
     for (int ms = 0; ms < 5000 && pidref_alive(process); ms++)
         poll(NULL, 0, 1);

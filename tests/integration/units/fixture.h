@@ -28,7 +28,7 @@ const char *cgroup_path(const char *name);
 uint64_t spawn(const char *name, const char *script);
 #define SLEEPER "echo $$; exec sleep 600"
 
-void await_end(uint64_t process);
+void wait_exit(uint64_t process);
 void write_file(const char *name, const char *text);
 bool file_exists(const char *name);
 

@@ -20,7 +20,7 @@ static enum health_state assess(void)
 static void crash(uint64_t process)
 {
     pidref_kill(process, SIGKILL);
-    await_end(process);
+    wait_exit(process);
 }
 
 static void test_children_do_not_hide_a_dead_daemon(void **state)
@@ -76,7 +76,7 @@ static void test_worker_may_exit_but_not_fail(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
-static void test_timer_runs_while_it_waits(void **state)
+static void test_waiting_timer_counts_as_running(void **state)
 {
     (void)state;
     struct unit_info *timer = add_unit("a.timer");
@@ -172,7 +172,7 @@ int health_tests(void)
         TEST(test_children_do_not_hide_a_dead_daemon),
         TEST(test_sysv_daemon_is_found_by_its_pid_file),
         TEST(test_worker_may_exit_but_not_fail),
-        TEST(test_timer_runs_while_it_waits),
+        TEST(test_waiting_timer_counts_as_running),
         TEST(test_failed_stop_command_does_not_confirm_stop),
         TEST(test_daemon_that_dies_at_its_start_frees_the_lease),
         TEST(test_daemon_may_replace_itself),

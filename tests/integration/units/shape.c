@@ -96,15 +96,15 @@ static void test_incomplete_set_is_refused(void **state)
     service->wants = "mariadb.service";
     target->wants = "a.service network-online.target";
     assert_int_equal(verdict(), ACCEPTED);
-    const char **const ties[] = {&target->requires_,    &service->consists_of, &service->bound_by,
-                                 &service->required_by, &service->on_success,  &service->upholds};
+    const char **const relations[] = {&target->requires_,    &service->consists_of, &service->bound_by,
+                                      &service->required_by, &service->on_success,  &service->upholds};
 
-    for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
-        *ties[i] = "b.service";
+    for (size_t i = 0; i < sizeof relations / sizeof relations[0]; i++) {
+        *relations[i] = "b.service";
         assert_int_equal(verdict(), REFUSED);
         assert_non_null(strstr(problems.list[0].reason, "b.service"));
         assert_int_equal(verdict_with(NULL, "b", IN_MEMORY), ACCEPTED);
-        *ties[i] = "";
+        *relations[i] = "";
     }
     add_unit("b.timer")->triggers = "b.service";
     assert_int_equal(verdict_with(NULL, "b", IN_MEMORY), REFUSED);

@@ -13,7 +13,7 @@ import re
 import time
 
 import pytest
-from measure import counters, cpu_s, log_times, smaps, counter_overhead
+from measure import server_counters, cpu_s, log_times, memory_mb, counter_overhead
 from sidecars import TICKER, boottime_ns
 from table import IDLE_S, RUNS, SHORT, TTL_S, row
 
@@ -100,10 +100,10 @@ def report_idle_cost(group, what):
     members = group.members
     overhead, servers = counter_overhead(group.lab), [cpu_s(n.pid()) for n in group.lab.nodes]
     cpu = [cpu_s(m.process.pid) for m in members]
-    sent, start_time = counters(group.lab), time.monotonic()
+    sent, start_time = server_counters(group.lab), time.monotonic()
     time.sleep(IDLE_S)
     took = time.monotonic() - start_time
-    statements, replicated = [b - a for a, b in zip(sent, counters(group.lab))]
+    statements, replicated = [b - a for a, b in zip(sent, server_counters(group.lab))]
     statements = (statements - overhead) / took
     row(f"{what}: statements at rest, all nodes", [statements], "/s")
     row(f"{what}: statements at rest, per member", [statements / len(members)], "/s")
@@ -118,8 +118,8 @@ def report_idle_cost(group, what):
         [(cpu_s(n.pid()) - c) / took * 100 for n, c in zip(group.lab.nodes, servers)],
         "% of a core",
     )
-    row(f"{what}: RSS of a sidecar", [smaps(m.process.pid)[0] for m in members], "MB")
-    row(f"{what}: anonymous memory of a sidecar", [smaps(m.process.pid)[1] for m in members], "MB")
+    row(f"{what}: RSS of a sidecar", [memory_mb(m.process.pid)[0] for m in members], "MB")
+    row(f"{what}: anonymous memory of a sidecar", [memory_mb(m.process.pid)[1] for m in members], "MB")
     connections = [int(n.query("SHOW STATUS LIKE 'Threads_connected'")[0][1]) - 1 for n in group.lab.nodes]
     row(
         f"{what}: connections of a node",

@@ -9,7 +9,7 @@ from default_config import TTL_S, TUNED_TTL_S, wait_settled
 from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from lease_row import wait_marked
 from sidecars import boottime_ns, wait_for
-from table import RUNS, SHORT, aim, sleep_random_phase
+from table import RUNS, SHORT, row_with_aim, sleep_random_phase
 
 STOP_S = 3 if SHORT else 30
 
@@ -42,7 +42,7 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, m
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
-    aim(
+    row_with_aim(
         f"host cut off, {what}: next controller starts after",
         found,
         "s",
@@ -64,7 +64,7 @@ def test_leader_survives_death_of_another_node(default_group, lab):
             (others[i % 2].kill if i % 4 < 2 else others[i % 2].cut)()
             time.sleep(TTL_S)
             changes += len(default_group.observer.spans()) - before
-    aim(
+    row_with_aim(
         "another node killed or cut off, default timeouts: leader changes",
         [changes],
         "",
@@ -88,7 +88,7 @@ def test_restart_time_after_crash(default_group):
         default_group.wait_leader(20, other_than=leader)
         leader.start()
         wait_settled(default_group)
-    aim("controller killed: next start in place after", found, "ms", 300)
+    row_with_aim("controller killed: next start in place after", found, "ms", 300)
 
 
 @pytest.mark.alone
@@ -103,7 +103,7 @@ def test_handover_time_after_long_stop(default_group):
     leader.cli("step-down", "--timeout", "2m", timeout=130)
     new = next_span(default_group, before)
     old = default_group.observer.spans()[len(before) - 1]
-    aim(
+    row_with_aim(
         f"a stop that takes {STOP_S} s: gap between the controllers",
         [(new[3] - old[4]) / 1e6],
         "ms",

@@ -5,7 +5,7 @@ import time
 import pymysql
 from lab import Lab
 from observer import Observer
-from order import CommitOrder
+from commit_order import CommitOrder
 from released import LATEST
 from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, Group, wait_for
 
@@ -31,7 +31,7 @@ exec {dir}/hooks/process
 """
 
 
-class World:
+class Testbed:
     def __init__(self, directory, lab, lease, options="", **sidecar_options):
         self.dir = directory
         self.lab = lab
@@ -52,7 +52,7 @@ class World:
             )
         self.group.init()
         lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobber@localhost")
-        self.order = CommitOrder(lease)
+        self.commit_order = CommitOrder(lease)
         self.observer = Observer(self.group)
 
     def _configure(self, member, options):
@@ -97,7 +97,7 @@ class World:
         nodes = self.lab.nodes
         for node in nodes:
             if not _alive(node):
-                self.order.collect(node, running=False)  # before a state transfer deletes the logs
+                self.commit_order.collect(node, running=False)  # before a state transfer deletes the logs
         running_nodes = [n for n in nodes if _alive(n)]
         if not running_nodes:
             self.lab.start_cluster()
