@@ -151,7 +151,9 @@ def test_hand_over_time(lab, tmp_path_factory):
     if EtcdLock not in gaps:
         row(what, gaps[GaleraLease], "ms", "step-down")
         return
-    row_with_aim(what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down")
+    row_with_aim(
+        what, gaps[GaleraLease], "ms", round(2 * statistics.median(gaps[EtcdLock]), 1), remark="step-down"
+    )
     row(what, gaps[EtcdLock], "ms", "the command is ended", EtcdLock.product)
 
 

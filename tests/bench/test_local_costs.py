@@ -110,7 +110,11 @@ def test_idle_cpu_and_memory(group, traced):
     row(prefix + "CPU of the leader's sidecar alone", [used], "% of a core")
     if traced:  # with a trace, as used for debugging
         return
-    row_with_aim(prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE)
-    row_with_aim(prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE)
+    row_with_aim(
+        prefix + "the leader's CPU with its hooks", [hooks.pop(leader)], "% of a core", 0.2, noise=CPU_NOISE
+    )
+    row_with_aim(
+        prefix + "a follower's CPU with its hooks", list(hooks.values()), "% of a core", 0.2, noise=CPU_NOISE
+    )
     row_with_aim(prefix + "statements of all three members", [statements - overhead / took], "/s", 12)
     row_with_aim(prefix + "replicated by all three members", [bytes_], "bytes/s", 2000)

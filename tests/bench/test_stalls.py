@@ -68,13 +68,16 @@ def test_server_threads_in_long_stall(default_group, lab):
             if time.monotonic() >= next_check:
                 next_check += CHECK_EVERY_S
                 checks += [
-                    pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S) for m in default_group.members
+                    pool.submit(m.cli, "check", inside=True, timeout=CHECK_EVERY_S)
+                    for m in default_group.members
                 ]
             threads.append(max(map(max_member_threads, lab.nodes)))
             logins += map(can_log_in, lab.nodes)
             time.sleep(0.5)
     what = f"a stall of {LONG_STALL_S} s"
     report(default_group, what, f"{len(checks)} runs of check")
-    row_with_aim(f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}")
+    row_with_aim(
+        f"{what}: failed logins of an application", [logins.count(False)], "", 0, remark=f"of {len(logins)}"
+    )
     row_with_aim(f"{what}: server threads of one member on one node", threads, "", 8, 8)
     assert all(check.result().stdout for check in checks)

@@ -88,8 +88,8 @@ class Checker:
         self.counts = Counter()
 
     def problems(self, supported=True):
-        """Returns the new problems since the last call. Every node must be up. Unless @promised, overlapping
-        controllers are only counted."""
+        """Returns the new problems since the last call. Every node must be up. Unless @supported,
+        overlapping controllers are only counted."""
         problems = (
             self.check_controllers()
             + self.check_releases()

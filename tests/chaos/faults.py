@@ -34,7 +34,7 @@ class Injector:
         self.member = member
         self.node = member.node
         self.component, self.action = fault.kind.name.split(".")
-        self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook that testbed.py writes
+        self._hook_fault_file = member.dir / f"fault.{self.component}"  # read by the hook in testbed.py
         if self.component in HOOKS:
             self.component = "hook"
         elif self.action in ("join", "released", "released-before"):

@@ -10,7 +10,7 @@ HOSTS = ("leader", "second", "third")
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of fault. A host has at most one active fault per object."""
+    """A kind of fault. A host has at most one active fault per component."""
 
     name: str
     weight: int
@@ -169,11 +169,12 @@ def _draw(rng, kinds=KINDS):
 
 
 def _is_compatible(faults, new):
-    """Two faults of one object would undo each other's healing."""
+    """Two faults of one component would undo each other's healing."""
     for f in faults:
-        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {f.kind.component, new.kind.component} & {
-            "cluster"
-        }
+        cluster_wide = (f.kind.cluster_wide or new.kind.cluster_wide) and {
+            f.kind.component,
+            new.kind.component,
+        } & {"cluster"}
         if cluster_wide and {f.kind.component, new.kind.component} & {
             "database",
             "net",

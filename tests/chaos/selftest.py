@@ -1,8 +1,8 @@
 """Tests the checker: sabotaged members and forged evidence must trigger exactly the expected rules.
 
-Both worlds are unsupported (plan.UNSUPPORTED). Another daemon starts the controller, so no guardian finds
-it. The check hook lies, and the fence and demote hooks do nothing. The first world has no guard. In the
-second, the guard is the only protection, and it must hold."""
+Both sabotaged setups are unsupported (plan.UNSUPPORTED). A thread of this test starts the controller, so no
+guardian finds it. The check hook always reports "stopped", and the fence and demote hooks do nothing. The
+first setup has no guard. In the second, the guard is the only protection, and it must hold."""
 
 import contextlib
 import os
@@ -29,7 +29,7 @@ tail -f {dir}/promotes >/dev/null 2>&1 &
 
 
 class ControllerStarter(threading.Thread):
-    """Starts each controller that a promote hook orders, as a child of its own."""
+    """Starts each controller that a promote hook requests, as a child of its own."""
 
     def __init__(self, members):
         super().__init__(daemon=True)
@@ -129,7 +129,9 @@ def check_unguarded(directory, lab, results):
         wait_commit(run, 2)
         count_before = len(run.checker.jobs.outcomes)
         wait_for(
-            "more work", lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > count_before + 20, 15
+            "more work",
+            lambda: run.checker.jobs.read() or len(run.checker.jobs.outcomes) > count_before + 20,
+            15,
         )
         problems = run.checker.problems()
         results.expect("S1: two controllers act", has_violation(problems, "S1"), problems)
@@ -163,7 +165,9 @@ def check_forged_evidence(testbed, run, results):
         has_violation(problems, "S3: an acknowledged row is missing"),
         problems,
     )
-    results.expect("S3: a row that was never sent", has_violation(problems, "S3: a row exists whose"), problems)
+    results.expect(
+        "S3: a row that was never sent", has_violation(problems, "S3: a row exists whose"), problems
+    )
     results.expect("S5: promote twice for one epoch", has_violation(problems, "S5"), problems)
 
 
@@ -184,7 +188,9 @@ def check_guarded(directory, lab, results):
             has_violation(problems, "S1"),
             problems,
         )
-        results.expect("S3: but it commits no row after the takeover", not has_violation(problems, "S3"), problems)
+        results.expect(
+            "S3: but it commits no row after the takeover", not has_violation(problems, "S3"), problems
+        )
         testbed.group.end()
         chaos.LEAD_LIMIT_S = 1
         problems = run._check_liveness(Round(1, (), 0))

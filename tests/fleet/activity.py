@@ -31,7 +31,7 @@ def epoch_number(epoch):
 
 
 def problems(machines, may_run_without_lease=False, log="activity"):
-    """Reports overlaps, and epochs that did not rise. With ALSO_WITHOUT_LEASE, a start may lack an epoch."""
+    """Reports overlaps, and epochs that did not rise. MAY_RUN_WITHOUT_LEASE: a start may lack an epoch."""
     all_spans = spans(machines, log)
     found = []
     for before, after in zip(all_spans, all_spans[1:]):

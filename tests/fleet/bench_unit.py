@@ -24,7 +24,9 @@ def hand_over(hosts):
 
 def test_unit_handover(hosts, capsys):
     machine = hosts.machines[0]
-    unit = UNIT.replace("[Service]", "StartLimitIntervalSec=0\n[Service]\nEnvironment=ACTIVITY_LOG=/var/log/bare")
+    unit = UNIT.replace(
+        "[Service]", "StartLimitIntervalSec=0\n[Service]\nEnvironment=ACTIVITY_LOG=/var/log/bare"
+    )
     write(machine, "etc/systemd/system/bare.service", unit)
     machine.run("systemctl daemon-reload && systemctl start bare")
     ours, bare = [], []

@@ -207,7 +207,7 @@ class Lease:
         )
 
     def assert_crash_is_detected(self, leader, pid):
-        """Kills a daemon. The sidecar sees that within a second, and restarts the set in a new epoch."""
+        """Kills a daemon. The sidecar detects that within a second, and restarts the set in a new epoch."""
         epoch, before = self.status(leader)["epoch"], now()
         killed = kill(leader, pid)
         self.wait_work(leader, started_after=before)

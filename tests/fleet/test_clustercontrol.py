@@ -49,7 +49,7 @@ def read_doc_blocks():
 
 
 def run_block(machine, block, **values):
-    """Runs a block of the page. Each of its lines must succeed."""
+    """Runs a block of commands from the document. Each of its lines must succeed."""
     text = read_doc_blocks()[block].replace("10.0.0.", ADDRESS)
     for name, value in values.items():
         text = text.replace(name.replace("_", "-"), value)
@@ -373,7 +373,9 @@ def test_copy_and_start_exclude_each_other(site):
     """The test holds the lock. cmon's start waits for it, and so does a copy that is outdated by then."""
     leader, successor, _ = site.wait_files_synced()
     lock = f"flock /run/cmon-files.lock sh -c 'touch /run/locked; {WAIT_FOR_UNBLOCK}' >/dev/null 2>&1 &"
-    with blocked_copy(site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;") as copy:
+    with blocked_copy(
+        site, successor, "flock 9", f"{lock} until rm /run/locked; do sleep 0.1; done;"
+    ) as copy:
         wait_switchover(leader, successor, "--no-wait")
         wait_for(
             "a start that waits",

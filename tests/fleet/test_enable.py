@@ -111,5 +111,9 @@ def test_enable_warns_if_standby_comes_first(unconfigured_hosts):
     for machine in (active, third):
         machine.run(" && ".join(remedy))
     unconfigured_hosts.wait_settled()
-    wait_for("one controller", lambda: [m for m in unconfigured_hosts.machines if controller_pid(m) != "0"] == [standby], 15)
+    wait_for(
+        "one controller",
+        lambda: [m for m in unconfigured_hosts.machines if controller_pid(m) != "0"] == [standby],
+        15,
+    )
     unconfigured_hosts.clear_activity()  # the overlap was expected

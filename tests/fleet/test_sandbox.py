@@ -7,7 +7,9 @@ from steps import wait_for
 
 SERVICE = "galera-lease@cmon"
 CONFIG = "etc/galera-lease/cmon.conf"
-GET_LEADER = r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/80; printf "GET /leader HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
+GET_LEADER = (
+    r"""bash -c 'exec 3<>/dev/tcp/127.0.0.1/80; printf "GET /leader HTTP/1.0\r\n\r\n" >&3; cat <&3'"""
+)
 
 
 def restart_with(machine, text):

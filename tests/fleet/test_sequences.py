@@ -60,7 +60,9 @@ class Model:
 
     def stop_or_start(self, machine):
         if self.members:
-            self.ensure_installed(machine).run("galera-lease " + ("start" if self.stopped else "stop --reason test"))
+            self.ensure_installed(machine).run(
+                "galera-lease " + ("start" if self.stopped else "stop --reason test")
+            )
             self.stopped = not self.stopped
 
     def verify(self):

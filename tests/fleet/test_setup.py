@@ -101,9 +101,13 @@ def test_only_one_of_two_first_enables_succeeds(unconfigured_hosts):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(lambda m: m.run(enable, check=False), unconfigured_hosts.machines[:2]))
     assert sorted(a.returncode for a in results) == [0, 1], results
-    first, second = (unconfigured_hosts.machines[[a.returncode for a in results].index(code)] for code in (0, 1))
+    first, second = (
+        unconfigured_hosts.machines[[a.returncode for a in results].index(code)] for code in (0, 1)
+    )
     password = second.root / "etc/galera-lease/password"
-    assert "scp -rp" in results[unconfigured_hosts.machines.index(second)].stderr and not password.exists(), results
+    assert "scp -rp" in results[unconfigured_hosts.machines.index(second)].stderr and not password.exists(), (
+        results
+    )
     password.parent.mkdir(exist_ok=True)
     password.write_text("Gl-left-behind\n")
     password.chmod(0o600)

@@ -1,4 +1,4 @@
-"""Every shape of controller meets every fault. The timestamps of the work show overlaps and unseen deaths.
+"""Runs each controller shape through each fault. The work's timestamps show overlaps and missed crashes.
 
 All selected shapes run at once, each with its own lease. A slow fault happens once, for its whole column.
 Each cell then checks its own lease. Any selection of cells can run alone.

@@ -128,7 +128,10 @@ PROVIDED_AT_START = {
         {"fetch.service": f"[Service]\nType=oneshot\nExecStart=/bin/cp {WORK} /run/fetched\n"},
     ),
 }
-DEPENDENCIES = {"required": "RequiresMountsFor=/srv/required", "fetched": "Wants=fetch.service\nAfter=fetch.service"}
+DEPENDENCIES = {
+    "required": "RequiresMountsFor=/srv/required",
+    "fetched": "Wants=fetch.service\nAfter=fetch.service",
+}
 
 
 @pytest.mark.full

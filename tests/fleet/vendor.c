@@ -1,11 +1,12 @@
 /*
- * Stands in for a vendor's controller: acts every 5 ms, and so does its child, which ignores SIGTERM.
+ * Stands in for a vendor's controller. It logs a line every 5 ms, and so does its child, which ignores
+ * SIGTERM.
  *
- *     vendor [--pidfile FILE]         goes into the background with FILE, as Type=forking wants it
+ *     vendor [--pidfile FILE]         daemonizes and writes FILE, as Type=forking expects
  *     vendor --sigterm-ends-child     its child ends on SIGTERM, too
  *
- * An act is a line "MICROSECONDS RUN EPOCH" in $ACTIVITY_LOG, or in /var/log/activity. RUN is the main
- * process, also where the child acts; EPOCH is "-" if the environment has no epoch.
+ * Each line is "MICROSECONDS RUN EPOCH", in $ACTIVITY_LOG or in /var/log/activity. RUN is the main process,
+ * also in the child's lines; EPOCH is "-" if the environment has no epoch.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -39,7 +40,7 @@ static void log_activity(int log, pid_t run)
         _exit(1);
 }
 
-/* The parent tells systemd who the main process is. */
+/* The parent writes the pid of the main process, for systemd. */
 static void daemonize(const char *pidfile)
 {
     pid_t child = fork();

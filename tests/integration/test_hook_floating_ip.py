@@ -38,7 +38,8 @@ def test_invalid_address_is_refused(tmp_path, address):
     leading_zero_hint = ": a number may not begin with 0" if address in INVALID_ADDRESSES[:4] else ""
     shown = address if "/" in address else f"{address}/32"
     message = (
-        f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24{leading_zero_hint}. '
+        f'CONF: ADDRESS "{shown}" is not an IPv4 address with a prefix length, like 10.0.0.100/24'
+        f"{leading_zero_hint}. "
     )
     assert host.run("promote") == (1, f"{message}{STARTS_NOTHING}\n")
     assert host.run("check") == (1, f"{message}{STATE_UNKNOWN} this host has the address\n")

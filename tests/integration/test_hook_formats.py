@@ -72,11 +72,7 @@ def test_hook_with_crlf_lines_gets_a_warning(directory):
 
 CONFS = {
     "crlf": (b'COMMAND="/bin/sleep 600"\r\n', 0, None),
-    "include_and_ulimit": (
-        b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n',
-        0,
-        None,
-    ),
+    "include_and_ulimit": (b'. /etc/os-release\nulimit -n 100\nCOMMAND="/bin/sleep $(echo 600)"\n', 0, None),
     "misspelt": (
         b'\nCOMAND="/bin/sleep 600"\n',
         2,

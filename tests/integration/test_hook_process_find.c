@@ -36,7 +36,7 @@ static void test_new_child_is_found_by_recorded_pid(void **state)
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
 }
 
-/* In a real cgroup of its own, where this machine lets us. */
+/* In a real cgroup of its own, if this machine allows that. */
 static void test_unmarked_process_is_found_in_cgroup(void **state)
 {
     char base[CGROUP_PATH_MAX], slot[CGROUP_PATH_MAX];
@@ -66,7 +66,7 @@ static void test_unmarked_process_is_found_in_cgroup(void **state)
     rmdir(base);
 }
 
-/* The sidecar was started again from elsewhere: its cgroup is another one, and empty. */
+/* The sidecar was restarted in another cgroup, so its controller cgroup is new and empty. */
 static void test_controller_is_found_outside_empty_cgroup(void **state)
 {
     (void)state;
@@ -91,7 +91,7 @@ static void test_unmarked_process_is_found_by_session(void **state)
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
 }
 
-/* A dot in a name is a dot. */
+/* A dot in a lease name is not a wildcard. */
 static void test_similar_lease_name_does_not_match(void **state)
 {
     (void)state;
@@ -132,7 +132,7 @@ static void test_reused_pid_is_not_killed(void **state)
         1);
     snprintf(record, sizeof record, "%s %d %llu\n", boot, (int)other_pid, start);
     write_file("process.started", 0600, record);
-    assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_OK); /* the record is believed when all of it fits */
+    assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_OK); /* the record counts if all fields match */
     snprintf(record, sizeof record, "%s %d %llu\n", boot, (int)other_pid, start - 1);
     write_file("process.started", 0600, record);
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
@@ -160,7 +160,7 @@ static int run_check_directly(void)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* A controller that our hooks did not start is found, even if the record says "stopped". */
+/* A controller that our hooks did not start is found, even if the record has "stopped". */
 static void test_rogue_controller_is_found(void **state)
 {
     char text[512];

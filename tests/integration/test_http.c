@@ -1,4 +1,4 @@
-/* The HTTP server on loopback, and clients that are slow, many, or rude. */
+/* The HTTP server on loopback, and clients that are slow, numerous, or send invalid requests. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
@@ -266,7 +266,7 @@ static void test_no_client_is_dropped_while_all_fit(void **state)
         close(idle[i].fd);
 }
 
-/* A client that sends a byte now and then is no better than a silent one. */
+/* A client that sends a byte now and then gets the same timeout as a silent one. */
 static void test_slow_client_is_disconnected(void **state)
 {
     int fd = connect_to_server();

@@ -247,7 +247,10 @@ def served_name():
 
 def test_root_only_key_is_reloaded(sidecar):
     """The new key is wrong at first, and is then repaired without a change of size or time."""
-    (old_cert, old_key), (new_cert, new_key) = sidecar.issue_certificate("old"), sidecar.issue_certificate("new")
+    (old_cert, old_key), (new_cert, new_key) = (
+        sidecar.issue_certificate("old"),
+        sidecar.issue_certificate("new"),
+    )
     cert, key = sidecar.dir / "cert", sidecar.dir / "key"
     cert.write_text(old_cert)
     key.write_text(old_key)

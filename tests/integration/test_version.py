@@ -20,7 +20,9 @@ def command_output(*args):
 
 
 def git(tree, *args):
-    return command_output("git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *args)
+    return command_output(
+        "git", "-C", tree, "-c", "user.name=test", "-c", "user.email=test@test.invalid", *args
+    )
 
 
 def make_source_tree(tree):
@@ -51,7 +53,9 @@ def clone(tmp_path):
 
 def test_program_prints_the_version():
     version = json.loads(command_output(BINARY, "version", "--json"))["version"]
-    assert command_output(BINARY, "version") == command_output(BINARY, "--version") == f"galera-lease {version}"
+    assert (
+        command_output(BINARY, "version") == command_output(BINARY, "--version") == f"galera-lease {version}"
+    )
     assert re.fullmatch(r"\d+\.\d+\.\d+(\+git\d+\.[0-9a-f]{7,})?", version)
     assert version.split("+")[0] == command_output(ROOT / "packaging/version").split("+")[0]
     assert_rising(["0.1.0~deb13u1", f"{version}~deb11u1"])  # the released packages

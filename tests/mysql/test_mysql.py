@@ -115,10 +115,10 @@ def test_verb_reports_unsupported_mysql(server, config, verb):
 
 def test_enable_reports_unsupported_mysql(server, config):
     """It reads only /etc/galera-lease, so it gets an /etc of its own."""
-    private_etc = config.parent / "etc"
+    layers = config.parent / "etc"
     script = (
-        f"mkdir {private_etc} && mount -t tmpfs own {private_etc} && mkdir {private_etc}/upper {private_etc}/temporary && "
-        f"mount -t overlay own -o lowerdir=/etc,upperdir={private_etc}/upper,workdir={private_etc}/temporary /etc && "
+        f"mkdir {layers} && mount -t tmpfs own {layers} && mkdir {layers}/upper {layers}/temporary && "
+        f"mount -t overlay own -o lowerdir=/etc,upperdir={layers}/upper,workdir={layers}/temporary /etc && "
         'install -D -m 644 "$0" /etc/galera-lease/x.conf && exec "$@"'
     )
     done = run("enable", "--dry-run", "--lease", "x", wrapper=["unshare", "-m", "sh", "-c", script, config])

@@ -57,7 +57,9 @@ def test_itco_leaves_time_for_fence(member, guest, group):
 @pytest.mark.parametrize("driver, fault", [("iTCO_wdt", "too-slow"), ("ipmi_watchdog", "undescribed")])
 def test_advised_driver_gives_timely_reset(member, guest, group, driver, fault):
     guest.boot(driver)
-    found = re.search(r"blacklist (\S+), load (\S+) at boot, and reboot", assert_refused_with_advice(member, group, fault))
+    found = re.search(
+        r"blacklist (\S+), load (\S+) at boot, and reboot", assert_refused_with_advice(member, group, fault)
+    )
     assert found
     guest.end()
     guest.boot(driver, blacklist=[found[1]], load=[found[2]])

@@ -6,7 +6,14 @@ one guest runs several cases. unit/test_watchdog.c covers unusual drivers."""
 import time
 
 import pytest
-from member import TTL_S, Member, assert_disarmed, assert_reset_before_the_deadline, watchdog_attribute, lease_column
+from member import (
+    TTL_S,
+    Member,
+    assert_disarmed,
+    assert_reset_before_the_deadline,
+    watchdog_attribute,
+    lease_column,
+)
 from sidecars import wait_for
 
 DRIVER = "/sys/bus/pci/drivers/i6300*"
@@ -36,7 +43,8 @@ def test_orderly_exit_never_resets(member, guest):
     )
     member.cli("unhold")
     member.wait_status(
-        "a short time-out", lambda s: not s["hold_left_ms"] and int(watchdog_attribute(guest, "timeout")) < TTL_S
+        "a short time-out",
+        lambda s: not s["hold_left_ms"] and int(watchdog_attribute(guest, "timeout")) < TTL_S,
     )
     assert member.wait_leader()["epoch"] == first["epoch"] and watchdog_attribute(guest) == "active"
 

@@ -100,8 +100,7 @@ static void test_cancel_ends_a_blocked_call(void **state)
         assert_int_equal(worker_submit(worker, 1, WORKER_CONNECT, false, NULL), 0);
         wait_worker(worker, &result);
         assert_true(result.connected);
-        /* Before its first write a connection proves that it replicates: that is not what is cancelled here.
-         */
+        /* The first write includes the proof of replication. The test must not cancel that. */
         assert_int_equal(worker_submit(worker, 1, WORKER_WRITE, false, "DO 0"), 0);
         wait_worker(worker, &result);
         assert_int_equal(result.error, 0);
@@ -115,7 +114,7 @@ static void test_cancel_ends_a_blocked_call(void **state)
         assert_int_equal(result.answer, i ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
         assert_false(result.connected);
     }
-    /* the next operation connects again; a frozen server cannot keep us from leaving */
+    /* the next operation connects again; a blocked call does not delay worker_free() */
     assert_int_equal(worker_submit(worker, 4, WORKER_READ, true, "SELECT 1"), 0);
     wait_worker(worker, &result);
     assert_int_equal(result.answer, LEASE_RESULT_OK);
@@ -138,7 +137,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
 
     assert_int_equal(client_read(client, 1, false, false), 0);
     wait_answer(client, &answers);
-    do { /* without a spare the quicker of two new connections would serve */
+    do { /* without a spare, the faster of two new connections would be used */
         poll(NULL, 0, 5);
         client_dispatch(client);
         client_get_status(client, &status);
@@ -201,7 +200,7 @@ static void test_heartbeats_replace_the_controller_probe(void **state)
     client_free(client);
 }
 
-/* Last: the server is gone. */
+/* Runs last, because it kills the server. */
 static void test_reads_are_refused_without_a_server(void **state)
 {
     struct answers answers = {};

@@ -23,13 +23,13 @@ extern struct access_endpoint root_endpoint;
 
 uint64_t now_ns(void);
 
-/* Once for all tests: the server, with nothing in it. */
+/* Starts an empty server, once for all tests. */
 int fixture_setup(void **state);
 int fixture_teardown(void **state);
-/* The same data under other options of the command line. */
+/* Restarts the server with these options, and the same data. */
 void restart_server(const char *options);
 
-/* A blocking connection, as the command line has it; NULL: see @ret_error. */
+/* A blocking connection, as the verbs use it; NULL: see @ret_error. */
 struct blocking *open_as(const char *user, const char *password, bool lease_rules,
                          struct blocking_error *ret_error);
 /* @sql must end with this error; 0: with none. */
@@ -44,12 +44,12 @@ struct answers {
     struct rows_request request;
 };
 
-/* What a worker answers. */
+/* Waits for the worker's next result. */
 void wait_worker(struct worker *worker, struct worker_result *ret_result);
 
-/* The sidecar's client, as the member n1; the server stands in its list @endpoints times. */
+/* The sidecar's client, as the member n1; its list has the server @endpoints times. */
 struct client *client_open(struct answers *answers, size_t endpoints);
-/* Exactly one more answer. */
+/* Waits for exactly one more answer. */
 void wait_answer(struct client *client, struct answers *answers);
 /* The row that follows @from, held by n1; free if @nonce is 0. */
 struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, uint8_t nonce);
@@ -58,7 +58,7 @@ struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, ui
 struct lease_row read_row(struct client *client, struct answers *answers);
 enum lease_result write_row(struct client *client, struct answers *answers, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to);
-/* Free or not, the row is taken; returns it. */
+/* Takes the lease, even if it is held. Returns the new row. */
 struct lease_row take_lease(struct client *client, struct answers *answers);
 
 /* One function per test file. Each returns the number of failed tests. */

@@ -277,7 +277,7 @@ static void run_init(struct blocking *root)
     assert_true(cluster_is_accepted(root));
 }
 
-/* A restored copy: the data name the cluster that they are from. */
+/* A restored copy: the data contain the UUID of their original cluster. */
 static void test_other_cluster_is_refused_until_accepted(void **state)
 {
     struct answers answers = {};

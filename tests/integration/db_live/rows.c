@@ -218,7 +218,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     }
     assert_true(client_idle(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
-    /* Of two more that are as old, the open alarm stays. */
+    /* Two more events get the same age. The one that is an open alarm is kept. */
     exec_expect(db,
                 "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY, alarm = TRUE WHERE at > "
                 "UTC_TIMESTAMP(3) - INTERVAL 7 DAY LIMIT 2",

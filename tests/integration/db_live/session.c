@@ -4,7 +4,7 @@
 
 #include "fixture.h"
 
-/* What every new session gets, each alone. */
+/* Global defaults for new sessions. Each is tested alone. */
 static const char *const server_defaults[] = {
     "autocommit = 0",
     "completion_type = 'CHAIN'",
@@ -32,7 +32,7 @@ static const char *const server_defaults[] = {
     "init_connect = 'SET SESSION TRANSACTION READ ONLY; START TRANSACTION'",
 };
 
-/* As they were before the test; root's own sessions get them, too. */
+/* Restores the original defaults. They apply to root's sessions, too. */
 static void reset_defaults(struct blocking *root)
 {
     exec_expect(root,
@@ -94,7 +94,7 @@ static void test_account_limit_is_reported_with_advice(void **state)
     assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
     assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
     assert_non_null(strstr(client_advice(client), "MAX_UPDATES_PER_HOUR 0"));
-    read_row(client, &answers); /* that reads are answered changes nothing */
+    read_row(client, &answers); /* a successful read does not clear the reason */
     assert_non_null(client_unusable_reason(client));
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 0", 0);
     client_free(client);

@@ -161,7 +161,7 @@ static void test_damaged_record_is_unknown(void **state)
     assert_int_equal(unit_probe(run_dir), CONTROLLER_UNKNOWN);
 }
 
-/* The name is invalid, so no systemd is asked. */
+/* The name is invalid, so the hook does not query systemd. */
 static bool hook_exits_with(const char *hook, int code)
 {
     char script[512];

@@ -1,4 +1,4 @@
-/* When a set counts as running, and what its record says. */
+/* When a set counts as running, and what its record contains. */
 #include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
