@@ -150,12 +150,14 @@ UTC. The sidecar reads the history from the database only after a request for th
 :  who has the lease, with which epoch, and since when
 |  *redirect*
 :  true: _/redirect_ leads to the leader's user interface
-|  *unwell*
-:  why the sidecar is unhealthy, as in _/health_; empty if it is healthy
+|  *unwell*, *health_code*
+:  why the sidecar is unhealthy: as in _/health_, and as "loop", "guardian" or "database". Empty if it is
+   healthy
 |  *database_heard_s*, *members_read_s*, *history_read_s*
 :  how many seconds ago the database answered about the lease, the members and the history; null: never
 |  *members*
-:  as *galera-lease list --json* has them; *page* is the address of the member's own dashboard
+:  as *galera-lease list --json* has them; *page* is the address of the member's own dashboard. *ready* is
+   true for a follower with nothing to report
 |  *hold*
 :  null, or *until* when and the *reason*
 |  *stopped*, *retired_by*

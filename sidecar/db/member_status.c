@@ -41,7 +41,7 @@ char member_status_state_char(const struct member_context *s, const struct rows_
 
 bool member_status_starting(const struct member_context *s, const struct rows_member *m)
 {
-    return member_status_state_char(s, m) == 'l' && strcmp(m->why_not, ROWS_STARTING_TEXT) == 0;
+    return member_status_state_char(s, m) == 'l' && rows_member_reason(m) == ROWS_REASON_STARTING;
 }
 
 void member_status_comment(const struct member_context *s, const struct rows_member *m, char *buf,
@@ -59,7 +59,7 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     case 'f':
         /* The member list has its own wording for a normal follower. */
         snprintf(buf, size, "%s%s%s",
-                 strcmp(m->why_not, LEASE_HELD_TEXT) == 0 ? "Accepting heartbeats." : m->why_not,
+                 rows_member_reason(m) == ROWS_REASON_HELD ? "Accepting heartbeats." : m->why_not,
                  m->drift[0] ? " " : "", m->drift);
         break;
     default:

@@ -145,6 +145,15 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     return true;
 }
 
+enum rows_reason rows_member_reason(const struct rows_member *member)
+{
+    if (strcmp(member->why_not, LEASE_HELD_TEXT) == 0)
+        return ROWS_REASON_HELD;
+    if (strcmp(member->why_not, ROWS_STARTING_TEXT) == 0)
+        return ROWS_REASON_STARTING;
+    return starts_with(member->why_not, ROWS_CANNOT_START) ? ROWS_REASON_CANNOT_START : ROWS_REASON_OTHER;
+}
+
 static bool decode_action(const char *text, struct rows_request *q)
 {
     for (size_t i = 0; i < ACTION_COUNT; i++) {

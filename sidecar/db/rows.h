@@ -60,6 +60,16 @@ struct rows_request {
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
+/* The reasons in why_not that readers act on. Every release stores them as sentences. */
+enum rows_reason {
+    ROWS_REASON_OTHER,
+    ROWS_REASON_HELD,         /* a normal follower */
+    ROWS_REASON_STARTING,     /* it leads, and its controller has not answered yet */
+    ROWS_REASON_CANNOT_START, /* R11 */
+};
+
+enum rows_reason rows_member_reason(const struct rows_member *member);
+
 /*
  * True if the member has ended or missed a few heartbeats. Uses the answering node's wall clock, so it is for
  * display only, never for a decision.

@@ -51,11 +51,6 @@ static bool may_be_gone(const struct doctor_facts *facts, const struct rows_memb
            !(facts->host.sidecar_running && strcmp(m->member.name, facts->config->member) == 0);
 }
 
-static bool cannot_start(const struct rows_member *m)
-{
-    return starts_with(m->why_not, ROWS_CANNOT_START);
-}
-
 static void check_member(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -81,7 +76,7 @@ static void check_member(const struct doctor_facts *facts, const struct rows_mem
                      "its HTTP port %s:%u cannot be reached from here: /redirect and load balancers on this "
                      "host will not work correctly",
                      m->address, m->http_port);
-    if (is_alive(facts, m) && cannot_start(m))
+    if (is_alive(facts, m) && rows_member_reason(m) == ROWS_REASON_CANNOT_START)
         findings_add(f, FINDING_WARN, "members", m->member.name,
                      "run galera-lease status on that host: it prints the remedy", "it is not elected. %s",
                      m->why_not);
@@ -133,7 +128,7 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
         bool boot_or_fenced = strcmp(m->role, "boot") == 0 || strcmp(m->role, "fenced") == 0,
              reported = has_local_reason && strcmp(m->member.name, facts->config->member) == 0;
 
-        if (!reported && !cannot_start(m) && is_alive(facts, m) &&
+        if (!reported && rows_member_reason(m) != ROWS_REASON_CANNOT_START && is_alive(facts, m) &&
             (m->member.priority == 0 || boot_or_fenced) && m->why_not[0])
             findings_add(f, FINDING_WARN, "members", m->member.name,
                          "run galera-lease status on that host for details", "it cannot lead now: %s",

@@ -83,7 +83,7 @@ function verdict(s) {
       ["It leads, and does not renew its lease. Another member takes over when the lease has run out."]];
     case "nobody": return ["bad", "Nobody leads", ["The controller runs nowhere. ", check]];
     default: return ["bad", "This sidecar cannot tell who leads", [
-      s.unwell === "the database does not answer" && s.database_heard_s !== null
+      s.health_code === "database" && s.database_heard_s !== null
         ? `The database has not answered for ${duration(s.database_heard_s)}. `
         : capitalize(s.unwell || s.write_stall.text) + ". ",
       s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null,
@@ -138,7 +138,7 @@ function memberRow(s, m) {
   let [kind, label] = STATES[m.state];
   if (m.role === "ended") [kind, label] = ["unknown", "ended"];
   const self = m.name === s.member;
-  const normal = m.state === "l" && !m.starting || m.comment === "Accepting heartbeats.";
+  const normal = m.state === "l" && !m.starting || m.ready;
   const name = m.page && !self ? ["a", { href: m.page, rel: "noreferrer" }, m.name] : m.name;
   return ["tr", { role: "row", class: normal ? "calm" : "" },
     cell("short", badge(m.starting ? "warn" : kind, m.starting ? "starting" : label || m.role)),

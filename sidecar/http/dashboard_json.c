@@ -103,16 +103,17 @@ static json_t *member_json(const struct context *s, const struct rows_member *m)
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "";
     char state[2] = {member_status_state_char(&s->member_context, m)};
     const char *url = s->v->site.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
+    bool ready = state[0] == 'f' && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
     member_status_comment(&s->member_context, m, comment, sizeof comment);
     if (redirect_url(url, m->address, m->http_port, page, sizeof page) < 0)
         page[0] = '\0';
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b}", "state", state,
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b, s:b}", "state", state,
                      "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
                      "port", (int)m->port, "page", page, "sidecar", m->sidecar, "epoch",
                      (json_int_t)member_status_epoch(&s->member_context, m), "seen_ms",
                      (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
-                     "starting", member_status_starting(&s->member_context, m));
+                     "starting", member_status_starting(&s->member_context, m), "ready", ready);
 }
 
 static json_t *members_json(const struct context *s)
@@ -313,7 +314,8 @@ static const char *role_explanation(const struct view *v)
 
 static json_t *dashboard_object(const struct context *s)
 {
-    const char *unhealthy = view_unhealthy_reason(s->v, s->now), *state = lease_state(s);
+    const struct view_fault *fault = view_fault(s->v, s->now);
+    const char *state = lease_state(s);
     bool held = view_is_leader(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
     char at[FORMAT_TIME_SIZE], url[REDIRECT_URL_MAX];
     json_t *root = json_object();
@@ -332,7 +334,8 @@ static json_t *dashboard_object(const struct context *s)
                         json_boolean(strcmp(state, "leads") == 0 &&
                                      redirect_url(s->v->site.redirect_url, s->v->leader_address,
                                                   s->v->leader_port, url, sizeof url) == 0));
-    json_object_set_new(root, "unwell", json_string(unhealthy ? unhealthy : ""));
+    json_object_set_new(root, "unwell", json_string(fault ? fault->text : ""));
+    json_object_set_new(root, "health_code", json_string(fault ? fault->code : ""));
     json_object_set_new(root, "database_heard_s", age_json(s, s->v->answered_fast_ns));
     json_object_set_new(root, "members_read_s", age_json(s, s->d->members.at_fast_ns));
     json_object_set_new(root, "history_read_s", age_json(s, s->d->history.at_fast_ns));

@@ -24,13 +24,24 @@ bool view_database_is_silent(const struct view *v, const struct view_now *now)
            sub_u64(now->clocks.fast_ns, v->answered_fast_ns) > silence_ns(v, v->timing.ttl_ns);
 }
 
+const struct view_fault *view_fault(const struct view *v, const struct view_now *now)
+{
+    static const struct view_fault loop = {"loop", "the sidecar's loop hangs"},
+                                   guardian = {"guardian", "the guardian is not running"},
+                                   database = {"database", "the database does not answer"};
+
+    if (view_is_stale(v, now))
+        return &loop;
+    if (!v->guardian_up)
+        return &guardian;
+    return view_database_is_silent(v, now) ? &database : NULL;
+}
+
 const char *view_unhealthy_reason(const struct view *v, const struct view_now *now)
 {
-    if (view_is_stale(v, now))
-        return "the sidecar's loop hangs";
-    if (!v->guardian_up)
-        return "the guardian is not running";
-    return view_database_is_silent(v, now) ? "the database does not answer" : NULL;
+    const struct view_fault *fault = view_fault(v, now);
+
+    return fault ? fault->text : NULL;
 }
 
 bool view_holder_is_silent(const struct view *v, const struct view_now *now)

@@ -125,7 +125,12 @@ bool view_is_leader(const struct view *view, const struct view_now *now);
 bool view_is_stale(const struct view *view, const struct view_now *now);           /* the loop hangs */
 bool view_database_is_silent(const struct view *view, const struct view_now *now); /* for too long to lead */
 
-/* Why the sidecar is unhealthy; NULL: it is healthy. */
+struct view_fault {
+    const char *code, *text;
+};
+
+/* Why the sidecar is unhealthy, and only the text of that. NULL: it is healthy. */
+const struct view_fault *view_fault(const struct view *view, const struct view_now *now);
 const char *view_unhealthy_reason(const struct view *view, const struct view_now *now);
 
 /* The lease row is unchanged for so long that the holder's controller is about to be stopped. */

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "db/rows.h"
 #include "http/dashboard.h"
 
 #define S    LEASE_NS_PER_S
@@ -159,6 +160,35 @@ static void test_state_follows_the_holder(void **state)
     view.answered_fast_ns = 0;
     assert_state("unknown");
     assert_true(json_is_null(json_object_get(rendered, "database_heard_s")));
+}
+
+static void test_health_code_names_the_fault(void **state)
+{
+    (void)state;
+    render();
+    assert_string_equal(text_of(rendered, "health_code"), "");
+    view.answered_fast_ns = 0;
+    render();
+    assert_string_equal(text_of(rendered, "health_code"), "database");
+    view.guardian_up = false;
+    render();
+    assert_string_equal(text_of(rendered, "health_code"), "guardian");
+    now.clocks.fast_ns += VIEW_STALE_NS + 1;
+    render();
+    assert_string_equal(text_of(rendered, "health_code"), "loop");
+}
+
+static void test_follower_is_ready_only_with_nothing_to_report(void **state)
+{
+    (void)state;
+    add_member("m3", "follower", LEASE_HELD_TEXT, "100");
+    render();
+    assert_true(json_is_false(json_object_get(entry("members", 0), "ready")));
+    assert_true(json_is_true(json_object_get(entry("members", 2), "ready")));
+    dashboard.members.table.rows = 2;
+    add_member("m3", "follower", ROWS_CANNOT_START "its unit is masked.", "100");
+    render();
+    assert_true(json_is_false(json_object_get(entry("members", 2), "ready")));
 }
 
 /* A member knows its own state better than the database does. */
@@ -313,6 +343,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stale_member_table_marks_no_member_as_silent, setup, teardown),
         cmocka_unit_test_setup_teardown(test_state_follows_the_holder, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_health_code_names_the_fault, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_follower_is_ready_only_with_nothing_to_report, setup, teardown),
         cmocka_unit_test_setup_teardown(test_own_row_shows_the_current_state, setup, teardown),
         cmocka_unit_test_setup_teardown(test_events_are_merged_newest_first, setup, teardown),
         cmocka_unit_test_setup_teardown(test_reasons_of_events_are_explained, setup, teardown),
