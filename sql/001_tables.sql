@@ -88,7 +88,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     incarnation BINARY(16) NOT NULL COMMENT 'one start of the sidecar',
-    heartbeat   BIGINT UNSIGNED NOT NULL COMMENT 'alive: it moved lately, on the clock of whoever looks',
+    heartbeat   BIGINT UNSIGNED NOT NULL COMMENT 'counts up while the sidecar runs',
     epoch_seen  BIGINT UNSIGNED NOT NULL COMMENT 'highest epoch this member remembers',
     priority    INT UNSIGNED NOT NULL DEFAULT 100 COMMENT '0 never leads',
     role        VARCHAR(63) NOT NULL DEFAULT '',
@@ -142,7 +142,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     number BIGINT UNSIGNED NULL
            COMMENT '... its events, counted: told again after a lost answer, it stands here once',
     alarm      BOOLEAN NOT NULL DEFAULT FALSE
-               COMMENT 'somebody must look at it; it lasts until it is acknowledged',
+               COMMENT 'needs an operator; open until it is acknowledged',
     acked_at   DATETIME(3) NULL,
     acked_by   VARCHAR(255) NOT NULL DEFAULT '',
     ack_reason VARCHAR(255) NOT NULL DEFAULT '',

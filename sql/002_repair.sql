@@ -4,8 +4,8 @@
 
 -- Each lease whose row needs a repair, and the columns at fault. The epoch table counts as "epoch".
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
-VIEW galera_lease.flaws AS
-SELECT f.lease AS lease, f.epoch AS epoch, f.flaws AS flaws
+VIEW galera_lease.damaged_leases AS
+SELECT f.lease AS lease, f.epoch AS epoch, f.bad_columns AS bad_columns
 FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
           IF(GREATEST(l.epoch, (SELECT COALESCE(MAX(e.epoch), 0) FROM galera_lease.epoch e
                                 WHERE e.name = l.name)) > (1 << 62) - 1 + LEAST(l.counter, 1 << 48),
@@ -16,9 +16,9 @@ FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
           IF(CAST(l.target AS BINARY) REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
           IF(l.ttl_ms < 1000 OR (l.ttl_ms > 3600000 AND (l.state = 'free' OR l.hold_until IS NULL)),
              'ttl_ms', NULL),
-          IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS flaws
+          IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS bad_columns
       FROM galera_lease.lease l) f
-WHERE f.flaws <> '';
+WHERE f.bad_columns <> '';
 
 DELIMITER $$
 
@@ -101,7 +101,8 @@ BEGIN
         IF own_transaction THEN START TRANSACTION; END IF;
         SELECT COUNT(*), MAX(state <> 'free') INTO matches, is_held FROM galera_lease.lease
             WHERE name = lease_key AND epoch = stopped_epoch FOR UPDATE;
-        SELECT COALESCE(MAX(flaws), '') INTO bad_columns FROM galera_lease.flaws WHERE lease = lease_key;
+        SELECT COALESCE(MAX(d.bad_columns), '') INTO bad_columns FROM galera_lease.damaged_leases d
+            WHERE d.lease = lease_key;
         SET matches = matches AND (is_held OR bad_columns <> '');
         IF matches THEN
             UPDATE galera_lease.lease SET state = 'free', nonce = '', target = '', hold_until = NULL,

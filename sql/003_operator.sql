@@ -7,7 +7,7 @@ DELIMITER $$
 -- would be the owner of this procedure.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.ask(
-        IN asked TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
+        IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'checks and writes a request; for the other procedures'
@@ -29,17 +29,17 @@ BEGIN
             THEN 'which lease? Give its name first; SELECT lease FROM galera_lease.leader lists them'
         WHEN CHAR_LENGTH(lease_name) > 63 OR lease_name REGEXP '[^A-Za-z0-9._-]' OR lease_name REGEXP '^[.-]'
             THEN 'this cannot be the name of a lease; SELECT lease FROM galera_lease.leader lists them'
-        WHEN asked = 'switchover' AND COALESCE(to_member, '') = ''
+        WHEN action_name = 'switchover' AND COALESCE(to_member, '') = ''
             THEN 'to which member? SELECT name FROM galera_lease.controllers lists them; '
                  'for any other: step_down'
         WHEN CHAR_LENGTH(to_member) > 63 OR to_member REGEXP '[^A-Za-z0-9._-]' OR to_member REGEXP '^[.-]'
             THEN 'this cannot be the name of a member; SELECT name FROM galera_lease.controllers lists them'
-        WHEN asked = 'hold' AND (COALESCE(seconds, '') REGEXP '[^0-9]'
+        WHEN action_name = 'hold' AND (COALESCE(seconds, '') REGEXP '[^0-9]'
             OR CHAR_LENGTH(COALESCE(seconds, '')) NOT BETWEEN 1 AND 9
             OR CAST(seconds AS UNSIGNED) NOT BETWEEN 1 AND 86400)
             THEN 'for how long? Give whole seconds, 1 to 86400 (a day), such as 600'
-        WHEN asked IN ('hold', 'ack', 'release') AND TRIM(COALESCE(reason, '')) = ''
-            THEN 'why? Give a reason last: those who look later see it beside your name'
+        WHEN action_name IN ('hold', 'ack', 'release') AND TRIM(COALESCE(reason, '')) = ''
+            THEN 'give a reason as the last argument; the history shows it beside your name'
         WHEN CHAR_LENGTH(reason) > 255
             THEN CONCAT('the reason has ', CHAR_LENGTH(reason),
                 ' characters; at most 255 are kept: shorten it')
@@ -55,21 +55,22 @@ BEGIN
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
-            WHEN asked = 'release' AND lease_key IN (SELECT lease FROM galera_lease.flaws) THEN NULL
-            WHEN lease_state = 'free' AND asked <> 'ack'
+            WHEN action_name = 'release' AND lease_key IN (SELECT lease FROM galera_lease.damaged_leases)
+                THEN NULL
+            WHEN lease_state = 'free' AND action_name <> 'ack'
                 THEN CONCAT('nobody holds the lease ', lease_key, ' now: nobody would act on it')
-            WHEN asked = 'switchover' AND lease_holder = member_key
+            WHEN action_name = 'switchover' AND lease_holder = member_key
                 THEN CONCAT(member_key, ' is the leader already')
-            WHEN asked = 'switchover' AND member_priority IS NULL
+            WHEN action_name = 'switchover' AND member_priority IS NULL
                 THEN CONCAT('there is no such member as ', member_key,
                     '; SELECT name FROM galera_lease.controllers lists them')
             -- Only the leader can tell whether a silent member is alive: clocks may differ here.
-            WHEN asked = 'switchover' AND member_role = 'ended'
+            WHEN action_name = 'switchover' AND member_role = 'ended'
                 THEN CONCAT(member_key, ' is not alive: its sidecar ended at ', member_seen,
                     ' (UTC). Alive and able to lead: ', COALESCE(
                     (SELECT GROUP_CONCAT(name ORDER BY name SEPARATOR ', ') FROM galera_lease.controllers
                      WHERE lease = lease_key AND standing = 'follower' AND priority > 0), 'none'))
-            WHEN asked = 'switchover' AND member_priority = 0
+            WHEN action_name = 'switchover' AND member_priority = 0
                 THEN CONCAT(member_key, ' cannot take the lease now: ',
                     IF(member_reason IN ('', 'Another member holds the lease.'), 'Its priority is 0',
                         TRIM(TRAILING '.' FROM member_reason)),
@@ -78,12 +79,13 @@ BEGIN
     END IF;
     IF error_text IS NOT NULL THEN
         SET error_text = CONCAT('galera_lease.',
-            CASE asked WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped' ELSE asked END,
+            CASE action_name WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped'
+                ELSE action_name END,
             ': ', error_text);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
     INSERT INTO galera_lease.request (lease, action, target, hold_ms, epoch, who, why, asked_at)
-        VALUES (lease_key, asked, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
+        VALUES (lease_key, action_name, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
                 LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
     SELECT LAST_INSERT_ID() AS request;
 END$$

@@ -22,7 +22,7 @@ GRANT SELECT ON galera_lease.requests TO galera_lease_reader;
 GRANT SELECT ON galera_lease.history TO galera_lease_reader;
 GRANT SELECT ON galera_lease.alarms TO galera_lease_reader;
 GRANT SELECT ON galera_lease.stops TO galera_lease_reader;
-GRANT SELECT ON galera_lease.flaws TO galera_lease_reader;
+GRANT SELECT ON galera_lease.damaged_leases TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 

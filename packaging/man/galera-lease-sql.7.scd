@@ -45,8 +45,8 @@ on any node and with any client. Times are UTC and only for display: no decision
 *galera_lease.alarms*
 	Alarms that are not yet acknowledged: at, lease, epoch, member, what, reason.
 
-*galera_lease.flaws*
-	Leases whose row was damaged by a manual UPDATE: lease, epoch, flaws (the columns at fault).
+*galera_lease.damaged_leases*
+	Leases whose row was damaged by a manual UPDATE: lease, epoch, bad_columns.
 	*release_stopped* repairs them. The database refuses two edits that no repair could undo: another
 	name, and a jump to an epoch above 2^61.
 
@@ -89,7 +89,7 @@ a transaction, the leader sees the request only after COMMIT.
 	If you are wrong, two controllers run. Prefer *galera-lease release*, which checks for a live sidecar;
 	this procedure does not. It acts at once, and only if the lease is held with that epoch (see the view
 	_leader_). With another epoch nothing changes, and the outcome says so. A call for a free lease is an
-	error, unless the view _flaws_ lists it. The procedure repairs those flaws, too.
+	error, unless the view _damaged_leases_ lists it. The procedure repairs that damage, too.
 
 *forget_member(*_lease_*,* _member_*,* _reason_*)*
 	Removes a permanently retired member from the list. It acts at once, without a request to the leader.
@@ -497,7 +497,8 @@ After RENAME TABLE, and after an online schema change that puts a new table in t
 What is protected:
 
 ```
-SELECT DISTINCT event_object_schema, event_object_table FROM information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%';
+SELECT DISTINCT event_object_schema, event_object_table FROM information_schema.triggers
+    WHERE trigger_name LIKE 'galera\\_lease\\_%';
 ```
 
 A user who has the accounts' passwords, or may write to _writer_, can bypass the guard. It protects against

@@ -10,7 +10,7 @@
 #define READ_DAMAGED                                                                                         \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
-    "FROM galera_lease.lease l JOIN galera_lease.flaws f ON f.lease = l.name WHERE l.name = '%s'"
+    "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
 
 static int read_damaged(struct blocking *db, const char *lease, struct table **ret,
                         struct blocking_error *ret_error)

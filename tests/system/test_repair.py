@@ -135,7 +135,7 @@ def test_release_fixes_damaged_row(editable, name):
     assert done.returncode == 0 and done.stdout.partition("repaired: ")[2].strip() == repaired, done
     wait_for("the next controller", lambda: len(spans(editable.group)) == 2, 15)
     epoch = spans(editable.group)[-1][2]
-    assert first < epoch < 2000 and editable.value("flaws", "flaws") is None
+    assert first < epoch < 2000 and editable.value("bad_columns", "damaged_leases") is None
     assert editable.value("epoch", "writer") == editable.value("epoch", "epoch") == epoch
     assert (editable.guard(first), editable.guard(epoch)) == (1452, 0)
 

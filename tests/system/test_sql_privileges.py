@@ -26,7 +26,7 @@ MATRIX = [
             "schema_version",
             "schema_code",
             "cluster",
-            "flaws",
+            "damaged_leases",
             "stops",
         )
     ],

@@ -137,8 +137,8 @@ def test_retirement_ends_without_claim(sidecar):
 
 def test_bad_arguments_change_nothing(sidecar):
     for call, message in [
-        (("stop", None), "why?"),
-        (("stop", " "), "why?"),
+        (("stop", None), "give a reason"),
+        (("stop", " "), "give a reason"),
         (("stop", "a\nb"), "one line"),
         (("stop", "x" * 256), "at most 255"),
         (("retire", None), "name of a member"),
