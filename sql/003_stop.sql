@@ -61,7 +61,8 @@ BEGIN
         WHEN leases = 0 THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'
         WHEN CHAR_LENGTH(member_name) NOT BETWEEN 1 AND 63 OR member_name REGEXP '[^A-Za-z0-9._-]|^[.-]'
             THEN 'this cannot be the name of a member; SELECT name FROM galera_lease.controllers lists them'
-        WHEN TRIM(reason) = '' THEN 'give a reason as the last argument; the history shows it beside your name'
+        WHEN TRIM(reason) = ''
+            THEN 'give a reason as the last argument; the history shows it beside your name'
         WHEN CHAR_LENGTH(reason) > 255 OR reason REGEXP '[[:cntrl:]]'
             THEN 'the reason must be one line of at most 255 characters'
         END;

@@ -11,6 +11,7 @@
 #include "cli/sandbox.h"
 #include "doctor/status_file.h"
 #include "systemd/unit_info.h"
+#include "systemd/unit_name.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -19,7 +20,6 @@
 
 #define NEEDRESTART        "/etc/needrestart"
 #define EXEMPTION_PATH     NEEDRESTART "/conf.d/galera-lease-%s.conf"
-#define LOCAL_UNITS        "/usr/local/lib/systemd/system"
 #define TEMPLATE           "/galera-lease@.service"
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
 #define START_NS           (5 * LEASE_NS_PER_S)
@@ -135,8 +135,7 @@ static void plan_exemption(struct plan *plan, const struct config *c, const char
 
 static bool template_is_installed(const struct config *c)
 {
-    static const char *const directories[] = {"/etc/systemd/system", "/run/systemd/system", LOCAL_UNITS,
-                                              "/usr/lib/systemd/system", "/lib/systemd/system"};
+    static const char *const directories[] = {UNIT_DIRECTORIES};
     char template[PATH_MAX], instance[PATH_MAX];
 
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
@@ -151,14 +150,14 @@ static bool template_is_installed(const struct config *c)
 /* Not into /etc: "systemctl disable" of one lease would remove the link for all leases. */
 static int link_template(void *context)
 {
-    int r = fsio_mkdir_p(LOCAL_UNITS, 0755);
+    int r = fsio_mkdir_p(UNIT_LOCAL_DIRECTORY, 0755);
 
     (void)context;
-    unlink(LOCAL_UNITS TEMPLATE); /* a link into a prefix that is gone */
-    if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE, LOCAL_UNITS TEMPLATE) < 0)
+    unlink(UNIT_LOCAL_DIRECTORY TEMPLATE); /* a link into a prefix that is gone */
+    if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE, UNIT_LOCAL_DIRECTORY TEMPLATE) < 0)
         r = -errno;
     if (r < 0)
-        output_error(LOCAL_UNITS TEMPLATE " cannot be written: %s", strerror(-r));
+        output_error(UNIT_LOCAL_DIRECTORY TEMPLATE " cannot be written: %s", strerror(-r));
     return r == 0 ? CLI_OK : CLI_FAILED;
 }
 
@@ -168,7 +167,7 @@ static bool plan_link(struct plan *plan, const struct config *c, bool dry_run)
     if (template_is_installed(c))
         return false;
     if (access(GALERA_LEASE_UNITDIR TEMPLATE, F_OK) == 0) {
-        plan_call(plan, link_template, NULL, "link %s to %s", LOCAL_UNITS TEMPLATE,
+        plan_call(plan, link_template, NULL, "link %s to %s", UNIT_LOCAL_DIRECTORY TEMPLATE,
                   GALERA_LEASE_UNITDIR TEMPLATE);
         return true;
     }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "db/admission.h"
@@ -17,6 +16,7 @@
 #include "db/link.h"
 #include "db/local_account.h"
 #include "db/replication.h"
+#include "util/clocks.h"
 #include "util/thread.h"
 
 #define STACK_SIZE    ((size_t)512 * 1024)
@@ -70,22 +70,13 @@ static struct worker *destroy(struct worker *worker)
 
 /* ------------------------------------------------------------------ the thread */
 
-/* This clock is never slewed and stops during suspend, so it never counts too much. */
-static uint64_t raw_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC_RAW, &t);
-    return (uint64_t)t.tv_sec * LEASE_NS_PER_S + (uint64_t)t.tv_nsec;
-}
-
 static bool connect_link(struct worker *worker, struct worker_result *result)
 {
     bool ok = link_open(&worker->link, result);
 
     if (ok)
         local_account_prefer(&worker->link);
-    worker->connected_raw_ns = raw_ns();
+    worker->connected_raw_ns = clocks_raw_ns();
     return ok;
 }
 
@@ -94,7 +85,7 @@ static struct worker_facts current_facts(const struct worker *worker)
 {
     struct worker_facts facts = worker->link.facts;
 
-    uint64_t now_ns = raw_ns();
+    uint64_t now_ns = clocks_raw_ns();
 
     if (worker->link.mysql && now_ns > worker->connected_raw_ns)
         facts.up_ns += now_ns - worker->connected_raw_ns;

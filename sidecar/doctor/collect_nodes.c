@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "db/blocking.h"
 #include "db/advice.h"
@@ -32,22 +31,6 @@ struct node_probe {
     struct thread thread;
     bool started;
 };
-
-static uint64_t monotonic_ns(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * LEASE_NS_PER_S + (uint64_t)t.tv_nsec;
-}
-
-static int64_t wall_us(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
 
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
@@ -79,7 +62,7 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
 static struct doctor_view query_view(struct blocking *db)
 {
-    struct doctor_view v = {.from_ns = monotonic_ns()};
+    struct doctor_view v = {.from_ns = clocks_boot_ns()};
     _cleanup_(table_freep) struct table *t = blocking_select(
         db, "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
             "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')");
@@ -100,7 +83,7 @@ static struct doctor_view query_view(struct blocking *db)
             table_u64(t, i, 1, &v.size);
     }
     v.steady = primary && synced && empty;
-    v.to_ns = monotonic_ns();
+    v.to_ns = clocks_boot_ns();
     return v;
 }
 
@@ -116,12 +99,12 @@ static struct doctor_view merge_views(const struct doctor_view *first, const str
 
 static void query_clock(struct blocking *db, struct doctor_node *n)
 {
-    struct doctor_sample s = {.before_ns = monotonic_ns(), .wall_us = wall_us()};
+    struct doctor_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
     _cleanup_(table_freep) struct table *t =
         blocking_select(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
     uint64_t us;
 
-    s.after_ns = monotonic_ns();
+    s.after_ns = clocks_boot_ns();
     if (!t || !table_u64(t, 0, 0, &us))
         return;
     s.wall_us += (int64_t)(s.after_ns - s.before_ns) / 2000;

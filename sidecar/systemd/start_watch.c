@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include "systemd/unit_name.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
@@ -14,8 +15,7 @@
 /* Changes when a unit is installed, removed or masked. Each daemon-reload changes /run/systemd. */
 static uint64_t fingerprint_files(void)
 {
-    static const char *const dirs[] = {"/run/systemd", "/run/systemd/system", "/etc/systemd/system",
-                                       "/lib/systemd/system", "/usr/local/lib/systemd/system"};
+    static const char *const dirs[] = {"/run/systemd", UNIT_DIRECTORIES};
     uint64_t sum = 0;
     struct stat st;
 

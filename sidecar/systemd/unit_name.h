@@ -1,8 +1,14 @@
 #pragma once
-/* The names of systemd units. Pure. */
+/* The names of systemd units, and their directories. Pure. */
 #include <stdbool.h>
 
 #define UNIT_NAME_SIZE 256
+
+/* Where administrators and packages put unit files. */
+#define UNIT_LOCAL_DIRECTORY "/usr/local/lib/systemd/system"
+#define UNIT_DIRECTORIES                                                                                     \
+    "/etc/systemd/system", "/run/systemd/system", UNIT_LOCAL_DIRECTORY, "/usr/lib/systemd/system",           \
+        "/lib/systemd/system"
 
 /* Completes a name as systemctl does: "php8.2-fpm" is php8.2-fpm.service. False: it is no unit's name. */
 bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE]);

@@ -28,9 +28,19 @@ uint64_t clocks_boot_ns(void)
     return read_clock(CLOCK_BOOTTIME);
 }
 
+uint64_t clocks_raw_ns(void)
+{
+    return read_clock(CLOCK_MONOTONIC_RAW);
+}
+
+uint64_t clocks_wall_us(void)
+{
+    return read_clock(CLOCK_REALTIME) / 1000;
+}
+
 uint64_t clocks_wall_ms(void)
 {
-    return read_clock(CLOCK_REALTIME) / NS_PER_MS;
+    return clocks_wall_us() / 1000;
 }
 
 uint64_t clocks_until_ns(uint64_t deadline_ns)

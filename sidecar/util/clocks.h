@@ -40,7 +40,10 @@ void clocks_salt(uint64_t boot_ns, uint8_t random[8]);
 /* Plain CLOCK_BOOTTIME, for budgets and time limits, but not for the lease. Any thread. */
 uint64_t clocks_boot_ns(void);
 
-/* The time until @deadline_ns on that clock; 0 if it has passed. */
+/* CLOCK_MONOTONIC_RAW is never slewed and stops during suspend, so it never counts too much. Any thread. */
+uint64_t clocks_raw_ns(void);
+
+/* The time until @deadline_ns on CLOCK_BOOTTIME; 0 if it has passed. */
 uint64_t clocks_until_ns(uint64_t deadline_ns);
 
 static inline struct timespec clocks_timespec(uint64_t ns)
@@ -53,6 +56,7 @@ void clocks_sleep(uint64_t ns);
 
 /* Wall time since 1970, only for time stamps. */
 uint64_t clocks_wall_ms(void);
+uint64_t clocks_wall_us(void);
 
 /* One instant in terms that another process of the same boot understands. */
 struct clocks_instant {
