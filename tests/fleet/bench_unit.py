@@ -5,7 +5,8 @@ import statistics
 import time
 
 import activity
-from conftest import UNIT, wait_for, write
+from cmon_hosts import UNIT
+from steps import wait_for, write
 
 RUNS = min(int(os.environ.get("GALERA_LEASE_BENCH_RUNS", "10")), 10)
 BARE = "a=$(date +%s%N); systemctl stop bare; systemctl start bare; echo $(($(date +%s%N) - a))"

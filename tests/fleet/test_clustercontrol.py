@@ -13,7 +13,7 @@ import activity
 import cmon_stand_in as stand_in
 import product
 import pytest
-from conftest import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller_pid
+from cmon_hosts import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller_pid
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 

@@ -1,7 +1,7 @@
 """disable blocks a host while others may lead. The last member retires the lease and keeps its controller."""
 
 import pytest
-from conftest import UNIT, assert_blocked, assert_ungated, controller_pid
+from cmon_hosts import UNIT, assert_blocked, assert_ungated, controller_pid
 from steps import track_changes, wait_for, write
 
 SIDECAR = "galera-lease@cmon"

@@ -1,7 +1,7 @@
 """enable converges, honours or refuses each option, and warns where two controllers may run."""
 
 import pytest
-from conftest import DROP_IN, assert_blocked, controller_pid
+from cmon_hosts import DROP_IN, assert_blocked, controller_pid
 from steps import track_changes, wait_for, write
 
 ENABLE = "galera-lease enable --unit cmon.service"

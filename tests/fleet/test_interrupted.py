@@ -1,12 +1,14 @@
 """enable and disable are killed with -9 between any two of their steps."""
 
 import itertools
+import pathlib
 import shutil
 
 import pytest
-from conftest import HERE, assert_blocked, assert_ungated, controller_pid
+from cmon_hosts import assert_blocked, assert_ungated, controller_pid
 from steps import wait_for
 
+HERE = pathlib.Path(__file__).parent
 KILLED = 137
 
 

@@ -6,7 +6,7 @@ import subprocess
 import activity
 import product
 import pytest
-from conftest import DROP_IN, UNIT, assert_blocked, assert_ungated, controller_pid
+from cmon_hosts import DROP_IN, UNIT, assert_blocked, assert_ungated, controller_pid
 from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"

@@ -7,7 +7,7 @@ import subprocess
 import activity
 import pytest
 import released
-from conftest import Hosts
+from cmon_hosts import Hosts
 from steps import apt, wait_for, write
 
 SERVICE = "sidecar-of-cmon"  # users chose this name themselves

@@ -4,7 +4,7 @@ import shutil
 
 import activity
 import pytest
-from conftest import controller_pid
+from cmon_hosts import controller_pid
 from steps import switch_over, wait_for
 
 PROCESSES = "systemctl show -p MainPID --value cmon galera-lease@cmon; pgrep -f 'guardian [0-9]'"

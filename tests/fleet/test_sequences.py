@@ -4,7 +4,7 @@ import random
 import time
 
 import pytest
-from conftest import controller_pid
+from cmon_hosts import controller_pid
 from steps import track_changes, wait_for
 
 INSTALL = "cd && dpkg --install build-deb/galera-lease_*.deb"

@@ -4,7 +4,7 @@ import concurrent.futures
 import json
 
 import pytest
-from conftest import controller_pid
+from cmon_hosts import controller_pid
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 

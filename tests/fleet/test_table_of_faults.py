@@ -9,7 +9,7 @@ import re
 import time
 
 import pytest
-from conftest import Hosts
+from cmon_hosts import Hosts
 from leases import SECOND, Lease, kill, now
 from shapes import SHAPES
 

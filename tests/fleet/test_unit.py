@@ -6,7 +6,7 @@ import time
 
 import activity
 import pytest
-from conftest import DROP_IN, assert_blocked
+from cmon_hosts import DROP_IN, assert_blocked
 from steps import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"

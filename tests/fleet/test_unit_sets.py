@@ -5,7 +5,7 @@ import time
 
 import pytest
 import shapes
-from conftest import Hosts
+from cmon_hosts import Hosts
 from leases import SECOND, now
 from shapes import WORK, Shape
 from steps import wait_for

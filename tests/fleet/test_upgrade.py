@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 import shapes
-from conftest import Hosts
+from cmon_hosts import Hosts
 from leases import Lease, now
 from steps import wait_for
 
