@@ -356,7 +356,8 @@ In a write stall the leader pulses instead of renewing. Do not change these by h
 |  galera_lease_operator
 :  also call the procedures above, except *retire* and *revive*
 |  galera_lease_sidecar
-:  also call those two; write existing lease rows, member rows, claims, outcomes and events; delete events
+:  also call those two; write existing lease rows, member rows, claims, outcomes and events; delete old
+   events, requests and receipts
 |  galera_lease_controller
 :  call *guard*, and nothing else
 
@@ -365,9 +366,9 @@ and procedures access them as *galera_lease_owner@localhost*. That account is lo
 
 By default, Galera also replicates the text of each statement, for readers of the binary log. That text would
 be more than half of what sidecars replicate, so they turn it off with the procedure *log_less*. The procedure
-needs BINLOG ADMIN, which *init* grants only to its owner. The lease also works without it, but three sidecars
-then replicate 5 kB/s instead of 2 kB/s. This happens if the administrator may not grant the privilege, and on
-an older schema until you run *init* again.
+needs BINLOG ADMIN, which *init* grants only to its owner. The lease also works without it, but the sidecars
+then replicate that text. This happens if the administrator may not grant the privilege, and on an older
+schema until you run *init* again.
 
 ```
 CREATE USER alice@'%' IDENTIFIED BY 'correct horse';

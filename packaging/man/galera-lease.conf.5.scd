@@ -298,9 +298,8 @@ Fencing after the sidecar has crashed is not counted. *GaleraLeaseMemberDown* re
 host's log shows the fence.
 
 The metric *regression* lasts only until the next start with an epoch above all remembered ones. Prometheus
-may miss it, so the rules use *alarms_total*. An alarm in the database stays open until you acknowledge it
-(*galera-lease alarm ack*). While one is open, *galera-lease check* exits with 1, and *galera-lease list*
-shows it. _events = ("alarm", "unstopped")_ sends alarms to a webhook.
+may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ sends alarms to a webhook.
+*galera-lease-sql*(7) explains each alarm, and how to acknowledge it.
 
 # THE DATABASE
 
@@ -611,8 +610,7 @@ demote and fence hooks that find the program itself.
 *restart_window* (default "10m"; reload)
 	The count of restarts is reset after the controller has run this long, 1s to 168h.
 
-	Three crashes on any members, each within this time of the next, are a crash loop
-	(docs/monitoring.md).
+	It also defines a crash loop (docs/monitoring.md).
 
 *stall_timeout* (default "1h"; reload)
 	How long the leader keeps leading while the cluster commits nothing, as in a schema change or under
@@ -622,7 +620,7 @@ demote and fence hooks that find the program itself.
 	During a stall, and up to one *ttl* after it, *promote_budget* and *start_timeout* pause, and
 	unhealthy results do not count. A unit's own TimeoutStartSec= does not pause.
 
-	0 turns this off. Set 0 on all hosts and reload before a downgrade.
+	0 turns this off. A downgrade needs that: see *galera-lease*(1).
 
 *start_timeout* (default "5m"; reload)
 	Time for a started controller to become healthy, 1s to 24h. It is healthy when *check* exits with 0

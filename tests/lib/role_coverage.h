@@ -1,5 +1,5 @@
 #pragma once
-/* Which changes of role a driver has seen, and for which reasons: counted, and written for tests/coverage. */
+/* Counts the role changes that a driver has seen, with their reasons, for tests/lib/check-role-coverage. */
 #include "core/lease.h"
 
 struct role_coverage {
