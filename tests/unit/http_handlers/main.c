@@ -1,0 +1,6 @@
+#include "fixture.h"
+
+int main(void)
+{
+    return health_tests() + redirect_tests() + status_tests() + metrics_tests();
+}
