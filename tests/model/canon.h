@@ -4,7 +4,7 @@
 
 #define FAR_NS (200 * TICK_NS) /* the 1 h of a check that never is due */
 
-/* canon_value.c: add_*() collects a value, and canon_rename_values() replaces all collected values. */
+/* canon_value.c: canon_add_*() collects a value, and canon_rename_values() replaces all collected values. */
 void canon_add_epoch(uint64_t *at);
 void canon_add_counter(uint64_t *at);
 void canon_add_pulse(uint64_t *at);

@@ -148,7 +148,7 @@ void canon_deadline(uint64_t *at, uint64_t now)
     ++*at;
 }
 
-/* Normalizes a start time. Ages above @most make no difference. */
+/* Normalizes a start time. Ages above @max_age make no difference. */
 void canon_age(uint64_t *at, uint64_t now, uint64_t max_age)
 {
     if (*at == 0)

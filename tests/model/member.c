@@ -179,7 +179,7 @@ void member_start(struct world *w, unsigned i, bool adopt)
     h->alive = true;
     h->restarts_at_once = false;
     memset(&h->hook, 0, sizeof h->hook);
-    if (h->promote.state == PROMOTE_LAUNCHED) /* it asks the page of the sidecar before, which is fenced */
+    if (h->promote.state == PROMOTE_LAUNCHED) /* it reads the previous sidecar's fenced page */
         memset(&h->promote, 0, sizeof h->promote);
     machine_clear_page(w, i);
     strcpy(config.member, host_name(i));

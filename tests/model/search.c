@@ -15,7 +15,7 @@
 struct node {
     struct fingerprint fingerprint;
     uint32_t parent;
-    uint32_t fault_free_next; /* the next state without a fault, or LED if a member leads */
+    uint32_t fault_free_next; /* the next state without a fault, or HAS_LEADER if a member leads */
     struct action action;
 };
 

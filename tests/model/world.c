@@ -5,7 +5,7 @@
 
 #define ELECTION_MOVES 100
 
-/* Calm moves try m1 first, so it wins. */
+/* Fault-free moves try m1 first, so it wins. */
 static void elect(struct world *w)
 {
     struct action a;

@@ -4,7 +4,7 @@
 
 #define WORDS_MAX 2048 /* a list of as many members as there can be */
 
-/* Plays one line and prints its output, indented by two spaces. Returns They return 0, or -EINVAL with
+/* Plays one line and prints its output, indented by two spaces. Returns 0, or -EINVAL with
  * *@ret_error. */
 int verb_play_line(struct play *play, const char *line, const char **ret_error);
 

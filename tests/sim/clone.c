@@ -74,7 +74,7 @@ bool clone_disk(struct world *w, struct host *from)
 {
     struct host *to = &w->hosts[random_below(w, w->options.members)];
 
-    if (w->options.downgraded != 0) /* only a released namesake might be left, with a marked row */
+    if (w->options.downgraded != 0) /* only an old sidecar might be left, with a marked row */
         return false;
     if (to == from || to->controller.alive || !from->controller.alive || !from->controller.ours)
         return false;

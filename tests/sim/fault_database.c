@@ -176,7 +176,7 @@ static bool edit(struct world *w, enum fault fault)
     w->db.went_back |= fault == FAULT_EDIT_EPOCH || fault == FAULT_ROW_DELETED;
     if (fault == FAULT_EDIT_MARK) {
         if (w->options.downgraded != 0)
-            return false; /* not promised: only the mark stops a released sidecar */
+            return false; /* not promised: only the mark stops an old sidecar */
         row.marked = false;
     } else if (fault == FAULT_EDIT_TTL) {
         if (row.ttl_ms != w->options.timing.ttl_ns / MS)

@@ -93,7 +93,7 @@ static bool delay_fence(struct world *w, struct host *h)
 
 static void exit_guardian(struct host *h)
 {
-    h->guardian.alive = false; /* nothing runs: the lock may go */
+    h->guardian.alive = false; /* nothing runs: exit and free the lock */
     h->guardian.gen++;
     h->timers[TIMER_GUARDIAN_WAKE].set = false;
 }

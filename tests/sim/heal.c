@@ -19,7 +19,7 @@ static bool stops_slowly(const struct host *h)
     return h->sidecar.alive && l->holding && (l->handover.active || l->shutting_down);
 }
 
-/* A released sidecar cannot take a marked row. */
+/* A sidecar from before R15 cannot take a marked row. */
 static bool surely_competes(const struct world *w, unsigned host)
 {
     return w->options.priority[w->hosts[host].name] != 0 && (w->options.downgraded & 1u << host) == 0;

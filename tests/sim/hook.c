@@ -1,5 +1,5 @@
 /*
- * Hooks and their failure modes: slow, failing, hung, killed. The launcher asks the real page between fork
+ * Hooks and their failure modes: slow, failing, hung, killed. The launcher reads the real page between fork
  * and exec of a promote hook.
  */
 #include "profile.h"

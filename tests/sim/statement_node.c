@@ -130,7 +130,7 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
     answer(w, id, view->exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW);
 }
 
-/* CHECK (mark IS NULL OR mark = nonce). A released sidecar leaves the mark as it is. */
+/* CHECK (mark IS NULL OR mark = nonce). A sidecar from before R15 leaves the mark as it is. */
 static bool breaks_mark_check(const struct statement *s, const struct lease_row *seen)
 {
     return s->released && seen->marked && !nonces_equal(&s->row.version.nonce, &seen->version.nonce);

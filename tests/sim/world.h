@@ -222,7 +222,7 @@ struct options {
     uint64_t stall_timeout_ns;
     unsigned endpoints; /* that are probed */
     bool proxy, arbitrator;
-    uint32_t downgraded; /* hosts that may start a released sidecar, one bit each */
+    uint32_t downgraded; /* hosts that may start a sidecar from before R15, one bit each */
     bool mixed_ttl;      /* some members have a shorter one; no commit or row is lost then (docs/limits.md) */
 };
 

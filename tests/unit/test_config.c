@@ -20,7 +20,7 @@ static char directory[64], path[128];
 static struct config config;
 static struct config_errors errors;
 
-/* Everything that must be there, on line 1; what a case adds begins on line 2. */
+/* All required options, on line 1. The text of a case begins on line 2. */
 #define GOOD                                                                                                 \
     "name = \"a\"; endpoints = (\"unix:/s\", \"unix:/t\"); user = \"u\"; promote = \"/p\"; demote = "        \
     "\"/d\"; "                                                                                               \

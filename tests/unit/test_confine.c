@@ -1,4 +1,4 @@
-/* What a confined process can no longer do. Each try succeeds without confine_self(). */
+/* Operations that fail in a confined process. Each succeeds without confine_self(). */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>

@@ -191,7 +191,7 @@ static void test_follower_is_ready_only_with_nothing_to_report(void **state)
     assert_true(json_is_false(json_object_get(entry("members", 2), "ready")));
 }
 
-/* A member knows its own state better than the database does. */
+/* The member's own state is newer than its row in the database. */
 static void test_own_row_shows_the_current_state(void **state)
 {
     (void)state;

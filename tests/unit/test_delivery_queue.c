@@ -20,7 +20,7 @@ struct receiver {
     pthread_cond_t change;
     uint64_t seen[256];
     unsigned tries, failures;            /* fail so many times first */
-    enum delivery_result failure_result; /* ... like this */
+    enum delivery_result failure_result; /* ... with this result */
     bool hang;
     unsigned failed_number, failed_tries;
 };

@@ -87,7 +87,7 @@ static void test_line_ends_and_ignored_lines_do_not_change_the_hash(void **state
     expect_equal_hashes("", "# nothing\n", patterns, 2, 1);
 }
 
-/* The same as sha256sum says. */
+/* The hash is a prefix of the output of sha256sum. */
 static void test_hash_matches_sha256sum(void **state)
 {
     (void)state;

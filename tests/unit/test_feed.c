@@ -40,7 +40,7 @@ static uint64_t shortest_lease(const struct chip *c)
     return 2 * S_NS * c->device.min_timeout_s * c->device.expiries + FEED_EARLY_NS;
 }
 
-/* One plan, and the time until the next; the guardian is @late. */
+/* Feeds the chip as planned, and advances to the next feeding. The guardian wakes @delay_ns late. */
 static void step(struct run *r, uint64_t late)
 {
     struct feed f = feed_plan(r->deadline - r->now, &r->chip->device);
@@ -91,7 +91,7 @@ static void test_renewals_prevent_reset(void **state)
         r.deadline = renewed + 99 * S_NS / 10;
         while (r.now < renewed + S_NS / 2)
             step(&r, 0);
-        assert_true(r.fires > r.now + 5 * S_NS); /* so long may a guardian be held up */
+        assert_true(r.fires > r.now + 5 * S_NS); /* the guardian may be delayed this long */
     }
 }
 

@@ -194,7 +194,7 @@ static void sleep_in_callback(void *userdata)
     end(userdata);
 }
 
-/* Seven others want the CPU that we want. */
+/* Seven busy processes compete for this process's CPU. */
 static void compete_for_cpu(void *userdata)
 {
     pid_t others[7];

@@ -98,7 +98,7 @@ static void test_states_follow_arm_fence_and_stop(void **state)
     assert_false(page_stopped(page, &epoch));
 }
 
-/* The deadline in the word is never later than the one that was given, by whatever unit it is kept in. */
+/* The page rounds a deadline to its own unit. The result is never later than the given deadline. */
 static void test_deadline_is_rounded_down(void **state)
 {
     (void)state;

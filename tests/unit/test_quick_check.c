@@ -115,7 +115,7 @@ static void test_only_shipped_hook_selects_driver(void **state)
     assert_int_equal(driver_of(base_dir, "missing"), CONTROLLER_DRIVER_CUSTOM);
 }
 
-/* At rest nothing needs to be run. */
+/* While nothing changes, the quick check needs no hook. */
 static void test_quick_check_agrees_with_hook(void **state)
 {
     (void)state;
@@ -135,7 +135,7 @@ static void test_quick_check_agrees_with_hook(void **state)
     assert_int_equal(quick_check("follower"), HOOK_STOPPED);
 }
 
-/* R13: a person runs the controller by hand, beside a record that says "none". */
+/* R13: a person runs the controller by hand, while the record shows "none". */
 static void test_quick_check_does_not_hide_rogue(void **state)
 {
     (void)state;

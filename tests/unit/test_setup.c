@@ -182,7 +182,7 @@ static void test_socket_of_another_user_is_not_trusted(void **state)
     bool foreign = setup_socket_is_trusted(path);
 
     unlink(path);
-    assert_int_equal(own, given); /* only root can give it away */
+    assert_int_equal(own, given); /* only root can change the owner */
     assert_false(foreign);
 }
 

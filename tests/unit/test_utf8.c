@@ -17,7 +17,7 @@ static const struct {
     {"a\tb\nc\x1b[31m\x7f", "a?b?c?[31m?"},
     {"f\xfcr", "f?r"},                                     /* Latin-1 */
     {"cut \xe2\x80", "cut ??"},                            /* in the middle */
-    {"\xc0\xaf\xed\xa0\x80\xf4\x90\x80\x80", "?????????"}, /* overlong, half a pair, above all */
+    {"\xc0\xaf\xed\xa0\x80\xf4\x90\x80\x80", "?????????"}, /* overlong, surrogate, too large */
     {"\xc2\x9b"
      "31m",
      "??31m"}, /* a terminal may obey this one, too */
@@ -44,7 +44,7 @@ static void test_unprintable_bytes_are_replaced(void **state)
     }
 }
 
-/* Never through a character, and never beyond the room. */
+/* The cut never splits a character, and the result fits the buffer. */
 static void test_truncation_keeps_characters_whole(void **state)
 {
     static const char text[] = "a\xc3\xbc\xe2\x80\x93\xf0\x9f\x94\xa7";

@@ -154,7 +154,7 @@ static void test_free_row_has_no_leader(void **state)
     assert_int_equal(listing_epoch(&l, &three[0]), 41);
 }
 
-/* As the database answers; the second of two rows is like the first. */
+/* Rows as the database returns them. A test copies the first alarm into the other rows. */
 #define CELL(text)                                                                                           \
     {                                                                                                        \
         (text), sizeof(text) - 1                                                                             \

@@ -1,4 +1,4 @@
-/* The command line: how the list looks, which command line ends with which code, and what status says. */
+/* Tests the command line: the format of the list, the exit codes, and the output of status. */
 #include "fixture.h"
 
 int main(void)

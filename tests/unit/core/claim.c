@@ -13,7 +13,7 @@ static void test_unsettled_nonce_is_not_replaced(void **state)
     first = w.write.write.wanted.version.nonce;
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
-    answer_read(&w, LEASE_RESULT_OK);                                               /* not there, not yet */
+    answer_read(&w, LEASE_RESULT_OK);                                               /* not applied yet */
     assert_memory_equal(&w.write.write.wanted.version.nonce, &first, sizeof first); /* R3 */
     /* The claim is applied late. Only a renewal proves that we hold the lease; a read does not. */
     w.row = w.write.write.wanted;
@@ -35,7 +35,7 @@ static void test_claim_is_not_repeated_on_restarted_server(void **state)
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
     answer_read_of_new_server(&w);
-    assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4: what we saw free may have been taken, and lost */
+    assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4: the server may have lost a takeover */
 }
 
 static void test_claim_is_replaced_after_row_went_back(void **state)
@@ -67,7 +67,7 @@ static void test_claim_epoch_rises_above_remembered_epochs(void **state)
     (void)state;
     follow(&w, &row);
     assert_int_equal(w.write.write.wanted.version.epoch, 4);
-    feed(&w, &e); /* 4 has been used, and lost: m2 remembers */
+    feed(&w, &e); /* m2 remembers epoch 4, whose commit was lost */
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP); /* R8 */
     assert_int_equal(w.write.write.wanted.version.epoch, 5);
@@ -144,7 +144,7 @@ static void test_late_confirmation_of_abandoned_claim_is_ignored(void **state)
     answer_write(&w, LEASE_RESULT_OK); /* the resume, at last */
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     tick(&w, S);
-    answer_read(&w, LEASE_RESULT_OK); /* the row says that it is ours: settled from there (R3) */
+    answer_read(&w, LEASE_RESULT_OK); /* the row has our nonce, which settles the claim (R3) */
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 

@@ -29,7 +29,7 @@ static void test_challenger_counts_on_the_slow_clock(void **state)
 
     (void)state;
     follow(&w, &row);
-    w.now.fast_ns += 100 * S; /* suspended, by one of both clocks */
+    w.now.fast_ns += 100 * S; /* a suspend: only the fast clock advances */
     tick(&w, MS);
     if (w.lease.hook.id != 0)
         hook_ends(&w, LEASE_HOOK_STOPPED);
@@ -58,7 +58,7 @@ static void test_free_row_below_remembered_epoch_is_watched(void **state)
         tick(&w, 500 * MS);
         answer_follower(&w);
     }
-    assert_int_equal(w.write.write.wanted.version.epoch, 10); /* R8: above every memory */
+    assert_int_equal(w.write.write.wanted.version.epoch, 10); /* R8: above all remembered epochs */
 }
 
 static void test_recreated_row_is_watched(void **state)

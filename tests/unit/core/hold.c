@@ -22,7 +22,7 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     assert_true(w.lease.deadline_ns <= w.now.fast_ns + 20 * S); /* not before it is confirmed */
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.deadline_ns, w.now.fast_ns + 594 * S);
-    tick(&w, 100 * S); /* a silent database costs nothing now */
+    tick(&w, 100 * S); /* the hold outlasts a silent database */
     assert_int_equal(w.lease.role, LEASE_LEADER);
     assert_int_equal(w.write.write.wanted.ttl_ms, 500000); /* towards the same end */
     uint64_t before = w.lease.deadline_ns;
@@ -33,7 +33,7 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     while (w.lease.hook.id != 0)
         hook_ends(&w, LEASE_HOOK_DONE);
     send_request(&w, LEASE_REQUEST_UNHOLD, 0);
-    assert_int_equal(w.lease.op.id, 0); /* R7: a restart would count on what the disk says */
+    assert_int_equal(w.lease.op.id, 0); /* R7: a restart would use the saved deadline */
     assert_int_equal(w.lease.save.deadline_ns, w.now.fast_ns + 19800 * MS);
     saved(&w);
     assert_int_equal(w.write.write.wanted.ttl_ms, 20000);
@@ -79,7 +79,7 @@ static void test_hold_survives_resume(void **state)
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
     assert_int_equal(w.write.write.wanted.ttl_ms, 303030);  /* to the stored deadline */
     assert_true(lease_hold_left_ns(&w.lease) >= 300 * S);   /* and on, until its end */
-    assert_int_equal(w.write.write.wanted.hold_request, 0); /* the reason stands in the row */
+    assert_int_equal(w.write.write.wanted.hold_request, 0); /* the row already has the reason */
 }
 
 /* R4 and R12: a free row that lost a hold is watched as long as that hold's holder may act. */

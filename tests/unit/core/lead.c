@@ -1,4 +1,4 @@
-/* From the first promote to the last release: what a leader may do, until when, and when it has lost. */
+/* Tests a leader: its start, its deadline, the loss of its lease, and the release. */
 #include "world.h"
 
 static void test_start_needs_epoch_saved_and_seen(void **state)
@@ -48,8 +48,10 @@ static void test_unknown_write_neither_extends_nor_loses(void **state)
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     assert_int_equal(w.lease.deadline_ns, deadline); /* R3 */
     assert_int_equal(w.lease.role, LEASE_LEADER);
-    /* It had landed: the next write meets MISMATCH, the causal read shows our nonce, and it goes on from
-     * there. */
+    /*
+     * The write was applied. The next write gets MISMATCH, the causal read shows our nonce, and the leader
+     * continues with that version.
+     */
     tick(&w, S);
     w.row.version.counter++;
     answer_write(&w, LEASE_RESULT_MISMATCH);

@@ -23,7 +23,7 @@ static void start_named(struct world *w, uint8_t previous)
     answer_read(w, LEASE_RESULT_OK);
     hook_ends(w, LEASE_HOOK_DONE);
     hook_ends(w, LEASE_HOOK_STOPPED);
-    assert_int_equal(w->lease.role, LEASE_FOLLOWER); /* R10: first of all the name */
+    assert_int_equal(w->lease.role, LEASE_FOLLOWER); /* R10: the name is checked first */
     assert_int_equal(lease_heartbeat_mode(&w->lease), LEASE_HEARTBEAT_WAIT);
 }
 
@@ -61,7 +61,7 @@ static void test_name_of_dead_sidecar_is_taken(void **state)
     members(&w, 7, 100);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
     start_named(&w, 0);
-    members(&w, 0, 100); /* ended in order */
+    members(&w, 0, 100); /* it has exited cleanly */
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
 }
 

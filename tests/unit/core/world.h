@@ -40,9 +40,9 @@ void guardian(struct world *w, enum lease_guardian_event kind);
 /* Confirms the pending save of the state file. */
 void saved(struct world *w);
 
-/* A sidecar called m1 with a ttl of 20 s; @saved_state is what its state file says, or NULL. */
+/* A sidecar called m1 with a ttl of 20 s; @saved_state is the content of its state file, or NULL. */
 void start(struct world *w, const struct lease_saved_state *saved_state);
-/* Up to FOLLOWER, with the row read once. */
+/* Starts a sidecar that reads @row and confirms the first stop. It then follows, or claims a free row. */
 void follow(struct world *w, const struct lease_row *row);
 void lead(struct world *w);
 /* Answers a follower's pending read and check, if any. */

@@ -12,7 +12,7 @@
 #include "schema/schema.h"
 #include "fixture.h"
 
-/* Takes out the grants that hold @text. */
+/* Removes the grants that contain @text. */
 static void revoke(const char *text)
 {
     for (size_t i = 0; i < facts.database.grant_count; i++)
@@ -20,7 +20,7 @@ static void revoke(const char *text)
             strcpy(facts.database.grants[i], "GRANT USAGE ON *.* TO `x`");
 }
 
-/* In every node's options; else in that of node @i. */
+/* Replaces text in the provider options of node @i, or of all nodes if @i is negative. */
 static void provider(int i, const char *from, const char *to)
 {
     for (size_t n = 0; n < facts.node_count; n++) {
@@ -64,7 +64,7 @@ static void cut_off(size_t i)
     strcpy(facts.nodes[i].server.status, "non-Primary");
 }
 
-/* Which component a node says it is in. */
+/* Sets the component that node @i reports. */
 static void view(size_t i, uint64_t conf_id, uint64_t size)
 {
     facts.nodes[i].view.conf_id = conf_id;
@@ -87,7 +87,7 @@ FAULT(no_quorum, cut_off(0); cut_off(1); cut_off(2))
 FAULT(no_galera, facts.nodes[2].server.galera = false)
 FAULT(wsrep_off, facts.nodes[2].server.galera = false; facts.nodes[2].server.wsrep_off = true)
 
-/* Writes to node @i stay there. */
+/* Writes to node @i are not replicated. */
 static void make_unusable(size_t i, unsigned error)
 {
     facts.nodes[i].unusable_error = error;

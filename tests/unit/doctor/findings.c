@@ -1,5 +1,7 @@
-/* The doctor's judgement: facts in, verdicts out. A healthy lease gives no warning; each case spoils one
- * thing of it and names the verdict that must come. */
+/*
+ * Tests the doctor's findings for given facts. A healthy lease gives no warning. Each case injects one fault,
+ * and names the expected finding.
+ */
 #include <string.h>
 
 #include "faults.h"

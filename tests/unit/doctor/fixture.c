@@ -67,7 +67,7 @@ static void healthy_node(size_t i)
         set_value(n, values[v][0], values[v][1]);
 }
 
-/* What SHOW GRANTS says after `init` (measured). */
+/* The output of SHOW GRANTS after `init` (measured). */
 static const char *const grants[] = {
     "GRANT `galera_lease_sidecar` TO `sidecar`@`localhost`",
     "GRANT USAGE ON *.* TO `sidecar`@`localhost` IDENTIFIED BY PASSWORD "

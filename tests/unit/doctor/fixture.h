@@ -1,7 +1,4 @@
-/*
- * The doctor's facts for a healthy lease with three nodes and three members. x holds the facts, f the
- * findings. faults.h has the faults.
- */
+/* The doctor's facts for a healthy lease with three nodes and three members. faults.h has the faults. */
 #ifndef TEST_DOCTOR_FIXTURE_H
 #define TEST_DOCTOR_FIXTURE_H
 
@@ -21,7 +18,7 @@ extern struct rows_member members[3];
 
 /* Resets all of the above to the healthy state. */
 void fixture_reset(void);
-/* What @n says of its variable @name. */
+/* Sets the server variable @name of node @n. */
 void set_value(struct doctor_node *n, const char *name, const char *text);
 /* One more line of SHOW GRANTS. */
 void add_grant(const char *text);

@@ -1,4 +1,4 @@
-/* The doctor: what it says of what it has found. */
+/* Tests the doctor's findings, without a database. */
 #include "fixture.h"
 
 int main(void)

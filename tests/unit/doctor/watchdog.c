@@ -1,4 +1,4 @@
-/* A watchdog that does not fit: the advice, and what `check` makes of it. */
+/* A watchdog that does not fit: the advice, and the findings of `check`. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +38,7 @@ static void follow_advice(const char *ttl_text, const char *others, enum device_
 
     config_watchdog_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
     assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, longer), 2);
-    assert_non_null(strstr(advice, "has the commands")); /* it is whole */
+    assert_non_null(strstr(advice, "has the commands")); /* it is not truncated */
     snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", longer, margin, others);
     load(times);
     const struct feed_lease lease = config_watchdog_lease(&config.timing);

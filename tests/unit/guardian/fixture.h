@@ -39,7 +39,7 @@ int group_tear_down(void **state);
 int set_up(void **state);
 int tear_down(void **state);
 
-/* The path of @name in the test's directory; good until the fourth call after. */
+/* The path of @name in the test's directory; valid during the next three calls. */
 char *in_dir(const char *name);
 /* Writes a hook. $D is the directory. Each call is logged in "log", except for checks. */
 void script(const char *name, const char *body);
@@ -50,15 +50,15 @@ bool exists(const char *name);
 /* Does all setup that comes before the first guardian starts. */
 void prepare_guardian(void);
 void start_guardian(void);
-/* @ns from now the guardian is due. */
+/* Arms the page, so that the fence is due in @ns. */
 void arm(uint64_t epoch, uint64_t ns);
 bool guardian_runs(void);
 
-/* Fails, and shows the log, where @done does not come true within PATIENCE. */
+/* Fails, and shows the log, where @done does not come true within TIMEOUT_NS. */
 void wait_until(const char *what, bool (*done)(void));
 bool is_stopped(void);
 bool is_fencing(void);
-bool fence_tried(void); /* the hook was run, whatever came of it */
+bool fence_tried(void); /* the fence hook has started, with any result */
 bool guardian_has_exited(void);
 
 /* One function per test file. Each returns the number of failed tests. */

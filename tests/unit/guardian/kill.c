@@ -118,7 +118,7 @@ static pid_t orphan_of(const char *lease, const char *program)
     return (pid_t)atoi(contents("orphan"));
 }
 
-/* A tree whose supervisors were both killed: its record says "running" still. */
+/* A tree whose supervisors were both killed: its record still shows "running". */
 static void lose_tree(void)
 {
     pid_t gone = fork();
@@ -238,7 +238,7 @@ static void test_running_promote_is_killed(void **state)
         poll(NULL, 0, 5);
     assert_int_equal(outcome, HOOK_FAILED);
     hook_deinit(&run);
-    /* And now nothing starts. */
+    /* After the fence, no promote hook starts. */
     unlink(in_dir("promoting"));
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_FAILED);
     assert_false(exists("promoting"));
@@ -332,7 +332,7 @@ static void test_controller_is_killed_if_fence_hook_misses_it(void **state)
     (void)state;
     config.kill_budget_ns = 60 * S;
     kill_without_hook(getenv("LAUNCHER"), "true");
-    assert_false(is_stopped()); /* the check goes by the file */
+    assert_false(is_stopped()); /* the check hook only tests for the file */
     unlink(in_dir("runs"));
     wait_until("stopped", is_stopped);
 }

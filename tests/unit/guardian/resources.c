@@ -106,7 +106,7 @@ static void test_start_fails_without_free_descriptor(void **state)
     assert_int_equal(guardian_process.pidfd, -1);
     assert_int_equal(left, -1);
     assert_int_equal(error, ECHILD);
-    start_guardian(); /* and now it can */
+    start_guardian(); /* descriptors are free again */
     arm(7, 0);
     wait_until("stopped", is_stopped);
 }

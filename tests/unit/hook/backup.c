@@ -163,7 +163,7 @@ static void test_each_part_runs_once_despite_backups(void **state)
 
 /*
  * The backup may be the hook itself, just renamed by an editor. Checks and stops run it. A promote refuses,
- * and says why.
+ * and names the backup.
  */
 static void test_backup_without_original_blocks_only_promote(void **state)
 {

@@ -18,7 +18,7 @@ static void test_stop_parts_run_in_reverse_order(void **state)
     assert_string_equal(output, "b|a|");
 }
 
-/* A promote ends at its first failure; a stop goes through all its parts and has failed all the same. */
+/* A promote ends at its first failure; a stop runs all its parts, and then reports the failure. */
 static void test_failed_part_ends_promote_but_not_stop(void **state)
 {
     (void)state;

@@ -20,14 +20,14 @@
 extern char base_dir[256];       /* the directory of the scripts; their run_dir too */
 extern const char *role;         /* of the next hook */
 extern char output[8192];        /* the last run's output, a "|" after each line */
-extern unsigned lines;           /* ... and how many they were */
+extern unsigned lines;           /* ... and the number of lines */
 extern struct hook_run last_run; /* of the last run_and_keep() */
 
 /* Once for all tests. */
 int set_up(void **state);
 int tear_down(void **state);
 
-/* Kills the controller, and returns what the records say then. */
+/* Kills the controller, and returns the state of its records. */
 enum tree_state kill_trees(void);
 
 /* Makes base_dir/NAME (its directory too) an executable shell script. */

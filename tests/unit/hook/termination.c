@@ -78,7 +78,7 @@ static void test_hanging_fence_part_uses_only_its_share(void **state)
     assert_string_equal(hook_step_name(&last_run), "30-hangs");
     hook_deinit(&last_run);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);
-    assert_true(second > 500 && second <= 5000 / 3); /* half of what a third has left, at most */
+    assert_true(second > 500 && second <= 5000 / 3); /* at most half of the remaining two thirds */
     assert_true(last > second && last <= 5000 * 2 / 3);
     assert_int_equal(run(HOOK_DEMOTE, "stop", S / 2), HOOK_TIMED_OUT);
     assert_string_equal(output, "");
@@ -115,7 +115,7 @@ static void test_successful_promote_keeps_children(void **state)
 
     assert_int_equal(kill(pid, 0), 0);
     kill(pid, SIGKILL);
-    /* The next promote starts nothing before the supervisor has written this down. */
+    /* The next promote starts nothing before the supervisor has recorded the stop. */
     for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 10);
     assert_int_equal(tree_probe_all(base_dir), TREE_STOPPED);

@@ -110,7 +110,7 @@ static void test_suspended_supervisor_still_kills(void **state)
     assert_false(pidref_alive(pidref));
 }
 
-/* With both supervisors killed, only their record is left. It does not say "stopped". */
+/* With both supervisors killed, only their record is left. It does not show "stopped". */
 static void test_tree_is_lost_without_both_supervisors(void **state)
 {
     struct tree tree;

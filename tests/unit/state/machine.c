@@ -1,4 +1,4 @@
-/* The mark of a host, made from a /sys of our own, and what it means for a state file of another boot. */
+/* Tests the mark of a host, with a fake /sys, and its effect on a state file of another boot. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

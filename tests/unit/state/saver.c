@@ -49,7 +49,7 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
     submit(saver, 1, true, 0);
     sem_wait(&arrived); /* 1 is being synced, and stays there */
     assert_int_equal(saver_take(saver, &id, &error), 0);
-    submit(saver, 2, false, 0); /* overtaken by 3, 3 by 4 */
+    submit(saver, 2, false, 0); /* replaced by 3, and 3 by 4 */
     submit(saver, 3, false, 0);
     submit(saver, 4, true, 0);
     submit(saver, 5, false, 0); /* behind one that is awaited: both are written */

@@ -1,4 +1,4 @@
-/* The file's text: nothing is taken from one that is damaged or not ours. And a text for each result. */
+/* Tests the format of the state file. A damaged or foreign file is ignored. Each result has a message. */
 #include <errno.h>
 #include <sys/stat.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@ static void put(const char *text, size_t length)
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
 }
 
-/* Nothing at all is taken from a file like this. */
+/* Loading @text must give @result, and an empty state. */
 static void assert_nothing_known(const char *text, size_t length, int result)
 {
     static const struct lease_saved_state nothing;

@@ -53,7 +53,7 @@ static void test_edited_trace_is_reported(void **state)
     free(all);
 }
 
-/* Every command left out, one after the other; and one too many. */
+/* Removes each command in turn, and adds an extra command after each. */
 static void test_missing_or_extra_command_differs(void **state)
 {
     struct trace_writer *r = open_writer(LARGE_SIZE);
@@ -81,7 +81,7 @@ static void test_missing_or_extra_command_differs(void **state)
     free(all);
 }
 
-/* Cut after every byte: never a difference, at most damage. */
+/* A trace that is cut after any byte may count as damaged, but never as different. */
 static void test_truncated_trace_never_differs(void **state)
 {
     struct trace_writer *r = open_writer(LARGE_SIZE);

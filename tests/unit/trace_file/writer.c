@@ -178,7 +178,7 @@ static void test_end_does_not_wait_for_hanging_disk(void **state)
     (void)state;
     pthread_mutex_lock(&disk_lock);
     put_steps(r, 50);
-    trace_writer_end(r, 50 * MS); /* it comes back */
+    trace_writer_end(r, 50 * MS); /* it must return */
     pthread_mutex_unlock(&disk_lock);
     usleep(20000); /* the thread that was left behind ends with its file */
 }
