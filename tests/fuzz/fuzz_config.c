@@ -6,7 +6,7 @@
 #include "config/config.h"
 #include "fuzz.h"
 
-static int any_hook(const char *path, char *ret_reason, unsigned size)
+static int fake_verify_hook(const char *path, char *ret_reason, unsigned size)
 {
     snprintf(ret_reason, size, "not today");
     return path[0] == '\0' || path[1] == 'x';
@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     memset(&errors, 0, sizeof errors);
-    int r = config_load(path, any_hook, &config, &errors);
+    int r = config_load(path, fake_verify_hook, &config, &errors);
 
     close(fd);
     FUZZ_ASSERT(errors.count <= CONFIG_ERRORS_MAX);

@@ -173,7 +173,7 @@ static void answer_probe(struct world *w, struct input *in, struct lease_event *
     e->probe.size = how & 8 ? (uint32_t)take_number(in, count) : count;
 }
 
-static void reload(const struct world *w, struct input *in, struct lease_event *e)
+static void take_settings(const struct world *w, struct input *in, struct lease_event *e)
 {
     e->type = LEASE_EVENT_SETTINGS;
     e->settings.priority = w->config.priority;
@@ -209,7 +209,7 @@ static void answer_read(struct world *w, struct input *in, struct lease_event *e
         take_pulse(w, in, &e->read.row);
 }
 
-static void members(struct world *w, struct input *in, struct lease_event *e)
+static void take_members(struct world *w, struct input *in, struct lease_event *e)
 {
     size_t count = take(in) % 5;
 
@@ -232,7 +232,7 @@ static void members(struct world *w, struct input *in, struct lease_event *e)
     e->members.count = count;
 }
 
-static void request(struct world *w, struct input *in, struct lease_event *e)
+static void take_request(struct world *w, struct input *in, struct lease_event *e)
 {
     uint8_t what = take(in);
 
@@ -248,7 +248,7 @@ static void request(struct world *w, struct input *in, struct lease_event *e)
 static void stall_event(struct world *w, struct input *in, uint8_t what, struct lease_event *e)
 {
     if (what >= 0xd0) {
-        reload(w, in, e);
+        take_settings(w, in, e);
     } else if (what >= 0xc0) {
         e->type = LEASE_EVENT_HEALTH;
         e->health.epoch = w->lease.own.epoch;
@@ -290,8 +290,8 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->guardian.kind = (enum lease_guardian_event)(how % 4);
         e->guardian.epoch = how & 0x80 ? take_number(in, w->lease.guardian.epoch) : w->lease.guardian.epoch;
         break;
-    case 11: members(w, in, e); break;
-    case 12: request(w, in, e); break;
+    case 11: take_members(w, in, e); break;
+    case 12: take_request(w, in, e); break;
     case 13:
         e->type = LEASE_EVENT_FITNESS;
         e->fitness.fit = what & 16;
@@ -307,7 +307,7 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         stall_event(w, in, what, e);
 }
 
-static void note_commands(struct world *w, const struct lease_commands *out)
+static void record_commands(struct world *w, const struct lease_commands *out)
 {
     for (size_t i = 0; i < out->count; i++) {
         const struct lease_command *c = &out->list[i];
@@ -329,8 +329,8 @@ static void note_commands(struct world *w, const struct lease_commands *out)
 
 static void step(struct world *w, struct lease_event *e)
 {
-    static struct lease again;
-    static struct lease_commands commands, same;
+    static struct lease copy;
+    static struct lease_commands commands, copy_commands;
 
     e->now = w->now;
     w->draws++;
@@ -338,12 +338,12 @@ static void step(struct world *w, struct lease_event *e)
     e->entropy[1] = (uint8_t)w->draws;
     e->entropy[2] = (uint8_t)(w->draws >> 8);
     scenario_export_record(0, &w->config, e);
-    again = w->lease;
+    copy = w->lease;
     lease_step(&w->lease, e, &commands);
-    lease_step(&again, e, &same);
-    FUZZ_ASSERT(memcmp(&again, &w->lease, sizeof again) == 0);
-    FUZZ_ASSERT(commands.count == same.count && commands.count <= LEASE_COMMANDS_MAX);
-    FUZZ_ASSERT(memcmp(commands.list, same.list, commands.count * sizeof commands.list[0]) == 0);
+    lease_step(&copy, e, &copy_commands);
+    FUZZ_ASSERT(memcmp(&copy, &w->lease, sizeof copy) == 0);
+    FUZZ_ASSERT(commands.count == copy_commands.count && commands.count <= LEASE_COMMANDS_MAX);
+    FUZZ_ASSERT(memcmp(commands.list, copy_commands.list, commands.count * sizeof commands.list[0]) == 0);
     struct lease_now wake = lease_next_wakeup(&w->lease);
 
     FUZZ_ASSERT(wake.fast_ns > w->now.fast_ns && wake.slow_ns > w->now.slow_ns);
@@ -351,7 +351,7 @@ static void step(struct world *w, struct lease_event *e)
                 lease_status_text(lease_status(&w->lease)) != NULL);
     FUZZ_ASSERT(lease_stall_ns(&w->lease) <= w->now.fast_ns);
     FUZZ_ASSERT(lease_stall_cover(&w->lease) != LEASE_COVER_READY || w->lease.holding);
-    note_commands(w, &commands);
+    record_commands(w, &commands);
 }
 
 static void configure(struct world *w, struct input *in)
@@ -379,7 +379,7 @@ static void configure(struct world *w, struct input *in)
     w->now = (struct lease_now){.fast_ns = LEASE_NS_PER_S, .slow_ns = LEASE_NS_PER_S};
 }
 
-static void begin(struct world *w, struct input *in)
+static void start_core(struct world *w, struct input *in)
 {
     struct lease_event start = {.type = LEASE_EVENT_START};
     uint8_t b = take(in);
@@ -417,7 +417,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     }
     configure(&w, &in);
-    begin(&w, &in);
+    start_core(&w, &in);
     for (unsigned i = 0; i < EVENTS_MAX && in.at < in.size && !w.lease.exited; i++) {
         struct lease_event e;
 

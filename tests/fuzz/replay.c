@@ -10,7 +10,7 @@
 
 #define INPUT_MAX (1 << 20)
 
-static int play(const char *path)
+static int run_input(const char *path)
 {
     FILE *f = fopen(path, "re");
     uint8_t *data = malloc(INPUT_MAX);
@@ -54,7 +54,7 @@ int main(int argc, char *argv[])
             char path[4096];
 
             snprintf(path, sizeof path, "%s/%s", argv[i], entries[k]->d_name);
-            if (entries[k]->d_name[0] != '.' && play(path) < 0)
+            if (entries[k]->d_name[0] != '.' && run_input(path) < 0)
                 return 1;
             played += entries[k]->d_name[0] != '.';
             free(entries[k]);

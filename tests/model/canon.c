@@ -130,17 +130,19 @@ static void put_host(const struct host *h, bool wakes)
 /* Clears the state that no remaining fault can make relevant again. */
 static void clear_irrelevant_state(struct world *w)
 {
-    bool dies = w->budget[FAULT_REBOOT] + w->budget[FAULT_DISK_LOST] + w->budget[FAULT_BOTH_PERMANENT] > 0;
-    bool ends_early = dies || w->budget[FAULT_KILL] + w->budget[FAULT_BOTH] + w->budget[FAULT_STOP] > 0;
+    bool host_may_die =
+        w->budget[FAULT_REBOOT] + w->budget[FAULT_DISK_LOST] + w->budget[FAULT_BOTH_PERMANENT] > 0;
+    bool sidecar_may_end =
+        host_may_die || w->budget[FAULT_KILL] + w->budget[FAULT_BOTH] + w->budget[FAULT_STOP] > 0;
 
     if (w->budget[FAULT_LAG] + w->budget[FAULT_LOSS] == 0)
         w->before = (struct lease_row){0};
     for (unsigned i = 0; i < spec->hosts; i++) {
         struct host *h = &w->hosts[i];
 
-        if (!dies && !h->unattended)
+        if (!host_may_die && !h->unattended)
             h->disk_epoch_seen = 0;
-        if (!ends_early && h->alive && !w->leases[i].shutting_down)
+        if (!sidecar_may_end && h->alive && !w->leases[i].shutting_down)
             h->file = (struct state_file){0};
         if (w->budget[FAULT_LOSS] == 0 && w->lost_epoch == 0)
             h->epoch_seen = h->epoch_seen_at_claim = 0;

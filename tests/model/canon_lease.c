@@ -66,7 +66,7 @@ static void clean_probe(struct lease_probe *probe)
 }
 
 /* The holder's side of R15. The fields that are dropped serve only reports and start_timeout. */
-static void stall_times(struct lease *l, uint64_t fast)
+static void normalise_stall_times(struct lease *l, uint64_t fast)
 {
     const uint64_t ttl = l->config.timing.ttl_ns;
     struct lease_stall s = l->stall;
@@ -91,7 +91,7 @@ static void stall_times(struct lease *l, uint64_t fast)
 }
 
 /* The challenger's side. A read counts from its send time, so the end of a watch matters that much longer. */
-static void pulse_times(struct lease *l, uint64_t slow)
+static void normalise_pulse_times(struct lease *l, uint64_t slow)
 {
     const struct lease_timing *t = &l->config.timing;
     const uint64_t watch = lease_timing_watch_ns(t->ttl_ns);
@@ -101,10 +101,10 @@ static void pulse_times(struct lease *l, uint64_t slow)
     canon_age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_limit_ns(t));
 }
 
-static void lease_times(struct lease *l, const struct host *h)
+static void normalise_lease_times(struct lease *l, const struct host *h)
 {
     const struct lease_timing *t = &l->config.timing;
-    const uint64_t fast = h->fast_ns, slow = h->slow_ns, more = TICK_NS / 10;
+    const uint64_t fast = h->fast_ns, slow = h->slow_ns, slack = TICK_NS / 10;
     uint64_t *fast_due[] = {&l->next_send_fast_ns,
                             &l->handover.due_fast_ns,
                             &l->controller.check_fast_ns,
@@ -124,12 +124,12 @@ static void lease_times(struct lease *l, const struct host *h)
     canon_deadline(&l->hold.until_fast_ns, fast);
     canon_deadline(&l->save.deadline_ns, fast);
     canon_deadline(&l->disk.deadline_ns, fast);
-    canon_age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + more);
+    canon_age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + slack);
     canon_age(&l->writes.renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
     canon_age(&l->op.sent_fast_ns, fast, t->ttl_ns);
-    canon_age(&l->role_since_fast_ns, fast, t->ttl_ns + more);
-    canon_age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + more);
-    canon_age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + more);
+    canon_age(&l->role_since_fast_ns, fast, t->ttl_ns + slack);
+    canon_age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + slack);
+    canon_age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + slack);
     l->watch.read_fast_ns = 0;        /* the next step is later */
     l->election.released_fast_ns = 0; /* only for reports */
 }
@@ -199,9 +199,9 @@ static void clear_dead_fields(struct lease *l)
 
 void canon_add_lease(struct lease *l, const struct host *h)
 {
-    stall_times(l, h->fast_ns);
-    pulse_times(l, h->slow_ns);
-    lease_times(l, h);
+    normalise_stall_times(l, h->fast_ns);
+    normalise_pulse_times(l, h->slow_ns);
+    normalise_lease_times(l, h);
     clear_dead_fields(l);
     clean_op(&l->op);
     clean_probe(&l->probe);

@@ -22,7 +22,7 @@ static void add(struct numbers *n, uint64_t *at)
 /* 0 stays 0; the others keep their order, and small distances. */
 static void renumber(struct numbers *n)
 {
-    uint64_t sorted[NUMBERS], named[NUMBERS];
+    uint64_t sorted[NUMBERS], renumbered[NUMBERS];
     unsigned count = 0;
 
     for (unsigned i = 0; i < n->count; i++) {
@@ -42,12 +42,12 @@ static void renumber(struct numbers *n)
     for (unsigned k = 0; k < count; k++) {
         uint64_t gap = k == 0 ? 1 : sorted[k] - sorted[k - 1];
 
-        named[k] = (k == 0 ? 0 : named[k - 1]) + (gap < GAP_MAX ? gap : GAP_MAX);
+        renumbered[k] = (k == 0 ? 0 : renumbered[k - 1]) + (gap < GAP_MAX ? gap : GAP_MAX);
     }
     for (unsigned i = 0; i < n->count; i++)
         for (unsigned k = 0; k < count; k++)
             if (*n->at[i] == sorted[k]) {
-                *n->at[i] = named[k];
+                *n->at[i] = renumbered[k];
                 break;
             }
 }

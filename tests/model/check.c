@@ -136,21 +136,22 @@ static void check_hook(struct world *w, unsigned i, const struct lease_command *
     if (c->hook.hook != LEASE_HOOK_DEMOTE || l->role != LEASE_DEMOTING ||
         c->hook.reason == LEASE_REASON_ROGUE || c->hook.reason == LEASE_REASON_UNHEALTHY)
         return;
-    bool long_one = c->hook.budget_ns > TICK_NS; /* a second demote with budget D may cut it short */
+    bool is_long_stop = c->hook.budget_ns > TICK_NS; /* a second demote with budget D may cut it short */
 
-    if (h->demoted || (long_one && h->demoted_slowly))
+    if (h->demoted || (is_long_stop && h->demoted_slowly))
         check_fail(RULE_S5, i, "%s runs the demote hook a second time for epoch %" PRIu64, host_name(i),
                    epoch);
-    h->demoted = !long_one;
-    h->demoted_slowly = long_one;
+    h->demoted = !is_long_stop;
+    h->demoted_slowly = is_long_stop;
 }
 
 /* L2: where every fault must be survived, a leader stops only on request. */
 static void check_role(unsigned i, const struct lease_command *c)
 {
-    bool led = c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING;
+    bool was_leading = c->note.from == LEASE_LEADER || c->note.from == LEASE_PROMOTING;
 
-    if (spec->survives && led && c->note.role != LEASE_LEADER && c->note.reason != LEASE_REASON_STEP_DOWN)
+    if (spec->survives && was_leading && c->note.role != LEASE_LEADER &&
+        c->note.reason != LEASE_REASON_STEP_DOWN)
         check_fail(RULE_L2, i, "%s stops leading (%s)", host_name(i), lease_reason_name(c->note.reason));
 }
 

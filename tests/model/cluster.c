@@ -134,7 +134,7 @@ static bool delay_pulse(struct world *w, struct probe *p, unsigned n)
 /* ------------------------------------------------------------------ faults */
 
 /* The cut begins with the pulse that it holds up. Statements use another node, and are not affected. */
-static bool cut(struct world *w, struct host *h, unsigned n)
+static bool cut_probes(struct world *w, struct host *h, unsigned n)
 {
     if (!h->probe.pulse || h->probe.parts[n].state != STATEMENT_SENT || !world_spend_fault(w, FAULT_CUT))
         return false;
@@ -167,7 +167,7 @@ static bool unblock(struct cluster_node *node)
 }
 
 /* The donor shows the new view first. The state transfer was long, so R4 trusts the joiner at once. */
-static bool join(struct world *w, unsigned i)
+static bool join_node(struct world *w, unsigned i)
 {
     bool has_donor = false;
 
@@ -182,7 +182,7 @@ static bool join(struct world *w, unsigned i)
     return true;
 }
 
-static bool stall(struct world *w)
+static bool begin_stall(struct world *w)
 {
     if (!world_spend_fault(w, FAULT_STALL))
         return false;
@@ -191,7 +191,7 @@ static bool stall(struct world *w)
 }
 
 /* Later faults would meet no stall, so their budget is dropped. */
-static bool unstall(struct world *w)
+static bool end_stall(struct world *w)
 {
     if (!w->cluster.stalled)
         return false;
@@ -216,12 +216,12 @@ bool cluster_act(struct world *w, struct action a)
         h->cut = 0;
         return true;
     case MOVE_UNBLOCK: return a.host == 0 && unblock(&w->cluster.nodes[n]);
-    case MOVE_UNSTALL: return a.host == 0 && unstall(w);
-    case MOVE_FAULT + FAULT_STALL: return a.host == 0 && n == 0 && stall(w);
+    case MOVE_UNSTALL: return a.host == 0 && end_stall(w);
+    case MOVE_FAULT + FAULT_STALL: return a.host == 0 && n == 0 && begin_stall(w);
     case MOVE_FAULT + FAULT_BLOCK: return a.host == 0 && make_stale(w, n, FAULT_BLOCK);
     case MOVE_FAULT + FAULT_LEAVE: return a.host == 0 && make_stale(w, n, FAULT_LEAVE);
-    case MOVE_FAULT + FAULT_JOIN: return n == 0 && join(w, a.host);
-    case MOVE_FAULT + FAULT_CUT: return cut(w, h, n);
+    case MOVE_FAULT + FAULT_JOIN: return n == 0 && join_node(w, a.host);
+    case MOVE_FAULT + FAULT_CUT: return cut_probes(w, h, n);
     case MOVE_FAULT + FAULT_SLOW_PULSE: return h->cut == 0 && delay_pulse(w, &h->probe, n);
     default: return false;
     }

@@ -178,7 +178,7 @@ static bool make_unknown(struct world *w, unsigned i, unsigned variant)
  * The silence ends only after the member has given up its lease or claim. FAULT_UNKNOWN covers shorter
  * silences.
  */
-static bool heal(struct world *w, unsigned i)
+static bool end_silence(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
@@ -188,7 +188,7 @@ static bool heal(struct world *w, unsigned i)
     return true;
 }
 
-static bool silence(struct world *w, unsigned i, unsigned variant)
+static bool begin_silence(struct world *w, unsigned i, unsigned variant)
 {
     struct host *h = &w->hosts[i];
 
@@ -229,7 +229,7 @@ static bool fault_in_statement(struct world *w, struct action a, enum fault faul
     if (fault == FAULT_SLOW_READ)
         return a.variant == 0 && delay_read(w, a.host);
     if (fault == FAULT_SILENCE)
-        return silence(w, a.host, a.variant);
+        return begin_silence(w, a.host, a.variant);
     if (fault == FAULT_UNKNOWN) {
         done = make_unknown(w, a.host, a.variant);
     } else if (a.variant == 0 && fault == FAULT_LAG) {
@@ -267,7 +267,7 @@ static bool lose_last_write(struct world *w)
     return true;
 }
 
-static bool late(struct world *w, struct action a)
+static bool commit_late_write(struct world *w, struct action a)
 {
     if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used || w->cluster.stalled)
         return false;
@@ -280,11 +280,11 @@ static bool late(struct world *w, struct action a)
 bool database_act(struct world *w, struct action a)
 {
     if (a.move == MOVE_LATE_COMMIT)
-        return late(w, a);
+        return commit_late_write(w, a);
     if (a.move == MOVE_FAULT + FAULT_LOSS)
         return a.host == 0 && a.variant == 0 && lose_last_write(w);
     if (a.move == MOVE_HEAL)
-        return a.variant == 0 && heal(w, a.host);
+        return a.variant == 0 && end_silence(w, a.host);
     if (a.move >= MOVE_FAULT)
         return fault_in_statement(w, a, (enum fault)(a.move - MOVE_FAULT));
 

@@ -118,7 +118,7 @@ void machine_fence(struct world *w, unsigned i, uint64_t epoch)
 
 /* ------------------------------------------------------------------ the guardian */
 
-static bool guard(struct world *w, unsigned i)
+static bool guardian_poll(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
     struct guardian *g = &h->guardian;
@@ -144,7 +144,7 @@ static bool guard(struct world *w, unsigned i)
     return true;
 }
 
-static bool guardian_kill(struct world *w, unsigned i)
+static bool guardian_finish_fence(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
     struct guardian *g = &h->guardian;
@@ -233,11 +233,11 @@ static bool launch(struct world *w, unsigned i)
     struct host *h = &w->hosts[i];
 
     load_page(h);
-    bool may = page_may_start(&page, 1, h->promote.epoch);
+    bool may_start = page_may_start(&page, 1, h->promote.epoch);
 
     store_page(h);
-    h->promote.state = may ? PROMOTE_RUNNING : PROMOTE_NONE;
-    return may;
+    h->promote.state = may_start ? PROMOTE_RUNNING : PROMOTE_NONE;
+    return may_start;
 }
 
 static void start_controller(struct world *w, unsigned i)
@@ -337,14 +337,14 @@ static bool fault_in_hook(struct world *w, struct action a, enum fault fault)
     return true;
 }
 
-static bool controller_dies(struct world *w, struct action a)
+static bool inject_controller_death(struct world *w, struct action a)
 {
     struct host *h = &w->hosts[a.host];
     struct lease_event e = {.type = LEASE_EVENT_ENDED};
     bool reported = a.variant == 0;
 
     if (a.variant > 1 || (reported && (!h->alive || h->paused)) || !h->controller.alive ||
-        !h->controller.ours || !world_spend_fault(w, FAULT_DIES))
+        !h->controller.ours || !world_spend_fault(w, FAULT_CONTROLLER_DIES))
         return false;
     memset(&h->controller, 0, sizeof h->controller);
     if (reported)
@@ -352,7 +352,7 @@ static bool controller_dies(struct world *w, struct action a)
     return true;
 }
 
-static bool rogue_begins(struct world *w, unsigned i)
+static bool inject_rogue(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
@@ -363,7 +363,7 @@ static bool rogue_begins(struct world *w, unsigned i)
     return true;
 }
 
-static bool guardian_dies(struct world *w, unsigned i)
+static bool inject_guardian_death(struct world *w, unsigned i)
 {
     struct host *h = &w->hosts[i];
 
@@ -396,13 +396,13 @@ bool machine_act(struct world *w, struct action a)
     if (a.move == MOVE_FAULT + FAULT_PROMOTE || a.move == MOVE_FAULT + FAULT_DEMOTE ||
         a.move == MOVE_FAULT + FAULT_CHECK)
         return fault_in_hook(w, a, (enum fault)(a.move - MOVE_FAULT));
-    if (a.move == MOVE_FAULT + FAULT_DIES)
-        return controller_dies(w, a);
+    if (a.move == MOVE_FAULT + FAULT_CONTROLLER_DIES)
+        return inject_controller_death(w, a);
     if (a.variant != 0)
         return false;
     switch ((unsigned)a.move) {
-    case MOVE_GUARDIAN_POLL: return guard(w, a.host);
-    case MOVE_GUARDIAN_KILL: return guardian_kill(w, a.host);
+    case MOVE_GUARDIAN_POLL: return guardian_poll(w, a.host);
+    case MOVE_GUARDIAN_KILL: return guardian_finish_fence(w, a.host);
     case MOVE_HOOK: return !h->paused && end_hook_normally(w, a.host);
     case MOVE_LAUNCH:
         if (h->promote.state == PROMOTE_NONE || h->hook.active ||
@@ -420,8 +420,8 @@ bool machine_act(struct world *w, struct action a)
         start_controller(w, a.host);
         return true;
     case MOVE_FAULT + FAULT_MIGRATION: return migrate(w, a.host);
-    case MOVE_FAULT + FAULT_ROGUE: return rogue_begins(w, a.host);
-    case MOVE_FAULT + FAULT_GUARDIAN: return guardian_dies(w, a.host);
+    case MOVE_FAULT + FAULT_ROGUE: return inject_rogue(w, a.host);
+    case MOVE_FAULT + FAULT_GUARDIAN: return inject_guardian_death(w, a.host);
     default: return false;
     }
 }

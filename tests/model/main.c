@@ -18,7 +18,7 @@
 
 const struct spec *spec;
 
-static double seconds(void)
+static double cpu_seconds(void)
 {
     struct timespec t;
 
@@ -44,13 +44,14 @@ static uint64_t read_min_states(const char *path, const char *name)
     return min_states;
 }
 
-static int run(const char *program, const struct spec *d, const char *states, uint64_t memory, bool verbose)
+static int run(const char *program, const struct spec *world_spec, const char *states, uint64_t memory,
+               bool verbose)
 {
     static struct world first;
     struct search_result r;
-    double began = seconds();
+    double began = cpu_seconds();
 
-    spec = d;
+    spec = world_spec;
     world_init(&first);
     search_run(&first, memory, verbose, &r);
     if (verdict.failed) {
@@ -60,21 +61,21 @@ static int run(const char *program, const struct spec *d, const char *states, ui
     }
     printf("%s %-12s %10" PRIu64 " states, %11" PRIu64 " steps, depth %3u, %2" PRIu64 " ticks, %4" PRIu64
            " MiB, %.1f s: %s\n",
-           r.out_of_memory ? "FAIL" : "ok  ", d->name, r.states, r.moves, r.depth, r.ticks, r.memory >> 20,
-           seconds() - began, d->description);
-    if (d->nodes != 0)
+           r.out_of_memory ? "FAIL" : "ok  ", world_spec->name, r.states, r.moves, r.depth, r.ticks,
+           r.memory >> 20, cpu_seconds() - began, world_spec->description);
+    if (world_spec->nodes != 0)
         printf("  in %" PRIu64 " states a member leads beyond its written deadline\n", r.led_by_pulses);
     if (r.out_of_memory) {
         printf("  the memory was used up: nothing is proven\n");
         return 1;
     }
-    uint64_t min_states = states ? read_min_states(states, d->name) : 1;
+    uint64_t min_states = states ? read_min_states(states, world_spec->name) : 1;
 
     if (min_states == 0 || r.states < min_states) {
         printf("FAIL %s: %s says at least %" PRIu64
                " states: the bounds have shrunk. If that is meant, change it "
                "there\n",
-               d->name, states, min_states);
+               world_spec->name, states, min_states);
         return 1;
     }
     return 0;
@@ -115,15 +116,15 @@ int main(int argc, char **argv)
             return usage();
     }
     for (unsigned i = 0; i < world_spec_count; i++) {
-        const struct spec *d = &world_specs[i];
+        const struct spec *world_spec = &world_specs[i];
 
-        if ((only && strcmp(only, d->name) != 0) || (short_only && d->deep))
+        if ((only && strcmp(only, world_spec->name) != 0) || (short_only && world_spec->deep))
             continue;
         done++;
         if (list)
-            puts(d->name);
+            puts(world_spec->name);
         else
-            return run(argv[0], d, states, memory << 20, verbose);
+            return run(argv[0], world_spec, states, memory << 20, verbose);
     }
     if (done == 0)
         fprintf(stderr, "model: there is no such world\n");

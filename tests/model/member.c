@@ -141,9 +141,9 @@ static void start_guardian(struct world *w, unsigned i)
 /* Only "do all members read pulses?" is kept of the table: world_copy() skips the peers. */
 static void feed_members(struct world *w, unsigned i, bool with_old_sidecar)
 {
-    static const struct lease_member released = {.name = "m2"};
+    static const struct lease_member old_sidecar = {.name = "m2"};
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS,
-                            .members = {.list = &released, .count = with_old_sidecar}};
+                            .members = {.list = &old_sidecar, .count = with_old_sidecar}};
 
     member_feed(w, i, &e);
     w->leases[i].peer_count = 0;
@@ -151,7 +151,7 @@ static void feed_members(struct world *w, unsigned i, bool with_old_sidecar)
 
 void member_start(struct world *w, unsigned i, bool adopt)
 {
-    static const uint64_t budget = TICK_NS, every = TICK_NS / 10 * 9;
+    static const uint64_t budget = TICK_NS, interval = TICK_NS / 10 * 9;
     /* A renewal is still due in every tick. This value allows enough silence for an answer that is one
      * tick late. */
     static const uint64_t renew = TICK_NS / 10 * 4;
@@ -163,8 +163,8 @@ void member_start(struct world *w, unsigned i, bool adopt)
                                              .kill_budget_ns = budget,
                                              .margin_ns = budget,
                                              .promote_budget_ns = 2 * budget,
-                                             .poll_ns = every,
-                                             .check_interval_ns = spec->checks ? every : 3600 * TICK_NS,
+                                             .poll_ns = interval,
+                                             .check_interval_ns = spec->checks ? interval : 3600 * TICK_NS,
                                              .check_budget_ns = budget},
                                   .priority = 100,
                                   .restarts = spec->restarts,
@@ -196,7 +196,7 @@ void member_start(struct world *w, unsigned i, bool adopt)
         feed_members(w, i, false);
 }
 
-static void saved(struct world *w, unsigned i, bool ok)
+static void finish_save(struct world *w, unsigned i, bool ok)
 {
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = h->save.id, .ok = ok}};
@@ -314,7 +314,7 @@ static bool inject_fault(struct world *w, unsigned i, enum fault fault)
     case FAULT_DISK:
         if (!runnable || !h->save.pending || !world_spend_fault(w, FAULT_DISK))
             return false;
-        saved(w, i, false);
+        finish_save(w, i, false);
         return true;
     case FAULT_STEP_DOWN:
     case FAULT_SWITCHOVER:
@@ -350,7 +350,7 @@ bool member_act(struct world *w, struct action a)
     case MOVE_SAVED:
         if (!runnable || !h->save.pending)
             return false;
-        saved(w, i, true);
+        finish_save(w, i, true);
         return true;
     case MOVE_WAKE:
         if (!runnable || !member_due(w, i))

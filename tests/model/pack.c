@@ -1,7 +1,7 @@
 /* Packs a queued world as its difference from another world, to save memory. */
 #include "world.h"
 
-static size_t parts(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOSTS_MAX + 1])
+static size_t list_regions(struct world *w, uint8_t *at[HOSTS_MAX + 1], size_t size[HOSTS_MAX + 1])
 {
     at[0] = (uint8_t *)w;
     size[0] = offsetof(struct world, leases);
@@ -17,9 +17,9 @@ size_t pack_world(const struct world *w, const struct world *base, uint8_t *buf)
 {
     uint8_t *at[HOSTS_MAX + 1], *base_at[HOSTS_MAX + 1], *out = buf;
     size_t size[HOSTS_MAX + 1], skipped = 0;
-    size_t n = parts((struct world *)w, at, size);
+    size_t n = list_regions((struct world *)w, at, size);
 
-    parts((struct world *)base, base_at, size);
+    list_regions((struct world *)base, base_at, size);
     for (size_t p = 0; p < n; p++)
         for (size_t i = 0; i < size[p]; i += 8) {
             uint64_t a, b;
@@ -45,7 +45,7 @@ void pack_restore_world(struct world *w, const struct world *base, const uint8_t
     const uint8_t *end = buf + bytes;
 
     world_copy(w, base);
-    parts(w, at, size);
+    list_regions(w, at, size);
     while (buf < end) {
         i += (size_t)*buf++ * 8;
         while (i >= size[p]) {

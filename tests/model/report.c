@@ -51,7 +51,7 @@ static const char *const faults[FAULTS] = {
     [FAULT_PROMOTE] = "FAULT: the promote hook",
     [FAULT_DEMOTE] = "FAULT: the demote hook",
     [FAULT_CHECK] = "FAULT: the check hook",
-    [FAULT_DIES] = "FAULT: the controller dies",
+    [FAULT_CONTROLLER_DIES] = "FAULT: the controller dies",
     [FAULT_ROGUE] = "FAULT: a rogue controller starts",
     [FAULT_STEP_DOWN] = "an operator asks for a step-down",
     [FAULT_SWITCHOVER] = "an operator asks for a switchover to the next",
@@ -69,17 +69,18 @@ static const char *const faults[FAULTS] = {
 /* What the variants of a fault are. */
 static const char *variant_name(struct action a)
 {
-    static const char *const of_unknown[] = {": it was applied", ": it was not applied",
-                                             ": it may be applied later"};
-    static const char *const of_silence[] = {" was applied", " was not applied", " may be applied later",
-                                             " was applied, and its answer is delayed"};
-    static const char *const of_promote[] = {" is launched late", " hangs", " fails, its controller runs",
-                                             " fails"};
-    static const char *const of_demote[] = {" hangs", " fails", " claims to have stopped it"};
-    static const char *const of_check[] = {" hangs", " fails"};
-    static const char *const of_death[] = {", and its sidecar is notified",
-                                           ", and its sidecar is not notified"};
-    static const char *const of_node[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)"};
+    static const char *const unknown_variants[] = {": it was applied", ": it was not applied",
+                                                   ": it may be applied later"};
+    static const char *const silence_variants[] = {" was applied", " was not applied",
+                                                   " may be applied later",
+                                                   " was applied, and its answer is delayed"};
+    static const char *const promote_variants[] = {" is launched late", " hangs",
+                                                   " fails, its controller runs", " fails"};
+    static const char *const demote_variants[] = {" hangs", " fails", " claims to have stopped it"};
+    static const char *const check_variants[] = {" hangs", " fails"};
+    static const char *const death_variants[] = {", and its sidecar is notified",
+                                                 ", and its sidecar is not notified"};
+    static const char *const node_variants[NODES_MAX] = {" (node 0)", " (node 1)", " (node 2)"};
 
     switch ((unsigned)a.move) {
     case MOVE_PROBE:
@@ -87,13 +88,13 @@ static const char *variant_name(struct action a)
     case MOVE_FAULT + FAULT_BLOCK:
     case MOVE_FAULT + FAULT_LEAVE:
     case MOVE_FAULT + FAULT_CUT:
-    case MOVE_FAULT + FAULT_SLOW_PULSE: return of_node[a.variant % NODES_MAX];
-    case MOVE_FAULT + FAULT_UNKNOWN: return of_unknown[a.variant % 3];
-    case MOVE_FAULT + FAULT_SILENCE: return of_silence[a.variant % 4];
-    case MOVE_FAULT + FAULT_PROMOTE: return of_promote[a.variant % 4];
-    case MOVE_FAULT + FAULT_DEMOTE: return of_demote[a.variant % 3];
-    case MOVE_FAULT + FAULT_CHECK: return of_check[a.variant % 2];
-    case MOVE_FAULT + FAULT_DIES: return of_death[a.variant % 2];
+    case MOVE_FAULT + FAULT_SLOW_PULSE: return node_variants[a.variant % NODES_MAX];
+    case MOVE_FAULT + FAULT_UNKNOWN: return unknown_variants[a.variant % 3];
+    case MOVE_FAULT + FAULT_SILENCE: return silence_variants[a.variant % 4];
+    case MOVE_FAULT + FAULT_PROMOTE: return promote_variants[a.variant % 4];
+    case MOVE_FAULT + FAULT_DEMOTE: return demote_variants[a.variant % 3];
+    case MOVE_FAULT + FAULT_CHECK: return check_variants[a.variant % 2];
+    case MOVE_FAULT + FAULT_CONTROLLER_DIES: return death_variants[a.variant % 2];
     default: return "";
     }
 }

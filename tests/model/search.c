@@ -31,7 +31,7 @@ static struct {
     size_t used, size;
 } queue[2];
 
-static struct world base, here, next;
+static struct world base, current, next;
 static uint64_t memory, memory_max;
 
 static void *grow(void *old, size_t before, size_t size)
@@ -148,18 +148,18 @@ static bool add_successor(uint32_t number, struct action a, unsigned into, struc
         seen.nodes[number].fault_free_next = to;
     if (next.ticks > ret->ticks)
         ret->ticks = next.ticks;
-    world_copy(&next, &here);
+    world_copy(&next, &current);
     return true;
 }
 
 static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 {
-    world_copy(&next, &here);
-    ret->led_by_pulses += check_leads_by_pulses(&here);
-    if (check_has_leader(&here))
+    world_copy(&next, &current);
+    ret->led_by_pulses += check_leads_by_pulses(&current);
+    if (check_has_leader(&current))
         seen.nodes[number].fault_free_next = HAS_LEADER;
     for (unsigned move = 0; move < MOVES; move++) {
-        unsigned variants = world_variants(&here, move);
+        unsigned variants = world_variants(&current, move);
 
         for (unsigned host = 0; host < spec->hosts; host++)
             for (unsigned variant = 0; variant < variants; variant++) {
@@ -180,10 +180,10 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 static uint32_t find_leaderless(void)
 {
     uint8_t *mark = grow(NULL, 0, seen.count);
-    uint32_t bad = NO_STATE;
+    uint32_t failing_state = NO_STATE;
 
     memset(mark, 0, seen.count);
-    for (uint32_t i = 0; i < seen.count && bad == NO_STATE; i++) {
+    for (uint32_t i = 0; i < seen.count && failing_state == NO_STATE; i++) {
         uint32_t k = i;
 
         while (mark[k] == 0 && seen.nodes[k].fault_free_next != HAS_LEADER) {
@@ -191,14 +191,14 @@ static uint32_t find_leaderless(void)
             k = seen.nodes[k].fault_free_next;
         }
         if (mark[k] == 1)
-            bad = i;
+            failing_state = i;
         mark[k] = 2;
-        for (k = i; bad == NO_STATE && mark[k] == 1; k = seen.nodes[k].fault_free_next)
+        for (k = i; failing_state == NO_STATE && mark[k] == 1; k = seen.nodes[k].fault_free_next)
             mark[k] = 2;
     }
     free(mark);
     memory -= seen.count;
-    return bad;
+    return failing_state;
 }
 
 /* ------------------------------------------------------------------ all */
@@ -231,7 +231,7 @@ static uint32_t search_levels(struct search_result *ret)
 
             memcpy(&number, entry, 4);
             memcpy(&bytes, entry + 4, 4);
-            pack_restore_world(&here, &base, entry + 8, bytes);
+            pack_restore_world(&current, &base, entry + 8, bytes);
             if (!expand(number, !from, ret))
                 return verdict.rule == RULE_STUCK ? number : seen.count;
             if (memory > memory_max) {
@@ -268,17 +268,17 @@ void search_run(const struct world *first, uint64_t bytes_max, bool verbose, str
     world_copy(&base, first);
     visit(&base, 0, (struct action){0}, &is_new);
     enqueue(0, &base, 0);
-    uint32_t bad = verdict.failed ? 0 : search_levels(ret);
+    uint32_t failing_state = verdict.failed ? 0 : search_levels(ret);
 
-    if (bad == NO_STATE && !ret->out_of_memory) {
-        bad = find_leaderless();
-        if (bad != NO_STATE)
+    if (failing_state == NO_STATE && !ret->out_of_memory) {
+        failing_state = find_leaderless();
+        if (failing_state != NO_STATE)
             check_fail(RULE_L1, 0, "without further faults, no member ever leads");
         else if (spec->nodes != 0 && ret->led_by_pulses == 0)
             check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }
     ret->states = seen.count;
     ret->memory = memory;
-    if (bad != NO_STATE)
-        build_path(bad, ret);
+    if (failing_state != NO_STATE)
+        build_path(failing_state, ret);
 }

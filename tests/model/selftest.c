@@ -153,10 +153,10 @@ static void exercise_reach(struct world *w, bool broken)
 
 unsigned selftest_run(void)
 {
-    static const struct spec both = {
+    static const struct spec two_hosts = {
         .name = "both", .hosts = 2, .survives = true, .fast = {1000, 1000}, .slow = {1000, 1000}};
-    static const struct spec alone = {.name = "alone", .hosts = 1, .fast = {1000}, .slow = {1000}};
-    static const struct spec led = {
+    static const struct spec one_host = {.name = "alone", .hosts = 1, .fast = {1000}, .slow = {1000}};
+    static const struct spec with_leader = {
         .name = "led", .hosts = 1, .nodes = 1, .starts_with_leader = true, .fast = {1000}, .slow = {1000}};
     static const struct {
         enum rule rule;
@@ -164,22 +164,22 @@ unsigned selftest_run(void)
         void (*test)(struct world *, bool);
         const struct spec *in;
     } tests[] = {
-        {RULE_S1, "two act at once", exercise_s1, &both},
-        {RULE_S2, "an epoch is started twice", exercise_s2, &both},
-        {RULE_S4, "a release before the stop", exercise_s4, &both},
-        {RULE_S4, "a release while a start is under way", exercise_s4_during_start, &both},
-        {RULE_S5, "promote twice", exercise_s5, &both},
-        {RULE_S5, "demote twice", exercise_s5_demote, &both},
-        {RULE_R3, "a second nonce", exercise_r3, &both},
-        {RULE_R9, "an epoch that was not shown", exercise_r9, &both},
-        {RULE_L1, "no member ever leads", exercise_l1, &alone},
-        {RULE_L2, "a leader stops", exercise_l2, &both},
-        {RULE_REACH, "no pulse extends a lease", exercise_reach, &led},
-        {RULE_STUCK, "nothing can happen", exercise_stuck, &alone},
-        {RULE_CORE, "an assertion", exercise_core_assertion, &both},
+        {RULE_S1, "two act at once", exercise_s1, &two_hosts},
+        {RULE_S2, "an epoch is started twice", exercise_s2, &two_hosts},
+        {RULE_S4, "a release before the stop", exercise_s4, &two_hosts},
+        {RULE_S4, "a release while a start is under way", exercise_s4_during_start, &two_hosts},
+        {RULE_S5, "promote twice", exercise_s5, &two_hosts},
+        {RULE_S5, "demote twice", exercise_s5_demote, &two_hosts},
+        {RULE_R3, "a second nonce", exercise_r3, &two_hosts},
+        {RULE_R9, "an epoch that was not shown", exercise_r9, &two_hosts},
+        {RULE_L1, "no member ever leads", exercise_l1, &one_host},
+        {RULE_L2, "a leader stops", exercise_l2, &two_hosts},
+        {RULE_REACH, "no pulse extends a lease", exercise_reach, &with_leader},
+        {RULE_STUCK, "nothing can happen", exercise_stuck, &one_host},
+        {RULE_CORE, "an assertion", exercise_core_assertion, &two_hosts},
     };
     static struct world w;
-    unsigned wrong = 0, tested = 0;
+    unsigned failures = 0, tested = 0;
 
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++) {
         bool failed[2];
@@ -197,12 +197,12 @@ unsigned selftest_run(void)
                !failed[1]  ? "does not fire where its rule is broken"
                : failed[0] ? "fires where its rule is kept"
                            : "fires, and only where its rule is broken");
-        wrong += !good;
+        failures += !good;
         tested |= 1u << tests[i].rule;
     }
     if (tested != (1u << RULES) - 1) {
         printf("FAIL a rule has no test here\n");
-        wrong++;
+        failures++;
     }
-    return wrong;
+    return failures;
 }

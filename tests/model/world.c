@@ -52,7 +52,7 @@ bool world_spend_fault(struct world *w, enum fault fault)
 }
 
 /* True if the host has done all work that is due. */
-static bool settled(struct world *w, unsigned i)
+static bool has_no_work_due(struct world *w, unsigned i)
 {
     const struct host *h = &w->hosts[i];
     bool running = h->alive && !h->paused;
@@ -73,7 +73,7 @@ static bool tick(struct world *w)
     if (!cluster_allows_tick(w))
         return false;
     for (unsigned i = 0; i < spec->hosts; i++)
-        if (!settled(w, i))
+        if (!has_no_work_due(w, i))
             return false;
     for (unsigned i = 0; i < spec->hosts; i++) {
         w->hosts[i].fast_ns += spec->fast[i] * (TICK_NS / 1000);
@@ -99,7 +99,7 @@ static bool act(struct world *w, struct action a)
     case MOVE_FAULT + FAULT_MIGRATION:
     case MOVE_FAULT + FAULT_DEMOTE:
     case MOVE_FAULT + FAULT_CHECK:
-    case MOVE_FAULT + FAULT_DIES:
+    case MOVE_FAULT + FAULT_CONTROLLER_DIES:
     case MOVE_FAULT + FAULT_ROGUE: return machine_act(w, a);
     case MOVE_EXECUTE:
     case MOVE_DELIVER:

@@ -54,34 +54,34 @@ enum fault {
      * [UNKNOWN and applied, not applied, perhaps later; applied, and the answer takes any time]
      */
     FAULT_SILENCE,
-    FAULT_UNKNOWN,        /* a write's answer is UNKNOWN: [applied, not applied, perhaps later] */
-    FAULT_REFUSED,        /* a statement is refused */
-    FAULT_LAG,            /* a node is one write behind: an old row is read, a good write meets MISMATCH */
-    FAULT_LOSS,           /* all servers restart, and the last acknowledged write is gone */
-    FAULT_KILL,           /* the sidecar is killed */
-    FAULT_BOTH,           /* sidecar and guardian are killed, and started again at once */
-    FAULT_BOTH_PERMANENT, /* ... and not started again: only the watchdog is left */
-    FAULT_GUARDIAN,       /* the guardian is killed */
-    FAULT_PAUSE,          /* the sidecar is paused for any time */
-    FAULT_REBOOT,         /* the host loses its power */
-    FAULT_DISK_LOST,      /* ... and the state file too */
-    FAULT_DISK,           /* a save fails */
-    FAULT_PROMOTE,        /* [launched late, hangs, fails with a controller left, fails] */
-    FAULT_DEMOTE,         /* [hangs, fails, claims to have stopped it] */
-    FAULT_CHECK,          /* [hangs, fails] */
-    FAULT_DIES,       /* the controller dies: [its sidecar is notified at once, sees it only by a check] */
-    FAULT_ROGUE,      /* a rogue controller starts on a follower */
-    FAULT_STEP_DOWN,  /* an operator asks */
-    FAULT_SWITCHOVER, /* ... and names the next host */
-    FAULT_STOP,       /* SIGTERM */
-    FAULT_STALL,      /* no write commits and no causal read returns, for any time */
-    FAULT_MIGRATION,  /* ... because of a starting controller, whose promote hook waits as long */
-    FAULT_BLOCK,      /* the applier of a node is blocked for any time: [node] */
-    FAULT_LEAVE,      /* a node leaves the cluster, and does not notice: [node] */
-    FAULT_JOIN,       /* a node joins, and a follower moves to it; at most once */
-    FAULT_CUT,        /* a host's probes to a node are held up for any time: [node] */
-    FAULT_SLOW_PULSE, /* a node pulses, and its answer takes any time: [node] */
-    FAULT_SLOW_READ,  /* the answer to a follower's read takes any time */
+    FAULT_UNKNOWN,         /* a write's answer is UNKNOWN: [applied, not applied, perhaps later] */
+    FAULT_REFUSED,         /* a statement is refused */
+    FAULT_LAG,             /* a node is one write behind: an old row is read, a good write meets MISMATCH */
+    FAULT_LOSS,            /* all servers restart, and the last acknowledged write is gone */
+    FAULT_KILL,            /* the sidecar is killed */
+    FAULT_BOTH,            /* sidecar and guardian are killed, and started again at once */
+    FAULT_BOTH_PERMANENT,  /* ... and not started again: only the watchdog is left */
+    FAULT_GUARDIAN,        /* the guardian is killed */
+    FAULT_PAUSE,           /* the sidecar is paused for any time */
+    FAULT_REBOOT,          /* the host loses its power */
+    FAULT_DISK_LOST,       /* ... and the state file too */
+    FAULT_DISK,            /* a save fails */
+    FAULT_PROMOTE,         /* [launched late, hangs, fails with a controller left, fails] */
+    FAULT_DEMOTE,          /* [hangs, fails, claims to have stopped it] */
+    FAULT_CHECK,           /* [hangs, fails] */
+    FAULT_CONTROLLER_DIES, /* [its sidecar is notified at once, sees it only by a check] */
+    FAULT_ROGUE,           /* a rogue controller starts on a follower */
+    FAULT_STEP_DOWN,       /* an operator asks */
+    FAULT_SWITCHOVER,      /* ... and names the next host */
+    FAULT_STOP,            /* SIGTERM */
+    FAULT_STALL,           /* no write commits and no causal read returns, for any time */
+    FAULT_MIGRATION,       /* ... because of a starting controller, whose promote hook waits as long */
+    FAULT_BLOCK,           /* the applier of a node is blocked for any time: [node] */
+    FAULT_LEAVE,           /* a node leaves the cluster, and does not notice: [node] */
+    FAULT_JOIN,            /* a node joins, and a follower moves to it; at most once */
+    FAULT_CUT,             /* a host's probes to a node are held up for any time: [node] */
+    FAULT_SLOW_PULSE,      /* a node pulses, and its answer takes any time: [node] */
+    FAULT_SLOW_READ,       /* the answer to a follower's read takes any time */
     FAULTS
 };
 

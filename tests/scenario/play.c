@@ -223,19 +223,19 @@ int play_run(struct play *p, uint64_t length_ns, uint64_t slow_ns)
         uint64_t to_fast = wake.fast_ns > p->now.fast_ns ? wake.fast_ns - p->now.fast_ns : 0;
         uint64_t to_slow = wake.slow_ns > p->now.slow_ns ? wake.slow_ns - p->now.slow_ns : 0;
         /* both clocks move in proportion to what is left of each */
-        uint64_t by = to_fast < fast_left ? to_fast : fast_left;
+        uint64_t step_ns = to_fast < fast_left ? to_fast : fast_left;
 
         if (to_slow < slow_left && fast_left > 0) {
             uint64_t as_fast = (uint64_t)((double)to_slow / (double)slow_left * (double)fast_left) + 1;
 
-            by = as_fast < by ? as_fast : by;
+            step_ns = as_fast < step_ns ? as_fast : step_ns;
         }
-        bool last = by >= fast_left;
+        bool last = step_ns >= fast_left;
 
         p->now.slow_ns =
             last ? end.slow_ns
-                 : p->now.slow_ns + (uint64_t)((double)by / (double)fast_left * (double)slow_left);
-        p->now.fast_ns = last ? end.fast_ns : p->now.fast_ns + by;
+                 : p->now.slow_ns + (uint64_t)((double)step_ns / (double)fast_left * (double)slow_left);
+        p->now.fast_ns = last ? end.fast_ns : p->now.fast_ns + step_ns;
         struct lease_event e = {.type = LEASE_EVENT_TICK};
 
         play_feed(p, &e);

@@ -243,7 +243,7 @@ static int verb_event(struct play *p, char *words[], unsigned count, const char 
 static const struct {
     const char *name;
     int (*play)(struct play *p, char *words[], unsigned count, const char **ret_error);
-    bool early; /* it may come before start */
+    bool allowed_before_start; /* it may come before start */
 } verbs[] = {
     {"config", verb_config, true},
     {"start", verb_start, true},
@@ -285,7 +285,7 @@ int verb_play_line(struct play *p, const char *line, const char **ret_error)
     for (unsigned i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
         if (strcmp(words[0], verbs[i].name) != 0)
             continue;
-        if (!p->started && !verbs[i].early)
+        if (!p->started && !verbs[i].allowed_before_start)
             return verb_error("start comes first", ret_error);
         if (p->lease.exited && verbs[i].play != verb_config)
             return verb_error("the sidecar has exited", ret_error);

@@ -35,16 +35,16 @@ int verb_parse(const char *type, char *words[], unsigned count, struct trace_eve
 int verb_parse_over(struct trace_event *t, const char *type, char *words[], unsigned count,
                     const char **ret_error)
 {
-    char now[TRACE_LINE_MAX], *known[WORDS_MAX], *save = NULL;
+    char printed[TRACE_LINE_MAX], *merged[WORDS_MAX], *save = NULL;
     unsigned n = 0;
 
-    trace_event_print(&t->event, now, sizeof now);
-    for (char *w = strtok_r(now, " ", &save); w && n < WORDS_MAX / 2; w = strtok_r(NULL, " ", &save))
+    trace_event_print(&t->event, printed, sizeof printed);
+    for (char *w = strtok_r(printed, " ", &save); w && n < WORDS_MAX / 2; w = strtok_r(NULL, " ", &save))
         if (strcmp(w, type) != 0)
-            known[n++] = w;
+            merged[n++] = w;
     for (unsigned i = 0; i < count && n < WORDS_MAX; i++)
-        known[n++] = words[i]; /* a later word overrides an earlier one */
-    return verb_parse(type, known, n, t, ret_error);
+        merged[n++] = words[i]; /* a later word overrides an earlier one */
+    return verb_parse(type, merged, n, t, ret_error);
 }
 
 int verb_times(char *words[], unsigned count, uint64_t *ret_fast, uint64_t *ret_slow)

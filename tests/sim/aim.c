@@ -20,7 +20,7 @@ void aim_at(struct world *w, const struct host *h, unsigned percent)
 }
 
 /* Prefers a host with a running controller, because most faults test more there. */
-struct host *aim_victim(struct world *w)
+struct host *aim_pick_host(struct world *w)
 {
     if (w->target)
         return w->target;

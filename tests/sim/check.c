@@ -62,17 +62,17 @@ void check_acting(struct world *w)
 void check_cloned(struct world *w, const struct host *from, const struct host *to)
 {
     const struct lease_timing *t = &w->options.timing;
-    uint64_t noticed = 2 * t->renew_ns + t->renew_ns / 5 + t->kill_budget_ns + t->margin_ns;
+    uint64_t detection_ns = 2 * t->renew_ns + t->renew_ns / 5 + t->kill_budget_ns + t->margin_ns;
     struct check *c = w->check;
 
     if (to->sidecar.lease.op.id != 0)
-        noticed += lease_timing_endpoint_limit_ns(t);
+        detection_ns += lease_timing_endpoint_limit_ns(t);
     c->cloned = true;
     c->pulses_until[to->index] = c->pulses_until[from->index];
-    c->twins_until = w->now + noticed;
+    c->twins_until = w->now + detection_ns;
     c->epoch_seen[to->index] = c->epoch_seen[from->index];
     c->epoch_seen_at_claim[to->index] = c->epoch_seen_at_claim[from->index];
-    world_schedule(w, noticed, EV_TWINS, 0, 0, 0, 0);
+    world_schedule(w, detection_ns, EV_TWINS, 0, 0, 0, 0);
 }
 
 static void remember_epoch(uint64_t *epoch_seen, uint64_t epoch)
@@ -115,10 +115,10 @@ void check_event(struct world *w, struct host *h, const struct lease_event *e)
 void check_start(struct world *w, struct host *h)
 {
     struct check *c = w->check;
-    bool forgotten =
+    bool epoch_was_lost =
         w->db.lost_epoch >= c->highest_started && c->epoch_seen_at_claim[h->index] < c->highest_started;
 
-    if (h->controller.epoch <= c->highest_started && !forgotten)
+    if (h->controller.epoch <= c->highest_started && !epoch_was_lost)
         check_fail(c, RULE_S2, (int)h->index,
                    "%s starts with epoch %" PRIu64 ", but %" PRIu64 " has been started before",
                    host_name(h->index), h->controller.epoch, c->highest_started);
@@ -255,7 +255,7 @@ void check_healed(struct world *w, uint64_t bound_ns)
 }
 
 /* If no member acted, blame the member that was first in line. */
-static int first_in_line(const struct world *w)
+static int highest_priority_host(const struct world *w)
 {
     unsigned best = 0;
 
@@ -270,7 +270,7 @@ void check_liveness(struct world *w)
     struct check *c = w->check;
 
     if (c->led_at == 0 && !has_leader(w))
-        check_fail(c, RULE_L1, first_in_line(w), "no member leads %.1f s after healing",
+        check_fail(c, RULE_L1, highest_priority_host(w), "no member leads %.1f s after healing",
                    (double)(w->now - c->healed_at) / 1e9);
     if (c->led_at != 0 && c->led_at - c->healed_at > stats.heal_ns_max)
         stats.heal_ns_max = c->led_at - c->healed_at;
@@ -308,8 +308,8 @@ void check_failover(struct world *w)
     uint64_t lost_at = w->check->leader_lost_at;
 
     if (lost_at != 0 && w->now - lost_at > t->ttl_ns / 100 * 103 + 2 * t->poll_ns + t->ttl_ns / 20 + S)
-        check_fail(w->check, RULE_L4, first_in_line(w), "the lost leader is not replaced after %.1f s",
-                   (double)(w->now - lost_at) / 1e9);
+        check_fail(w->check, RULE_L4, highest_priority_host(w),
+                   "the lost leader is not replaced after %.1f s", (double)(w->now - lost_at) / 1e9);
 }
 
 void check_regression_alarm(struct world *w, const struct host *h)

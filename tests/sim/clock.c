@@ -27,7 +27,7 @@ struct clocks_instant clock_read(const struct host *h, uint64_t now)
 }
 
 /* Call before a rate change: accounts for the elapsed time at the old rate. */
-void clock_fold(struct host *h, uint64_t now)
+void clock_rebase(struct host *h, uint64_t now)
 {
     struct clocks_instant i = clock_read(h, now);
 
@@ -70,7 +70,7 @@ uint64_t __wrap_pidref_from_pid(pid_t pid)
     return pid > 0;
 }
 
-static uint64_t until(const struct world *w, const struct host *h, const struct sim_timer *t)
+static uint64_t time_until_due(const struct world *w, const struct host *h, const struct sim_timer *t)
 {
     uint64_t boot = clock_read(h, w->now).boot_ns;
     uint64_t left = t->boot_ns > boot ? t->boot_ns - boot : 0;
@@ -84,7 +84,7 @@ static uint64_t until(const struct world *w, const struct host *h, const struct 
 static void queue_timer(struct world *w, struct host *h, enum timer timer)
 {
     struct sim_timer *t = &h->timers[timer];
-    uint64_t at = w->now + until(w, h, t);
+    uint64_t at = w->now + time_until_due(w, h, t);
 
     /* A timer that fires too early checks the clock and waits again. */
     if (t->queued != 0 && t->queued <= at)
@@ -132,19 +132,19 @@ bool clock_timer_due(struct world *w, struct host *h, const struct event *e)
 }
 
 /* Draws new clock rates within the profile's bounds. */
-void clock_disturb(struct world *w, struct host *h)
+void clock_draw_rates(struct world *w, struct host *h)
 {
     int64_t bound = w->options.drift_ppm, slew = w->options.slew_ppm;
     int64_t raw = random_chance(w, 30) ? (random_chance(w, 50) ? bound : -bound)
                                        : (int64_t)random_below(w, (uint64_t)(2 * bound + 1)) - bound;
-    int64_t more = (int64_t)random_below(w, (uint64_t)(2 * slew + 1)) - slew;
+    int64_t extra_ppm = (int64_t)random_below(w, (uint64_t)(2 * slew + 1)) - slew;
 
     if (w->options.profile->edge) {
         raw = random_chance(w, 50) ? bound : -bound;
-        more = random_chance(w, 50) ? slew : -slew;
+        extra_ppm = random_chance(w, 50) ? slew : -slew;
     }
-    clock_fold(h, w->now);
+    clock_rebase(h, w->now);
     h->clock.raw_ppm = (int32_t)raw;
-    h->clock.mono_ppm = (int32_t)(raw + more);
+    h->clock.mono_ppm = (int32_t)(raw + extra_ppm);
     clock_rearm_timers(w, h);
 }

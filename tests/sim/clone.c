@@ -63,7 +63,7 @@ bool clone_host(struct world *w, struct host *from)
         to->timers[i].set = from->timers[i].set;
         to->timers[i].boot_ns = from->timers[i].boot_ns;
     }
-    clock_disturb(w, to); /* it has another oscillator; this also starts its timers */
+    clock_draw_rates(w, to); /* it has another oscillator; this also starts its timers */
     if (w->recording)
         scenario_export_clone(from->index, to->index);
     check_cloned(w, from, to);

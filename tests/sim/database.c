@@ -51,9 +51,9 @@ const struct write_set *database_applied(struct world *w, unsigned node)
 
     if (db->head - n->applied >= HISTORY_MAX)
         n->applied = db->head - HISTORY_MAX + 1;
-    bool fed = n->member && n->joins_at == 0 && n->state == NODE_UP && w->now >= n->blocked_until;
+    bool applies = n->member && n->joins_at == 0 && n->state == NODE_UP && w->now >= n->blocked_until;
 
-    while (fed && n->applied < db->head && entry(db, n->applied + 1)->at + n->lag_ns <= w->now)
+    while (applies && n->applied < db->head && entry(db, n->applied + 1)->at + n->lag_ns <= w->now)
         n->applied++;
     return entry(db, n->applied);
 }
@@ -87,13 +87,13 @@ struct lease_row database_row(struct world *w, unsigned node, const struct write
 uint64_t database_wait_ns(const struct world *w, unsigned node)
 {
     uint64_t until = w->db.stall_until > w->db.paused_until ? w->db.stall_until : w->db.paused_until;
-    uint64_t most = w->options.timing.ttl_ns / 10; /* a stall may end early */
+    uint64_t max_ns = w->options.timing.ttl_ns / 10; /* a stall may end early */
 
     if (w->db.nodes[node].blocked_until > until)
         until = w->db.nodes[node].blocked_until;
     if (until <= w->now)
         return 0;
-    return until - w->now < most ? until - w->now : most;
+    return until - w->now < max_ns ? until - w->now : max_ns;
 }
 
 bool database_caught_up(struct world *w, unsigned node)
@@ -102,7 +102,7 @@ bool database_caught_up(struct world *w, unsigned node)
     return w->db.nodes[node].member && w->db.nodes[node].applied == w->db.head;
 }
 
-void database_append(struct world *w, const struct lease_row *row, bool exists, bool takes)
+void database_append(struct world *w, const struct lease_row *row, bool exists, bool is_takeover)
 {
     struct database *db = &w->db;
     const struct write_set before = *database_head(w);
@@ -116,10 +116,10 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     if (exists && row->version.epoch > e->row.epoch_table)
         e->row.epoch_table = row->version.epoch;
     e->moves_epoch = e->row.epoch_table != before.row.epoch_table;
-    e->takeover = takes ? ++w->next_id : before.takeover;
+    e->takeover = is_takeover ? ++w->next_id : before.takeover;
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
-    stats.takeovers += takes;
-    if (takes)
+    stats.takeovers += is_takeover;
+    if (is_takeover)
         enable_claim_committed(w, row);
 }
 
@@ -228,7 +228,7 @@ static uint32_t component(const struct database *db, unsigned node)
     return set;
 }
 
-static uint64_t newest(const struct database *db, uint32_t set)
+static uint64_t highest_received(const struct database *db, uint32_t set)
 {
     uint64_t top = 0;
 
@@ -313,7 +313,7 @@ void database_on_view(struct world *w, const struct event *e)
         if (db->nodes[i].member && db->nodes[i].joins_at == 0)
             db->nodes[i].received = db->head;
     }
-    uint64_t kept = newest(db, winner);
+    uint64_t kept = highest_received(db, winner);
 
     if (winner != 0 && kept < db->head) /* only the commits that the new component has survive */
         database_lose_commits(w, db->head - kept);

@@ -65,8 +65,8 @@ struct statement {
     uint64_t epoch;
     enum lease_result answer;
     bool non_primary, denied;
-    bool released; /* sent by a sidecar that knows no mark */
-    bool pulses;   /* a probe of a round */
+    bool old_version; /* sent by a sidecar that knows no mark */
+    bool pulses;      /* a probe of a round */
     struct cluster_view cluster;
     uint64_t instance, up_ns;
 };

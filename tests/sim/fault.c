@@ -155,7 +155,7 @@ static bool pause_host(struct world *w, struct host *h, enum fault fault)
         duration_ns = random_below(w, t->margin_ns / 2);
     h->next_delay_at = w->now + duration_ns + t->ttl_ns;
     if (fault != FAULT_HOST_FREEZE) {
-        clock_fold(h, w->now);
+        clock_rebase(h, w->now);
         h->clock.asleep = true;
         h->clock.stopped = fault == FAULT_HOST_HYPERVISOR;
     }
@@ -247,7 +247,7 @@ static bool inject_hook_fault(struct world *w, struct host *h)
 
 bool fault_inject(struct world *w, enum fault fault)
 {
-    struct host *h = aim_victim(w);
+    struct host *h = aim_pick_host(w);
 
     switch ((unsigned)fault) {
     case FAULT_SIDECAR_KILL:
@@ -285,7 +285,7 @@ bool fault_inject(struct world *w, enum fault fault)
             return false;
         controller_start(w, h, 0, false);
         return true;
-    case FAULT_CLOCK: clock_disturb(w, h); return true;
+    case FAULT_CLOCK: clock_draw_rates(w, h); return true;
     case FAULT_WALL_CLOCK: return true; /* no decision reads the wall clock */
     case FAULT_HOOKS: return inject_hook_fault(w, h);
     case FAULT_CHECK_BROKEN:

@@ -49,16 +49,17 @@ static bool partition(struct world *w)
 {
     struct database *db = &w->db;
     uint32_t side = (uint32_t)random_between(w, 1, (1u << db->count) - 1);
-    bool pair = db->count > 2 && random_chance(w, 25);
+    bool single_link = db->count > 2 && random_chance(w, 25);
     unsigned x = (unsigned)random_below(w, db->count), y = (unsigned)random_below(w, db->count);
 
     for (unsigned a = 0; a < db->count; a++)
         for (unsigned b = 0; b < db->count; b++)
-            if (pair ? a == x && b == y && x != y : ((side >> a ^ side >> b) & 1) != 0)
+            if (single_link ? a == x && b == y && x != y : ((side >> a ^ side >> b) & 1) != 0)
                 db->cut[a][b] = true;
-    simlog(w, "db", pair ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
-           pair ? x : side, y);
-    database_members_changed(w, pair ? 4 * S : database_stall_ns(w));
+    simlog(w, "db",
+           single_link ? "nodes %u and %u do not see each other" : "side %x is cut from the rest (%u)",
+           single_link ? x : side, y);
+    database_members_changed(w, single_link ? 4 * S : database_stall_ns(w));
     fault_undo_later(w, draw_duration(w) + S, FAULT_PARTITION, 0, 0);
     return true;
 }
@@ -111,7 +112,7 @@ static bool lose_commits(struct world *w, enum fault fault)
 
 /* ------------------------------------------------------------------ network */
 
-static void cut(struct world *w, unsigned host, unsigned node, bool to, bool from, bool up)
+static void set_link(struct world *w, unsigned host, unsigned node, bool to, bool from, bool up)
 {
     if (to)
         w->to_node[host][node] = up;
@@ -127,7 +128,7 @@ static void cut_off(struct world *w, unsigned host)
     simlog(w, "fault", "%s%s", host_name(host), both ? "" : ", what it sends");
     for (unsigned i = 0; i < w->db.count; i++)
         if (!with_node || i != host) /* it still talks to its own node, which has lost the others */
-            cut(w, host, i, true, both, false);
+            set_link(w, host, i, true, both, false);
     for (unsigned i = 0; with_node && i < w->db.count; i++)
         w->db.cut[host][i] = i != host;
     if (with_node)
@@ -139,14 +140,14 @@ static void cut_off(struct world *w, unsigned host)
 
 static bool inject_network_fault(struct world *w, enum fault fault)
 {
-    unsigned host = aim_victim(w)->index, node = (unsigned)random_below(w, w->db.count);
+    unsigned host = aim_pick_host(w)->index, node = (unsigned)random_below(w, w->db.count);
 
     if (fault == FAULT_LINK) {
-        unsigned way = (unsigned)random_between(w, 1, 3);
+        unsigned directions = (unsigned)random_between(w, 1, 3);
 
-        simlog(w, "fault", "%s and node %u, ways %u", host_name(host), node, way);
-        cut(w, host, node, way & 1, way & 2, false);
-        fault_undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | way);
+        simlog(w, "fault", "%s and node %u, ways %u", host_name(host), node, directions);
+        set_link(w, host, node, directions & 1, directions & 2, false);
+        fault_undo_later(w, draw_duration(w), FAULT_LINK, host, node << 8 | directions);
     } else if (fault == FAULT_CUT_OFF) {
         cut_off(w, host);
     } else if (fault == FAULT_LOST_ANSWERS) {
@@ -167,7 +168,7 @@ static bool inject_network_fault(struct world *w, enum fault fault)
 
 /* ------------------------------------------------------------------ manual edits */
 
-static bool edit(struct world *w, enum fault fault)
+static bool edit_row(struct world *w, enum fault fault)
 {
     struct lease_row row = database_head(w)->row;
 
@@ -230,7 +231,7 @@ bool fault_database_inject(struct world *w, enum fault fault)
     case FAULT_EDIT_MARK:
     case FAULT_EDIT_TTL:
     case FAULT_EDIT_EPOCH:
-    case FAULT_ROW_DELETED: return edit(w, fault);
+    case FAULT_ROW_DELETED: return edit_row(w, fault);
     default: return inject_network_fault(w, fault);
     }
 }
@@ -238,10 +239,10 @@ bool fault_database_inject(struct world *w, enum fault fault)
 void fault_database_undo(struct world *w, const struct event *e)
 {
     switch ((unsigned)e->a) {
-    case FAULT_LINK: cut(w, e->b, (unsigned)(e->arg >> 8), e->arg & 1, e->arg & 2, true); break;
+    case FAULT_LINK: set_link(w, e->b, (unsigned)(e->arg >> 8), e->arg & 1, e->arg & 2, true); break;
     case FAULT_CUT_OFF:
         for (unsigned i = 0; i < w->db.count; i++)
-            cut(w, e->b, i, true, true, true);
+            set_link(w, e->b, i, true, true, true);
         if (e->arg) {
             memset(w->db.cut[e->b], 0, sizeof w->db.cut[e->b]);
             database_members_changed(w, random_between(w, 300 * MS, S));

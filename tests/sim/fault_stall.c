@@ -122,7 +122,7 @@ static bool reload(struct world *w, struct host *h)
                      .stop_timeout_ns = c->stop_timeout_ns,
                      .stall_timeout_ns = c->stall_timeout_ns != 0 ? 0 : w->options.stall_timeout_ns}};
 
-    if (!h->sidecar.alive || h->sidecar.released || sidecar_blocked_until(h, w->now))
+    if (!h->sidecar.alive || h->sidecar.old_version || sidecar_blocked_until(h, w->now))
         return false;
     sidecar_feed(w, h, &e);
     return true;

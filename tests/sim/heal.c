@@ -28,7 +28,7 @@ static bool surely_competes(const struct world *w, unsigned host)
 /* The shortest remaining back-off among the members that can lead. */
 static uint64_t shortest_backoff(const struct world *w)
 {
-    uint64_t least = UINT64_MAX, cap = 16 * w->options.timing.ttl_ns;
+    uint64_t shortest = UINT64_MAX, cap = 16 * w->options.timing.ttl_ns;
 
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct lease *l = &w->hosts[i].sidecar.lease;
@@ -46,10 +46,10 @@ static uint64_t shortest_backoff(const struct world *w)
             left = w->options.timing.ttl_ns
                    << (l->controller.promote_failures < 4 ? l->controller.promote_failures
                                                           : 4); /* counts from the end of the stop */
-        if (left < least)
-            least = left;
+        if (left < shortest)
+            shortest = left;
     }
-    return least < cap ? least : cap;
+    return shortest < cap ? shortest : cap;
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
@@ -94,15 +94,16 @@ static bool releases_after_reboot(const struct world *w)
 /* The longest lease that the row, or a statement on its way to it, may still show. */
 static uint64_t longest_ttl(const struct world *w)
 {
-    uint64_t most = releases_after_reboot(w) ? 0 : (uint64_t)database_head(w)->row.ttl_ms * MS;
+    uint64_t longest_ns = releases_after_reboot(w) ? 0 : (uint64_t)database_head(w)->row.ttl_ms * MS;
 
     for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.writes.ttl_ns > most)
-            most = w->hosts[i].sidecar.lease.writes.ttl_ns;
+        if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.writes.ttl_ns > longest_ns)
+            longest_ns = w->hosts[i].sidecar.lease.writes.ttl_ns;
     for (unsigned i = 0; i < STMTS_MAX; i++)
-        if (w->db.stmts[i].used && w->db.stmts[i].is_write && (uint64_t)w->db.stmts[i].row.ttl_ms * MS > most)
-            most = (uint64_t)w->db.stmts[i].row.ttl_ms * MS;
-    return most;
+        if (w->db.stmts[i].used && w->db.stmts[i].is_write &&
+            (uint64_t)w->db.stmts[i].row.ttl_ms * MS > longest_ns)
+            longest_ns = (uint64_t)w->db.stmts[i].row.ttl_ms * MS;
+    return longest_ns;
 }
 
 /*
@@ -111,7 +112,7 @@ static uint64_t longest_ttl(const struct world *w)
  */
 static uint64_t shortest_watch_ns(const struct world *w)
 {
-    uint64_t least = UINT64_MAX, ttl = w->options.timing.ttl_ns;
+    uint64_t shortest = UINT64_MAX, ttl = w->options.timing.ttl_ns;
 
     for (unsigned i = 0; i < w->options.members; i++) {
         const struct lease *l = &w->hosts[i].sidecar.lease;
@@ -126,10 +127,10 @@ static uint64_t shortest_watch_ns(const struct world *w)
 
         if ((n->state != NODE_UP || n->instance != l->watch.instance) && l->watch.held_ttl_ns > left)
             left = l->watch.held_ttl_ns; /* the member will soon see a restart of its node */
-        if (left < least)
-            least = left;
+        if (left < shortest)
+            shortest = left;
     }
-    return least == UINT64_MAX || least < ttl ? 0 : least - ttl;
+    return shortest == UINT64_MAX || shortest < ttl ? 0 : shortest - ttl;
 }
 
 static uint64_t longest_pause(const struct world *w)
@@ -211,24 +212,24 @@ void heal_all(struct world *w)
     database_recreate_row(w);
     heal_hosts(w);
     uint64_t longest = longest_ttl(w);
-    uint64_t more = longest > t->ttl_ns ? longest - t->ttl_ns : 0;
+    uint64_t extra_ns = longest > t->ttl_ns ? longest - t->ttl_ns : 0;
 
-    if (watch > more)
-        more = watch;
+    if (watch > extra_ns)
+        extra_ns = watch;
     for (unsigned i = 0; i < w->options.members; i++)
         if (hung_promote(&w->hosts[i])) { /* it may hang for its whole budget */
-            more += t->promote_budget_ns + lease_timing_demote_lead_ns(t);
+            extra_ns += t->promote_budget_ns + lease_timing_demote_lead_ns(t);
             break;
         }
     for (unsigned i = 0; i < w->options.members; i++)
         if (stops_slowly(&w->hosts[i])) {
-            more += w->options.stop_timeout_ns + lease_timing_demote_lead_ns(t);
+            extra_ns += w->options.stop_timeout_ns + lease_timing_demote_lead_ns(t);
             break;
         }
 
     /* The bound is 2 ttl and a promote, plus the rest of a longer lease and the backoff after a failed start.
      * Another 10 % covers clock drift (1 %) and slew (8 %). */
-    uint64_t bound = 2 * t->ttl_ns + t->promote_budget_ns + more + shortest_backoff(w);
+    uint64_t bound = 2 * t->ttl_ns + t->promote_budget_ns + extra_ns + shortest_backoff(w);
 
     check_healed(w, bound + bound / 10);
 }

@@ -12,18 +12,18 @@ void heartbeat_send(struct world *w, struct host *h)
 static void write_member_row(struct world *w, const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;
-    enum lease_heartbeat_mode right = lease_heartbeat_mode(l);
+    enum lease_heartbeat_mode mode = lease_heartbeat_mode(l);
     struct member_version *m = w->db.members[h->name];
     bool ours = m[0].exists && nonces_equal(&m[0].incarnation, &h->sidecar.incarnation);
 
-    if (right == LEASE_HEARTBEAT_WAIT ||
-        (m[0].exists && !ours && (right != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
+    if (mode == LEASE_HEARTBEAT_WAIT ||
+        (m[0].exists && !ours && (mode != LEASE_HEARTBEAT_OVERWRITE || l->exited)))
         return;
     memmove(&m[1], &m[0], (VERSIONS - 1) * sizeof *m);
     m[0] =
         (struct member_version){.at = w->now,
                                 .exists = true,
-                                .reads_pulse = !h->sidecar.released,
+                                .reads_pulse = !h->sidecar.old_version,
                                 .incarnation = l->exited ? (struct lease_nonce){{0}} : h->sidecar.incarnation,
                                 .heartbeat = h->sidecar.heartbeat,
                                 .epoch_seen = l->epoch_seen,

@@ -77,8 +77,8 @@ void hook_kill_promote(struct world *w, struct host *h)
         controller_exit(w, h);
 }
 
-static void report(struct world *w, struct host *h, unsigned slot, uint64_t delay,
-                   enum lease_hook_result result)
+static void report_result(struct world *w, struct host *h, unsigned slot, uint64_t delay,
+                          enum lease_hook_result result)
 {
     h->hooks[slot].result = result;
     world_schedule(w, delay, EV_HOOK_END, h->index, slot, h->hooks[slot].gen, 0);
@@ -95,13 +95,13 @@ static void run_promote(struct world *w, struct host *h)
         world_schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);
         return;
     }
-    bool may = page_may_start(&h->page, 1, p->epoch);
+    bool may_start = page_may_start(&h->page, 1, p->epoch);
 
-    if (!may) {
+    if (!may_start) {
         simlog(w, host_name(h->index), "the launcher refuses: epoch %" PRIu64 " may not start any more",
                p->epoch);
         p->alive = false;
-        report(w, h, SLOT_SIDECAR, MS, LEASE_HOOK_FAILED);
+        report_result(w, h, SLOT_SIDECAR, MS, LEASE_HOOK_FAILED);
         return;
     }
     enum hook_mode m = draw_mode(w, h, LEASE_HOOK_PROMOTE);
@@ -112,7 +112,7 @@ static void run_promote(struct world *w, struct host *h)
     if (m == HOOKS_OK || m == HOOKS_SLOW || random_chance(w, 50))
         world_schedule(w, begins, EV_CONTROLLER_UP, h->index, 0, p->gen, 0);
     if (m != HOOKS_HANG && h->hooks[SLOT_SIDECAR].active && h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_PROMOTE)
-        report(w, h, SLOT_SIDECAR, took + 1, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
+        report_result(w, h, SLOT_SIDECAR, took + 1, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
 }
 
 void hook_on_run(struct world *w, const struct event *e)
@@ -137,8 +137,8 @@ void hook_on_run(struct world *w, const struct event *e)
 static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
 {
     const struct lease_timing *t = &w->options.timing;
-    uint64_t most = t->kill_budget_ns * 9 / 20; /* its share of K is a half */
-    uint64_t took = m == HOOKS_OK ? random_below(w, 50 * MS) : random_below(w, most);
+    uint64_t max_ns = t->kill_budget_ns * 9 / 20; /* its share of K is a half */
+    uint64_t took = m == HOOKS_OK ? random_below(w, 50 * MS) : random_below(w, max_ns);
 
     if (w->options.profile->edge) /* its whole share, less its start time */
         took = t->kill_budget_ns - t->check_budget_ns - 70 * MS;
@@ -146,7 +146,7 @@ static void act_fence(struct world *w, struct host *h, unsigned slot, enum hook_
     hook_kill_promote(w, h); /* also one that an earlier sidecar left: it is found by its marks */
     if (!h->controller.escaped)
         controller_stop(w, h, took);
-    report(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
+    report_result(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
 }
 
 static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook_mode m)
@@ -165,7 +165,7 @@ static void act_demote(struct world *w, struct host *h, unsigned slot, enum hook
         controller_stop(w, h, took);
     /* A lying hook reports success without stopping anything. */
     if (m != HOOKS_HANG)
-        report(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
+        report_result(w, h, slot, took + MS, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : LEASE_HOOK_DONE);
     else if (w->options.profile->edge) /* the sidecar hangs too, until the lease ends */
         h->sidecar.paused_until = w->now + lease_timing_demote_lead_ns(&w->options.timing);
 }
@@ -174,12 +174,12 @@ static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_
 {
     bool sees_controller = h->controller.alive && !h->controller.record_removed;
     bool finds_nothing_running = !sees_controller && !(h->promote.alive && h->promote.admitted);
-    enum lease_hook_result truth = finds_nothing_running ? LEASE_HOOK_STOPPED : LEASE_HOOK_DONE;
+    enum lease_hook_result true_result = finds_nothing_running ? LEASE_HOOK_STOPPED : LEASE_HOOK_DONE;
 
     /* starting or stopping: neither running nor stopped */
     if (!finds_nothing_running &&
         (h->promote.alive || h->controller.stopping || w->now < h->controller.healthy_at))
-        truth = LEASE_HOOK_FAILED;
+        true_result = LEASE_HOOK_FAILED;
     if (m == HOOKS_HANG && slot == SLOT_SIDECAR)
         return;
     uint64_t took =
@@ -187,7 +187,7 @@ static void act_check(struct world *w, struct host *h, unsigned slot, enum hook_
 
     if (slot == SLOT_GUARDIAN && took > w->options.timing.check_budget_ns)
         took = w->options.timing.check_budget_ns;
-    report(w, h, slot, took, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : truth);
+    report_result(w, h, slot, took, m == HOOKS_FAIL ? LEASE_HOOK_FAILED : true_result);
 }
 
 void hook_on_act(struct world *w, const struct event *e)

@@ -20,7 +20,7 @@ void host_thaw(struct world *w, struct host *h)
     if (h->frozen_until > w->now)
         return;
     if (h->clock.asleep) {
-        clock_fold(h, w->now);
+        clock_rebase(h, w->now);
         h->clock.asleep = h->clock.stopped = false;
         clock_rearm_timers(w, h);
     }
@@ -45,7 +45,8 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
         h->timers[i].set = false;
     atomic_store(&h->page.word, 0);
     h->up = false;
-    h->watchdog = (struct sim_watchdog){.set = h->watchdog.set, .poll_gen = h->watchdog.poll_gen + 1};
+    h->watchdog = (struct sim_watchdog){.countdown_gen = h->watchdog.countdown_gen,
+                                        .poll_gen = h->watchdog.poll_gen + 1};
     h->gen++;
     h->boot++;
     h->frozen_until = 0;
@@ -56,7 +57,7 @@ void host_crash(struct world *w, struct host *h, bool disk_lost)
         h->disk = h->cache;
     if (disk_lost)
         h->cache = h->disk = (struct state_file){0};
-    clock_fold(h, w->now);
+    clock_rebase(h, w->now);
     h->clock.asleep = h->clock.stopped = false;
     h->clock.mono_ns = h->clock.raw_ns = random_between(w, 5 * S, 20 * S);
     h->clock.asleep_ns = 0;

@@ -13,7 +13,7 @@ static uint64_t draw(uint64_t *state, uint64_t low, uint64_t high)
 }
 
 /* Uses the tightest valid times, so that slack cannot hide a timing error. */
-static void tighten(uint64_t seed, struct options *o)
+static void use_tightest_times(uint64_t seed, struct options *o)
 {
     lease_timing_defaults(30 * S, &o->timing);
     o->timing.margin_ns = o->timing.kill_budget_ns = o->timing.ttl_ns / 50;
@@ -119,7 +119,7 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->network_ns = draw(&r, 100 * US, 3 * MS);
     o->hook_ns = draw(&r, 20 * MS, ttl / 10);
     if (p->edge)
-        tighten(seed, o);
+        use_tightest_times(seed, o);
     if (p->watchdog && o->timing.margin_ns < feed_margin_ns(1, 1))
         o->timing.margin_ns = feed_margin_ns(1, 1);
     o->chaos_ns = draw(&r, 600, 900) * S;

@@ -380,8 +380,8 @@ void sidecar_start(struct world *w, struct host *h)
         return;
     }
     s->alive = true;
-    s->released = (o->downgraded & 1u << h->index) && random_chance(w, 50);
-    config.stall_timeout_ns = s->released ? 0 : o->stall_timeout_ns;
+    s->old_version = (o->downgraded & 1u << h->index) && random_chance(w, 50);
+    config.stall_timeout_ns = s->old_version ? 0 : o->stall_timeout_ns;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
     clock_sample(h, w->now, &s->clocks); /* the clocks count from the first sample */
@@ -405,7 +405,7 @@ void sidecar_start(struct world *w, struct host *h)
     e.start.mid_promote = h->promote.alive; /* recorded in run_dir */
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
-    simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->released ? " (released)" : "",
+    simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->old_version ? " (released)" : "",
            e.start.remaining_ns ? "maybe to resume" : "no resume");
     sidecar_feed(w, h, &e);
     start_guardian(w, h);

@@ -1,8 +1,8 @@
 /* The state file: written by a thread, readable at once, safe against a power cut only after fsync. */
 #include "world.h"
 
-static struct state_file waiting[HOSTS_MAX][64];
-static unsigned waiting_next[HOSTS_MAX];
+static struct state_file pending_saves[HOSTS_MAX][64];
+static unsigned next_save_slot[HOSTS_MAX];
 
 #define ARG_FAILS   (UINT64_C(1) << 62)
 #define ARG_DURABLE (UINT64_C(1) << 63)
@@ -10,8 +10,8 @@ static unsigned waiting_next[HOSTS_MAX];
 void state_save(struct world *w, struct host *h, const struct lease_command *c)
 {
     struct sim_sidecar *s = &h->sidecar;
-    unsigned place = waiting_next[h->index]++ % 64;
-    struct state_file *f = &waiting[h->index][place];
+    unsigned save_slot = next_save_slot[h->index]++ % 64;
+    struct state_file *f = &pending_saves[h->index][save_slot];
     bool bad = w->now < h->disk_bad_until;
     uint64_t took = c->save.durable ? random_between(w, MS, 20 * MS) : random_between(w, 50 * US, 2 * MS);
 
@@ -31,7 +31,7 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
     if (s->saved_at < w->now)
         s->saved_at = w->now;
     s->saved_at += took;
-    uint64_t arg = c->save.id | (uint64_t)place << 32;
+    uint64_t arg = c->save.id | (uint64_t)save_slot << 32;
 
     if (bad && h->disk_fails)
         arg |= ARG_FAILS;
@@ -43,7 +43,7 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
 void state_on_saved(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
-    const struct state_file *f = &waiting[e->a][e->arg >> 32 & 63];
+    const struct state_file *f = &pending_saves[e->a][e->arg >> 32 & 63];
     struct lease_event event = {.type = LEASE_EVENT_SAVED};
 
     if (!h->sidecar.alive || h->sidecar.gen != e->gen)

@@ -65,7 +65,7 @@ static unsigned local_node(const struct world *w, const struct host *h)
 void statement_send(struct world *w, struct host *h, const struct lease_command *c)
 {
     int id = fault_active(w, h, FAULT_LEASE_HANGS) ? -1 : statement_new(w);
-    uint64_t stood_ns, left_ns;
+    uint64_t unchanged_ns, left_ns;
     bool is_write = c->type == LEASE_COMMAND_WRITE;
 
     if (id < 0) /* the statement is lost in the network */
@@ -78,7 +78,7 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
     /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */
     if (!claims && h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
         answers_pings(w, h->index, local_node(w, h)) &&
-        !lease_waiting(&h->sidecar.lease, &stood_ns, &left_ns)) {
+        !lease_waiting(&h->sidecar.lease, &unchanged_ns, &left_ns)) {
         h->sidecar.connected[h->sidecar.endpoint] = 0;
         h->sidecar.endpoint = local_node(w, h);
         h->sidecar.connected[h->sidecar.endpoint] = 0;
@@ -86,7 +86,7 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
     if (!is_write && fault_active(w, h, FAULT_RECONNECTS))
         next_endpoint(w, h);
     s->from_client = true;
-    s->released = h->sidecar.released;
+    s->old_version = h->sidecar.old_version;
     s->host = (uint8_t)h->index;
     s->node = (uint8_t)h->sidecar.endpoint;
     s->sidecar_gen = h->sidecar.gen;

@@ -2,7 +2,7 @@
 #include "check.h"
 #include "world.h"
 
-static void answer(struct world *w, unsigned id, enum lease_result answer)
+static void send_answer(struct world *w, unsigned id, enum lease_result answer)
 {
     struct statement *s = &w->db.stmts[id];
 
@@ -20,7 +20,7 @@ static void answer(struct world *w, unsigned id, enum lease_result answer)
 }
 
 /* The age of a server as a client reads it when it connects: in whole seconds, rounded down, less 10 %. */
-static void connect(struct world *w, struct host *h, unsigned node)
+static void open_connection(struct world *w, struct host *h, unsigned node)
 {
     const struct node *n = &w->db.nodes[node];
     uint64_t age = (w->now - n->started) / S;
@@ -62,9 +62,9 @@ static bool reach_node(struct world *w, unsigned id)
     struct host *h = &w->hosts[s->host];
     /* The client does not connect for an abandoned statement. A sent statement is lost with its server. */
     bool current = s->from_client && h->sidecar.stmt == (int)id && h->sidecar.gen == s->sidecar_gen;
-    bool known = !s->from_client || (s->connection != 0 && s->connection == n->instance);
+    bool connected = !s->from_client || (s->connection != 0 && s->connection == n->instance);
 
-    if (s->from_client && !current && (!known || n->state == NODE_DOWN)) {
+    if (s->from_client && !current && (!connected || n->state == NODE_DOWN)) {
         statement_free(w, id);
         return false;
     }
@@ -80,21 +80,21 @@ static bool reach_node(struct world *w, unsigned id)
         retry_later(w, id, EV_STMT, w->options.timing.ttl_ns / 10);
         return false;
     }
-    if (n->state == NODE_DOWN || !known) {
-        bool broke = s->connection != 0;
+    if (n->state == NODE_DOWN || !connected) {
+        bool was_connected = s->connection != 0;
 
         if (s->from_client)
             h->sidecar.connected[s->node] = 0;
-        if (n->state == NODE_DOWN || broke) { /* refused: not sent; broken: outcome unknown */
-            answer(w, id, broke && s->is_write ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
+        if (n->state == NODE_DOWN || was_connected) { /* refused: not sent; broken: outcome unknown */
+            send_answer(w, id, was_connected && s->is_write ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
             return false;
         }
-        connect(w, h, s->node);
+        open_connection(w, h, s->node);
         s->connection = n->instance;
     }
     if (!n->primary || (w->now < w->refuse_until && random_chance(w, 60))) {
         s->non_primary = !n->primary;
-        answer(w, id, LEASE_RESULT_REFUSED);
+        send_answer(w, id, LEASE_RESULT_REFUSED);
         return false;
     }
     return true;
@@ -121,22 +121,22 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
     s->row = database_row(w, s->node, view);
     s->row.pulse =
         fault_active(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
-    if (s->released) {
+    if (s->old_version) {
         s->row.marked = s->row.stopped = false;
         s->row.pulse = s->row.pulse_ttl_ms = 0;
     }
     if (s->row.state == LEASE_ROW_FREE && !nonce_is_zero(&s->row.version.nonce))
         s->row.state = LEASE_ROW_HELD; /* as the decoder does */
-    answer(w, id, view->exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW);
+    send_answer(w, id, view->exists ? LEASE_RESULT_OK : LEASE_RESULT_NO_ROW);
 }
 
 /* CHECK (mark IS NULL OR mark = nonce). A sidecar from before R15 leaves the mark as it is. */
 static bool breaks_mark_check(const struct statement *s, const struct lease_row *seen)
 {
-    return s->released && seen->marked && !nonces_equal(&s->row.version.nonce, &seen->version.nonce);
+    return s->old_version && seen->marked && !nonces_equal(&s->row.version.nonce, &seen->version.nonce);
 }
 
-static bool refused(struct world *w, struct statement *s, const struct lease_row *seen)
+static bool is_refused(struct world *w, struct statement *s, const struct lease_row *seen)
 {
     const struct node *n = &w->db.nodes[s->node];
 
@@ -159,23 +159,23 @@ void statement_on_arrival(struct world *w, unsigned id)
         return;
     }
     if (s->guarded && view->row.epoch_table != s->epoch) {
-        answer(w, id, LEASE_RESULT_REFUSED);
+        send_answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
     struct lease_row seen = database_row(w, s->node, view);
 
     if (!s->guarded && (!view->exists || !version_equal(&seen.version, &s->expected))) {
-        answer(w, id, LEASE_RESULT_MISMATCH);
+        send_answer(w, id, LEASE_RESULT_MISMATCH);
         return;
     }
-    if (!s->guarded && refused(w, s, &seen)) {
-        answer(w, id, LEASE_RESULT_REFUSED);
+    if (!s->guarded && is_refused(w, s, &seen)) {
+        send_answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
     s->row.stopped = seen.stopped; /* no write of a sidecar changes it */
     if (!s->guarded && w->db.nodes[s->node].skips_replication) {
         database_write_locally(w, s->node, &s->row);
-        answer(w, id, LEASE_RESULT_OK);
+        send_answer(w, id, LEASE_RESULT_OK);
         return;
     }
     s->view = w->db.nodes[s->node].applied;
@@ -184,7 +184,7 @@ void statement_on_arrival(struct world *w, unsigned id)
 }
 
 /* Certification fails if another transaction wrote the same row after this statement's snapshot. */
-static bool certified(const struct world *w, const struct statement *s)
+static bool passes_certification(const struct world *w, const struct statement *s)
 {
     const struct database *db = &w->db;
 
@@ -203,12 +203,12 @@ static void finish_commit(struct world *w, unsigned id)
     struct node *n = &w->db.nodes[s->node];
 
     if (!n->member || n->joins_at != 0) {
-        answer(w, id, LEASE_RESULT_UNKNOWN);
+        send_answer(w, id, LEASE_RESULT_UNKNOWN);
     } else if (w->now < n->blocked_until) {
         retry_later(w, id, EV_STMT_ORDER, database_wait_ns(w, s->node));
     } else {
         n->applied = w->db.head;
-        answer(w, id, LEASE_RESULT_OK);
+        send_answer(w, id, LEASE_RESULT_OK);
     }
 }
 
@@ -220,20 +220,20 @@ static void commit(struct world *w, unsigned id)
     if (s->guarded) {
         stats.guarded++;
         check_guarded_commit(w, s);
-        answer(w, id, LEASE_RESULT_OK);
+        send_answer(w, id, LEASE_RESULT_OK);
         return;
     }
-    bool takes = s->kind == LEASE_WRITE_ACQUIRE || s->kind == LEASE_WRITE_RESUME;
+    bool is_takeover = s->kind == LEASE_WRITE_ACQUIRE || s->kind == LEASE_WRITE_RESUME;
 
     if (h->sidecar.stmt != (int)id || h->sidecar.gen != s->sidecar_gen)
         stats.late_commits++;
     if (h->sidecar.gen != s->sidecar_gen && w->check->leader_lost_at != 0)
         w->check->leader_lost_at = w->now;
-    database_append(w, &s->row, true, takes);
+    database_append(w, &s->row, true, is_takeover);
     w->db.nodes[s->node].locked = w->db.head;
     s->replicated = true;
     record_last_row(w, s, w->db.head);
-    if (takes)
+    if (is_takeover)
         aim_at(w, h, 2 * w->options.aim_percent);
     simlog(w, "db", "committed: %s of %s, epoch %" PRIu64 " counter %" PRIu64, lease_write_name(s->kind),
            host_name(s->host), s->row.version.epoch, s->row.version.counter);
@@ -246,7 +246,7 @@ void statement_on_order(struct world *w, unsigned id)
     struct node *n = &w->db.nodes[s->node];
 
     if (s->node_gen != n->gen) { /* the node went down before it was replicated */
-        answer(w, id, LEASE_RESULT_UNKNOWN);
+        send_answer(w, id, LEASE_RESULT_UNKNOWN);
         return;
     }
     if (n->state == NODE_FROZEN) {
@@ -269,24 +269,24 @@ void statement_on_order(struct world *w, unsigned id)
     if (!n->member || n->joins_at != 0) {
         unsigned percentile = (unsigned)random_below(w, 100);
 
-        if (percentile < 20 && certified(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
+        if (percentile < 20 && passes_certification(w, s) && (w->db.primary_set & 1u << s->node) == 0) {
             commit(w, id); /* its write set had left before the cut; the client gets error 1180 */
         } else if (percentile < 60) {
-            answer(w, id, LEASE_RESULT_UNKNOWN);
+            send_answer(w, id, LEASE_RESULT_UNKNOWN);
         } else {
             retry_later(w, id, EV_STMT_ORDER, w->options.timing.ttl_ns / 10);
         }
         return;
     }
     /* A node whose applier is blocked answers no commit. Some write sets are still replicated. */
-    if (w->now < n->blocked_until && (s->op % 2 == 0 || !certified(w, s))) {
+    if (w->now < n->blocked_until && (s->op % 2 == 0 || !passes_certification(w, s))) {
         retry_later(w, id, EV_STMT_ORDER, database_wait_ns(w, s->node));
         return;
     }
-    if (certified(w, s)) {
+    if (passes_certification(w, s)) {
         commit(w, id);
     } else {
         stats.refused_guarded += s->guarded;
-        answer(w, id, LEASE_RESULT_REFUSED);
+        send_answer(w, id, LEASE_RESULT_REFUSED);
     }
 }

@@ -10,14 +10,14 @@
 #define TIMEOUT_MIN_S 1
 #define TIMEOUT_MAX_S 60
 
-static void set(struct world *w, struct host *h, uint32_t timeout_s)
+static void start_countdown(struct world *w, struct host *h, uint32_t timeout_s)
 {
     struct sim_watchdog *d = &h->watchdog;
     uint64_t ns = timeout_s * S;
 
     d->runs = true;
     d->timeout_s = timeout_s;
-    world_schedule(w, ns + random_below(w, ns / 200), EV_RESET, h->index, 0, ++d->set, 0);
+    world_schedule(w, ns + random_below(w, ns / 200), EV_RESET, h->index, 0, ++d->countdown_gen, 0);
 }
 
 static void poll_later(struct world *w, struct host *h, uint64_t delay)
@@ -44,15 +44,15 @@ void watchdog_on_poll(struct world *w, const struct event *e)
 
     if (view.left_ns == 0) {
         if (view.state == PAGE_STATE_STOPPED ||
-            (view.state == PAGE_STATE_DISARMED && (d->open || d->left_over)))
-            d->runs = d->open = d->left_over = false;
+            (view.state == PAGE_STATE_DISARMED && (d->open || d->stop_confirmed)))
+            d->runs = d->open = d->stop_confirmed = false;
         return;
     }
     struct feed plan = feed_plan(view.left_ns, &(struct feed_device){TIMEOUT_MIN_S, TIMEOUT_MAX_S, 1});
 
     if (plan.timeout_s > 0) {
         d->open = true;
-        set(w, h, plan.timeout_s);
+        start_countdown(w, h, plan.timeout_s);
         page_set_watchdog(&h->page, &view, 1);
     }
     poll_later(w, h, plan.next_ns);
@@ -62,7 +62,7 @@ void watchdog_on_poll(struct world *w, const struct event *e)
 void watchdog_on_close(struct world *w, struct host *h)
 {
     if (h->watchdog.runs)
-        set(w, h, h->watchdog.timeout_s);
+        start_countdown(w, h, h->watchdog.timeout_s);
     h->watchdog.open = false;
     memset(&h->watchdog.clock, 0, sizeof h->watchdog.clock);
 }
@@ -70,7 +70,7 @@ void watchdog_on_close(struct world *w, struct host *h)
 /* The next sidecar has confirmed the stop. */
 void watchdog_on_stop_confirmed(struct world *w, struct host *h)
 {
-    h->watchdog.left_over = true;
+    h->watchdog.stop_confirmed = true;
     watchdog_wake(w, h);
 }
 
@@ -85,7 +85,7 @@ void watchdog_on_expiry(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
 
-    if (!h->up || !h->watchdog.runs || h->watchdog.set != e->gen)
+    if (!h->up || !h->watchdog.runs || h->watchdog.countdown_gen != e->gen)
         return;
     simlog(w, host_name(h->index), "the watchdog resets the host");
     host_crash(w, h, false);

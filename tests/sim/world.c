@@ -251,7 +251,7 @@ void world_init(struct world *w, const struct options *o, bool logging)
                                        .mono_ns = random_between(w, 10 * S, 1000000 * S),
                                        .raw_ns = random_between(w, 10 * S, 1000000 * S),
                                        .asleep_ns = random_between(w, 0, 1000 * S)};
-        clock_disturb(w, h);
+        clock_draw_rates(w, h);
         world_schedule(w, random_below(w, 3 * S), EV_SIDECAR_UP, i, 0, 0, 0);
     }
     world_schedule(w, random_between(w, 10 * S, o->timing.ttl_ns * 2), EV_FAULT, 0, 0, 0, 0);

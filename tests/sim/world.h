@@ -115,7 +115,7 @@ struct sim_hook {
 
 struct sim_sidecar {
     bool alive;
-    bool released; /* a version without R15: it sees no mark, and writes none */
+    bool old_version; /* a version without R15: it sees no mark, and writes none */
     uint32_t gen;
     struct lease lease;
     struct clocks clocks;
@@ -144,9 +144,9 @@ struct sim_guardian {
 
 struct sim_watchdog {
     bool runs, open;
-    bool left_over; /* may be stopped even if an earlier process started it */
+    bool stop_confirmed; /* may be stopped even if an earlier process started it */
     uint32_t timeout_s;
-    uint32_t set, poll_gen; /* only the last of each counts */
+    uint32_t countdown_gen, poll_gen; /* only the last of each counts */
     struct page_clock clock;
 };
 
@@ -297,9 +297,9 @@ void host_thaw(struct world *w, struct host *h);
 void host_repair_hooks(struct host *h);
 
 /* clock.c */
-void clock_disturb(struct world *w, struct host *h);
+void clock_draw_rates(struct world *w, struct host *h);
 struct clocks_instant clock_read(const struct host *h, uint64_t now);
-void clock_fold(struct host *h, uint64_t now);
+void clock_rebase(struct host *h, uint64_t now);
 void clock_sample(const struct host *h, uint64_t now, struct clocks *c);
 void clock_select(const struct host *h, uint64_t now);
 void clock_arm_timer(struct world *w, struct host *h, enum timer timer, uint64_t delay_ns);
@@ -313,7 +313,7 @@ void database_write_locally(struct world *w, unsigned node, const struct lease_r
 struct lease_row database_row(struct world *w, unsigned node, const struct write_set *view);
 const struct write_set *database_head(const struct world *w);
 bool database_caught_up(struct world *w, unsigned node);
-void database_append(struct world *w, const struct lease_row *row, bool exists, bool takes);
+void database_append(struct world *w, const struct lease_row *row, bool exists, bool is_takeover);
 void database_lose_commits(struct world *w, uint64_t entries);
 void database_members_changed(struct world *w, uint64_t stall_ns);
 void database_on_view(struct world *w, const struct event *e);
@@ -421,7 +421,7 @@ void heal_all(struct world *w);
 
 /* aim.c */
 void aim_at(struct world *w, const struct host *h, unsigned percent);
-struct host *aim_victim(struct world *w);
+struct host *aim_pick_host(struct world *w);
 bool aim_isolate(struct world *w, struct host *h);
 void aim_end_isolation(struct world *w, struct host *h);
 bool aim_rewind(struct world *w);

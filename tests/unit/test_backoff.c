@@ -20,7 +20,7 @@ static struct worker_config sidecar, command;
 static uint64_t now_ns;
 static char directory[32];
 
-static void replace(const char *path)
+static void replace_file(const char *path)
 {
     assert_int_equal(fsio_replace(path, "x", 1, 0600, false), 0);
 }
@@ -36,13 +36,13 @@ static int setup(void **state)
     command = sidecar;
     command.command = true;
     snprintf(sidecar.password_file, sizeof sidecar.password_file, "%s/password", directory);
-    replace(sidecar.tls.ca);
-    replace(sidecar.password_file);
+    replace_file(sidecar.tls.ca);
+    replace_file(sidecar.password_file);
     now_ns = LEASE_NS_PER_S;
     return 0;
 }
 
-static glob_t find(const char *prefix)
+static glob_t find_files(const char *prefix)
 {
     char pattern[64];
     glob_t found;
@@ -54,7 +54,7 @@ static glob_t find(const char *prefix)
 
 static int teardown(void **state)
 {
-    glob_t found = find("");
+    glob_t found = find_files("");
     (void)state;
 
     for (size_t i = 0; i < found.gl_pathc; i++)
@@ -64,7 +64,7 @@ static int teardown(void **state)
 }
 
 /* True if the connection was allowed. It then ends with @error. */
-static bool tries(const struct worker_config *config, unsigned error)
+static bool try_connect(const struct worker_config *config, unsigned error)
 {
     struct worker_result result = {0};
     struct backoff_attempt attempt;
@@ -81,14 +81,14 @@ static bool tries(const struct worker_config *config, unsigned error)
 }
 
 /* The sidecar wants a connection each second, and a command each minute. */
-static unsigned tries_within(unsigned seconds, unsigned error)
+static unsigned count_tries(unsigned seconds, unsigned error)
 {
     unsigned count = 0;
 
     for (unsigned s = 0; s < seconds; s++) {
         now_ns += LEASE_NS_PER_S;
-        count += s % 60 == 0 && tries(&command, error);
-        count += tries(&sidecar, error);
+        count += s % 60 == 0 && try_connect(&command, error);
+        count += try_connect(&sidecar, error);
     }
     return count;
 }
@@ -96,17 +96,17 @@ static unsigned tries_within(unsigned seconds, unsigned error)
 static void test_failed_handshakes_stay_below_the_server_limit(void **state)
 {
     (void)state;
-    assert_in_range(tries_within(24 * HOUR_S, CR_SSL_CONNECTION_ERROR), 36, 37);
-    assert_int_equal(tries_within(3 * HOUR_S, CR_SSL_CONNECTION_ERROR), 3);
+    assert_in_range(count_tries(24 * HOUR_S, CR_SSL_CONNECTION_ERROR), 36, 37);
+    assert_int_equal(count_tries(3 * HOUR_S, CR_SSL_CONNECTION_ERROR), 3);
 }
 
 static void test_lost_connection_allows_one_try(void **state)
 {
     (void)state;
-    tries_within(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
+    count_tries(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_on_disconnect(&sidecar);
-    assert_true(tries(&sidecar, CR_CONNECTION_ERROR)); /* the server is still down */
-    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
+    assert_true(try_connect(&sidecar, CR_CONNECTION_ERROR)); /* the server is still down */
+    assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
 }
 
 static void test_interrupted_try_does_not_cause_full_pause(void **state)
@@ -115,36 +115,36 @@ static void test_interrupted_try_does_not_cause_full_pause(void **state)
     struct backoff_attempt attempt;
     (void)state;
 
-    tries_within(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
+    count_tries(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_retry_now(directory);
     assert_true(backoff_begin(&command, now_ns, &attempt, &result));
-    assert_int_equal(tries_within(20, CR_SSL_CONNECTION_ERROR), 0);
-    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
+    assert_int_equal(count_tries(20, CR_SSL_CONNECTION_ERROR), 0);
+    assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
 }
 
 static void test_refused_login_pauses_only_the_sidecar(void **state)
 {
     (void)state;
-    tries_within(60, ER_ACCESS_DENIED_ERROR);
-    assert_int_equal(tries_within(48, ER_ACCESS_DENIED_ERROR), 6 + 1);
-    assert_false(tries(&sidecar, ER_ACCESS_DENIED_ERROR));
-    replace(sidecar.password_file);
-    assert_true(tries(&sidecar, ER_ACCESS_DENIED_ERROR));
-    assert_true(tries(&command, 0));
-    assert_true(tries(&sidecar, 0));
+    count_tries(60, ER_ACCESS_DENIED_ERROR);
+    assert_int_equal(count_tries(48, ER_ACCESS_DENIED_ERROR), 6 + 1);
+    assert_false(try_connect(&sidecar, ER_ACCESS_DENIED_ERROR));
+    replace_file(sidecar.password_file);
+    assert_true(try_connect(&sidecar, ER_ACCESS_DENIED_ERROR));
+    assert_true(try_connect(&command, 0));
+    assert_true(try_connect(&sidecar, 0));
 }
 
 static void test_reload_or_new_file_allows_one_try(void **state)
 {
     (void)state;
-    tries_within(HOUR_S, CR_SSL_CONNECTION_ERROR);
+    count_tries(HOUR_S, CR_SSL_CONNECTION_ERROR);
     backoff_retry_now(directory);
-    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
-    replace(sidecar.tls.ca);
-    assert_int_equal(tries_within(600, CR_SSL_CONNECTION_ERROR), 1);
+    assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
+    replace_file(sidecar.tls.ca);
+    assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
     now_ns = LEASE_NS_PER_S; /* a reboot */
-    assert_true(tries(&sidecar, 0));
-    assert_int_equal(tries_within(3, CR_SSL_CONNECTION_ERROR), 3);
+    assert_true(try_connect(&sidecar, 0));
+    assert_int_equal(count_tries(3, CR_SSL_CONNECTION_ERROR), 3);
 }
 
 static void test_concurrent_failures_count_once(void **state)
@@ -160,15 +160,15 @@ static void test_concurrent_failures_count_once(void **state)
     now_ns += 250 * LEASE_NS_PER_MS;
     assert_true(backoff_begin(&sidecar, now_ns, &attempts[0], &result));
     now_ns--;
-    assert_false(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
+    assert_false(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
 }
 
 static void test_stopped_server_causes_no_pause(void **state)
 {
     (void)state;
-    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
-    assert_int_equal(tries_within(120, CR_CONNECTION_ERROR), 120 + 2);
-    assert_true(tries(&sidecar, 0));
+    assert_true(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
+    assert_int_equal(count_tries(120, CR_CONNECTION_ERROR), 120 + 2);
+    assert_true(try_connect(&sidecar, 0));
 }
 
 static void test_damaged_or_linked_record_is_ignored(void **state)
@@ -177,16 +177,16 @@ static void test_damaged_or_linked_record_is_ignored(void **state)
     size_t length;
     (void)state;
 
-    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
-    glob_t found = find("backoff.");
+    assert_true(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
+    glob_t found = find_files("backoff.");
     const char *record = found.gl_pathv[0];
 
-    replace(record);
-    assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
+    replace_file(record);
+    assert_true(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
     for (int hard = 0; hard < 2; hard++) {
         assert_int_equal(unlink(record), 0);
         assert_int_equal((hard ? link : symlink)(sidecar.password_file, record), 0);
-        assert_true(tries(&sidecar, CR_SSL_CONNECTION_ERROR));
+        assert_true(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
         assert_int_equal(fsio_read(sidecar.password_file, text, sizeof text, &length), 0);
         assert_string_equal(text, "x");
     }

@@ -21,7 +21,7 @@ static struct config config;
 static struct config_errors errors;
 
 /* All required options, on line 1. The text of a case begins on line 2. */
-#define GOOD                                                                                                 \
+#define BASE                                                                                                 \
     "name = \"a\"; endpoints = (\"unix:/s\", \"unix:/t\"); user = \"u\"; promote = \"/p\"; demote = "        \
     "\"/d\"; "                                                                                               \
     "fence = \"/f\"; check = \"/c\"; member = \"m\"; tls = false;\n"
@@ -58,30 +58,30 @@ static const struct error_case error_cases[] = {
       ": user: is missing (database account of the sidecar)",
       ": promote: is missing (hook: start the controller)", ": demote: is missing (hook: stop it gracefully)",
       ": fence: is missing (hook: stop it by force)"}},
-    {GOOD "a = 1\nb = = 2\nc = \"x\"\n", {":3: b: its value is missing"}},
-    {GOOD "ttl = \"6s\";\nttl = \"7s\";\n", {":3: duplicate setting name"}},
-    {GOOD "tll = \"6s\";\nhold = true;\n",
+    {BASE "a = 1\nb = = 2\nc = \"x\"\n", {":3: b: its value is missing"}},
+    {BASE "ttl = \"6s\";\nttl = \"7s\";\n", {":3: duplicate setting name"}},
+    {BASE "tll = \"6s\";\nhold = true;\n",
      {":2: tll: there is no such option", ":3: hold: there is no such option"}},
-    {GOOD "ttl = 6;\npoll = \"5\";\nrenew = \"-1s\";\nmargin = \"1.5s\";\nkill_budget = \"1 s\";\n",
+    {BASE "ttl = 6;\npoll = \"5\";\nrenew = \"-1s\";\nmargin = \"1.5s\";\nkill_budget = \"1 s\";\n",
      {":2: ttl: must be a string in quotes with its unit, like \"20s\"",
       ":3: poll: \"5\" is not a duration: write \"5s\" or \"5m\"", ":4: renew: \"-1s\"" DURATION_RULE,
       ":5: margin: \"1.5s\"" DURATION_RULE, ":6: kill_budget: \"1 s\" is not a duration: write \"1s\""}},
-    {GOOD "ttl = \"500ms\";\n",
+    {BASE "ttl = \"500ms\";\n",
      {":2: ttl: ttl must lie between 1s and 1h (ttl 500ms - ttl/100 - (demote_budget 25ms + kill_budget "
       "93ms + margin "
       "31ms) - renew 25ms leaves 321ms)"}},
-    {GOOD "\nttl = \"2h\";\n",
+    {BASE "\nttl = \"2h\";\n",
      {":3: ttl: ttl must lie between 1s and 1h (ttl 2h - ttl/100 - (demote_budget 30m + kill_budget 12m + "
       "margin 6m) - "
       "renew 12m leaves 3528s)"}},
-    {GOOD "poll = \"0s\";\ncheck_budget = \"0ms\";\n",
+    {BASE "poll = \"0s\";\ncheck_budget = \"0ms\";\n",
      {":2: poll: every duration must be above zero and below a day (ttl 20s - ttl/100 - (demote_budget 5s + "
       "kill_budget "
       "2s + margin 1s) - renew 2s leaves 9800ms)",
       ":3: check_budget: every duration must be above zero and below a day (ttl 20s - ttl/100 - "
       "(demote_budget 5s + "
       "kill_budget 2s + margin 1s) - renew 2s leaves 9800ms)"}},
-    {GOOD "demote_budget = \"16s\";\nmargin = \"100ms\";\n",
+    {BASE "demote_budget = \"16s\";\nmargin = \"100ms\";\n",
      {":2: demote_budget: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least "
       "one renew: "
       "otherwise a single lost renewal stops the controller (ttl 20s - ttl/100 - (demote_budget 16s + "
@@ -90,26 +90,26 @@ static const struct error_case error_cases[] = {
       ":3: margin: margin must be at least ttl/50: it covers scheduling delay before the deadline (ttl 20s - "
       "ttl/100 - "
       "(demote_budget 5s + kill_budget 2s + margin 100ms) - renew 2s leaves 10700ms)"}},
-    {GOOD "watchdog = \"on\";\n",
+    {BASE "watchdog = \"on\";\n",
      {":2: watchdog: \"on\" is not one of \"off\", \"automatic\", \"required\""}},
-    {GOOD "watchdog = \"required\";\nmargin = \"1s\";\n",
+    {BASE "watchdog = \"required\";\nmargin = \"1s\";\n",
      {":3: margin: 1s is too short for a watchdog: its shortest timeout (1s) and 300ms before the deadline "
       "add up to"
       " 1300ms"}},
-    {GOOD "watchdog = \"required\";\nttl = \"2s\";\n",
+    {BASE "watchdog = \"required\";\nttl = \"2s\";\n",
      {":3: ttl: too short for a watchdog: ttl - ttl/100 - renew is 1880ms, and it needs twice its shortest "
       "timeout (1s) and 300ms"}},
     /* Each fits alone, together they do not: the first is blamed, once. */
-    {GOOD "demote_budget = \"9s\";\nkill_budget = \"7s\";\n",
+    {BASE "demote_budget = \"9s\";\nkill_budget = \"7s\";\n",
      {":2: demote_budget: ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least "
       "one renew: "
       "otherwise a single lost renewal stops the controller (ttl 20s - ttl/100 - (demote_budget 9s + "
       "kill_budget 7s + "
       "margin 1s) - renew 2s leaves 800ms)"}},
     /* The margin fits the intended ttl. The invalid ttl must not cause errors for other options. */
-    {GOOD "ttl = \"6\";\nmargin = \"200ms\";\n",
+    {BASE "ttl = \"6\";\nmargin = \"200ms\";\n",
      {":2: ttl: \"6\" is not a duration: write \"6s\" or \"6m\""}},
-    {GOOD "renew = \"8s\";\npoll = \"6s\";\ncheck_budget = \"5s\";\n",
+    {BASE "renew = \"8s\";\npoll = \"6s\";\ncheck_budget = \"5s\";\n",
      {":2: renew: renew must be at most ttl/3: otherwise one lost renewal is too many (ttl 20s - ttl/100 - "
       "(demote_budget 5s + kill_budget 2s + margin 1s) - renew 8s leaves 3800ms)",
       ":3: poll: poll must be at most ttl/4: followers would notice a free lease late (ttl 20s - ttl/100 - "
@@ -118,34 +118,34 @@ static const struct error_case error_cases[] = {
       "noticed "
       "late (ttl 20s - ttl/100 - (demote_budget 5s + kill_budget 2s + margin 1s) - renew 2s leaves "
       "9800ms)"}},
-    {GOOD "priority = 1001;\nrestarts = -1;\ncheck_failures = 0;\ncontroller_port = 65536;\n",
+    {BASE "priority = 1001;\nrestarts = -1;\ncheck_failures = 0;\ncontroller_port = 65536;\n",
      {":2: priority: 1001 is not between 0 and 1000", ":3: restarts: -1 is not between 0 and 100",
       ":4: check_failures: 0 is not between 1 and 100",
       ":5: controller_port: 65536 is not between 0 and 65535"}},
-    {GOOD "priority = \"1\";\nrestarts = 1.5;\n",
+    {BASE "priority = \"1\";\nrestarts = 1.5;\n",
      {":2: priority: must be a whole number without quotes",
       ":3: restarts: must be a whole number without quotes"}},
-    {GOOD "stall_timeout = \"25h\";\n", {":2: stall_timeout: 25h is not between 0s and 24h"}},
-    {GOOD "stall_timeout = 30;\n", {":2: stall_timeout: \"30\" is not a duration: write \"30s\" or \"30m\""}},
-    {GOOD "restart_window = \"999ms\";\n", {":2: restart_window: 999ms is not between 1s and 168h"}},
-    {GOOD "state_dir = \"var\";\nrun_dir = 5;\naddress = \"a\\x1bb\";\n",
+    {BASE "stall_timeout = \"25h\";\n", {":2: stall_timeout: 25h is not between 0s and 24h"}},
+    {BASE "stall_timeout = 30;\n", {":2: stall_timeout: \"30\" is not a duration: write \"30s\" or \"30m\""}},
+    {BASE "restart_window = \"999ms\";\n", {":2: restart_window: 999ms is not between 1s and 168h"}},
+    {BASE "state_dir = \"var\";\nrun_dir = 5;\naddress = \"a\\x1bb\";\n",
      {":2: state_dir: \"var\" must be an absolute path", ":3: run_dir: must be a string in quotes",
       ":4: address: \"a?b\" contains characters that are not printable ASCII"}},
-    {GOOD "cgroup = \"on\";\nlog_level = \"loud\";\ncontroller_endpoint = \"h:2\";\n",
+    {BASE "cgroup = \"on\";\nlog_level = \"loud\";\ncontroller_endpoint = \"h:2\";\n",
      {":2: cgroup: \"on\" is neither \"auto\" nor \"off\"",
       ":3: log_level: \"loud\" is not one of \"error\", \"warning\", \"info\", \"debug\"",
       ":4: controller_endpoint: \"h:2\" is not among the endpoints"}},
-    {GOOD "tls_cert = \"/x\";\n",
+    {BASE "tls_cert = \"/x\";\n",
      {":2: tls_cert and tls_key: only one of them is given", ":2: tls_cert: has no effect without tls_ca"}},
-    {GOOD "http_listen = \"localhost:80\";\nhttp_redirect = \"ftp://{address}/\";\nhttp_tls_key = \"/x\";\n",
+    {BASE "http_listen = \"localhost:80\";\nhttp_redirect = \"ftp://{address}/\";\nhttp_tls_key = \"/x\";\n",
      {":2: http_listen: \"localhost:80\" is not a numeric address with a port, like \"127.0.0.1:8008\" or "
       "\"[::1]:8008\"",
       ":3: http_redirect: \"ftp://{address}/\" is not an http:// or https:// URL with {address} and {port} "
       "in it",
       ":4: http_tls_cert and http_tls_key: only one of them is given"}},
-    {GOOD "http_tls_cert = \"/x\"; http_tls_key = \"/x\";\n",
+    {BASE "http_tls_cert = \"/x\"; http_tls_key = \"/x\";\n",
      {":2: http_tls_cert: has no effect without http_listen"}},
-    {GOOD "tls_ca = \"/x\";\n", {":1: tls: is false although tls_ca is set: remove one of them"}},
+    {BASE "tls_ca = \"/x\";\n", {":1: tls: is false although tls_ca is set: remove one of them"}},
     {"name = \"a\"; user = \"u\"; promote = \"/p\"; demote = \"/d\"; fence = \"/f\"; check = \"/c\"; member "
      "= \"m\";\n"
      "endpoints = (\"unix:/s\", \"127.0.0.1\", \"[::1]:1\", \"localhost:2\",\n\"10.0.0.2:3306\", "
@@ -198,7 +198,7 @@ static void test_errors_name_file_and_line(void **state)
 
 static void test_long_error_list_is_truncated(void **state)
 {
-    char text[8192] = GOOD;
+    char text[8192] = BASE;
     char expected[256];
 
     (void)state;
@@ -221,7 +221,7 @@ static void test_missing_file_is_an_error(void **state)
 /* Too long for its field: refused, never cut. */
 static void test_overlong_value_is_refused(void **state)
 {
-    char text[2048] = GOOD, user[ACCESS_USER_MAX + 2], expected[256];
+    char text[2048] = BASE, user[ACCESS_USER_MAX + 2], expected[256];
 
     (void)state;
     memset(user, 'u', sizeof user - 1);
@@ -238,7 +238,7 @@ static void test_values_and_defaults_are_stored(void **state)
 {
     (void)state;
     assert_int_equal(
-        load(GOOD "ttl = \"6s\";\npoll = \"100ms\";\ncontroller_endpoint = \"unix:/t\";\nrestarts = 0;\n"
+        load(BASE "ttl = \"6s\";\npoll = \"100ms\";\ncontroller_endpoint = \"unix:/t\";\nrestarts = 0;\n"
                   "controller_port = 9501;\n",
              NULL),
         0);
@@ -256,7 +256,7 @@ static void test_values_and_defaults_are_stored(void **state)
     assert_string_equal(config.run_dir, "/run/galera-lease/a");
     assert_string_equal(config.cgroup, "auto");
     /* The order of the lines does not matter: a time given before the ttl is kept. */
-    assert_int_equal(load(GOOD "poll = \"100ms\";\nttl = \"6s\";\n", NULL), 0);
+    assert_int_equal(load(BASE "poll = \"100ms\";\nttl = \"6s\";\n", NULL), 0);
     assert_int_equal(config.timing.poll_ns, 100 * LEASE_NS_PER_MS);
     assert_int_equal(config.timing.renew_ns, 300 * LEASE_NS_PER_MS);
 }
@@ -275,7 +275,7 @@ static void test_hooks_and_password_are_verified(void **state)
 
     (void)state;
     snprintf(secret, sizeof secret, "%s/secret", directory);
-    snprintf(text, sizeof text, GOOD "password_file = \"%s\";\n", secret);
+    snprintf(text, sizeof text, BASE "password_file = \"%s\";\n", secret);
     assert_int_equal(load(text, NULL), 0); /* a caller that only reads */
     assert_int_equal(load(text, refuse_fence), 1);
     assert_int_equal(errors.count, 2);
@@ -397,13 +397,14 @@ static void test_sample_has_every_option(void **state)
     read_sample(text, sizeof text);
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
-        char alive[128], comment[128], value[256] = "";
+        char active_prefix[128], commented_prefix[128], value[256] = "";
         unsigned lines = 0;
 
-        snprintf(alive, sizeof alive, "%s = ", o->name);
-        snprintf(comment, sizeof comment, "# %s = ", o->name);
+        snprintf(active_prefix, sizeof active_prefix, "%s = ", o->name);
+        snprintf(commented_prefix, sizeof commented_prefix, "# %s = ", o->name);
         for (char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
-            const char *start = o->flags & (OPTION_REQUIRED | OPTION_SUGGESTED) ? alive : comment;
+            const char *start =
+                o->flags & (OPTION_REQUIRED | OPTION_SUGGESTED) ? active_prefix : commented_prefix;
 
             if (!starts_with(line, start))
                 continue;

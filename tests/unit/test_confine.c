@@ -17,24 +17,24 @@
 
 #include "proc/confine.h"
 
-enum { OPEN, SOCKET, EXEC, SIGNAL, SIGNAL_BY_FILE, OUTLIVE, TRIES };
+enum { OPEN, SOCKET, EXEC, SIGNAL, SET_SIGNAL_OWNER, CLEAR_DEATH_SIGNAL, OPERATIONS };
 
-static int ends[2];
+static int pipe_fds[2];
 
-static long attempt(int what)
+static long try_operation(int operation)
 {
-    switch (what) {
+    switch (operation) {
     case OPEN: return open("/dev/null", O_RDONLY);
     case SOCKET: return socket(AF_UNIX, SOCK_STREAM, 0);
     case EXEC: return execl("/bin/true", "true", (char *)NULL);
     case SIGNAL: return kill(getpid(), 0);
-    case SIGNAL_BY_FILE: return fcntl(ends[0], F_SETOWN, getpid());
+    case SET_SIGNAL_OWNER: return fcntl(pipe_fds[0], F_SETOWN, getpid());
     default: return prctl(PR_SET_PDEATHSIG, 0);
     }
 }
 
 /* 0: it worked. Else the errno. */
-static int outcome(int what, bool confined)
+static int errno_in_child(int operation, bool confined)
 {
     pid_t parent = getpid(), pid = fork();
     int status;
@@ -42,7 +42,7 @@ static int outcome(int what, bool confined)
     if (pid == 0 && confined && confine_self(parent) != 0)
         syscall(SYS_exit_group, EINVAL);
     if (pid == 0)
-        syscall(SYS_exit_group, attempt(what) < 0 ? errno : 0);
+        syscall(SYS_exit_group, try_operation(operation) < 0 ? errno : 0);
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
     return WEXITSTATUS(status);
@@ -51,10 +51,10 @@ static int outcome(int what, bool confined)
 static void test_confined_process_cannot_open_exec_or_signal(void **state)
 {
     (void)state;
-    assert_int_equal(pipe(ends), 0);
-    for (int what = 0; what < TRIES; what++) {
-        assert_int_equal(outcome(what, false), 0);
-        assert_int_equal(outcome(what, true), EPERM);
+    assert_int_equal(pipe(pipe_fds), 0);
+    for (int operation = 0; operation < OPERATIONS; operation++) {
+        assert_int_equal(errno_in_child(operation, false), 0);
+        assert_int_equal(errno_in_child(operation, true), EPERM);
     }
 }
 

@@ -13,8 +13,8 @@
 #include "db/rows.h"
 #include "http/dashboard.h"
 
-#define S    LEASE_NS_PER_S
-#define EVIL "</script><img src=x onerror=\"alert('ü')\">"
+#define S            LEASE_NS_PER_S
+#define HOSTILE_HTML "</script><img src=x onerror=\"alert('ü')\">"
 
 static struct view view;
 static struct view_now now;
@@ -223,7 +223,7 @@ static void test_events_are_merged_newest_first(void **state)
     (void)state;
     add_history("event", "2026-01-02 03:04:04.000", "m1", "leading", "free", "");
     add_history("event", "2026-01-02 03:04:05.100", "m2", "stopped", "start", "");
-    add_history("event", "2026-01-02 03:04:03.000", "m2", "asked: switchover", EVIL, "ops@x");
+    add_history("event", "2026-01-02 03:04:03.000", "m2", "asked: switchover", HOSTILE_HTML, "ops@x");
     add_own_event(UINT64_C(1767323045200), "demoting");
     add_own_event(UINT64_C(1767323045100), "stopped");
     render();
@@ -233,7 +233,7 @@ static void test_events_are_merged_newest_first(void **state)
     assert_false(json_is_true(json_object_get(entry("events", 0), "stored")));
     assert_true(json_is_true(json_object_get(entry("events", 1), "stored")));
     assert_string_equal(text_of(entry("events", 2), "what"), "leading");
-    assert_string_equal(text_of(entry("events", 3), "reason"), EVIL);
+    assert_string_equal(text_of(entry("events", 3), "reason"), HOSTILE_HTML);
     assert_string_equal(text_of(entry("events", 3), "who"), "ops@x");
 }
 
@@ -282,11 +282,11 @@ static void test_alarms_and_hold_are_shown(void **state)
     view.hold_left_ns = 60 * S; /* the leader knows it before the database was read */
     render();
     assert_string_equal(text_of(json_object_get(rendered, "hold"), "until"), "2026-01-02 03:05:05.000");
-    add_history("lease", "2026-01-02 01:00:00.000", "m1", "held", EVIL, "2026-01-02 03:14:05.000");
+    add_history("lease", "2026-01-02 01:00:00.000", "m1", "held", HOSTILE_HTML, "2026-01-02 03:14:05.000");
     add_history("alarm", "2026-01-02 02:00:00.000", "m1", "rogue", "\xff\xfe", "");
     render();
     assert_string_equal(text_of(json_object_get(rendered, "hold"), "until"), "2026-01-02 03:14:05.000");
-    assert_string_equal(text_of(json_object_get(rendered, "hold"), "reason"), EVIL);
+    assert_string_equal(text_of(json_object_get(rendered, "hold"), "reason"), HOSTILE_HTML);
     assert_string_equal(text_of(rendered, "since"), "2026-01-02 01:00:00.000");
     assert_string_equal(text_of(entry("alarms", 0), "what"), "rogue");
     assert_string_equal(text_of(entry("alarms", 0), "reason"), "??"); /* no UTF-8 */

@@ -161,13 +161,14 @@ static struct table make_table(struct table_cell *cells, const char *const *text
     return (struct table){.rows = 1, .columns = columns, .cells = cells};
 }
 
-static bool decode_lease(const char *const *good, size_t change, const char *with, struct lease_row *ret_row)
+static bool decode_lease(const char *const *good, size_t changed_column, const char *replacement,
+                         struct lease_row *ret_row)
 {
     const char *texts[11];
     struct table_cell cells[11];
     memcpy(texts, good, sizeof(texts));
-    if (change < 11)
-        texts[change] = with;
+    if (changed_column < 11)
+        texts[changed_column] = replacement;
     struct table table = make_table(cells, texts, 11);
     return rows_lease_decode(&table, 0, ret_row);
 }
@@ -391,7 +392,7 @@ static void test_malformed_endpoints_are_rejected(void **state)
         assert_int_equal(access_endpoint_parse(bad[i], &e), ACCESS_MALFORMED);
 }
 
-static int password_case(const char *content, mode_t mode, char *ret_password)
+static int read_password_file(const char *content, mode_t mode, char *ret_password)
 {
     char path[] = "/tmp/galera-lease-password-XXXXXX";
     int fd = mkstemp(path);
@@ -408,7 +409,7 @@ static void test_password_needs_a_private_text_file(void **state)
 {
     static const struct {
         const char *file, *password;
-    } saved[] = {{"s3cret", "s3cret"},
+    } cases[] = {{"s3cret", "s3cret"},
                  {"s3cret\r\n", "s3cret"},
                  {"s3cret\r", "s3cret"},
                  {"\xef\xbb\xbfs3cret\r\n", "s3cret"},
@@ -419,17 +420,17 @@ static void test_password_needs_a_private_text_file(void **state)
     char password[ACCESS_PASSWORD_MAX + 1];
     (void)state;
 
-    assert_int_equal(password_case("s3cret\n", 0600, password), ACCESS_OK);
+    assert_int_equal(read_password_file("s3cret\n", 0600, password), ACCESS_OK);
     assert_string_equal(password, "s3cret");
-    assert_int_equal(password_case("s3cret\n", 0640, password), ACCESS_EXPOSED);
-    assert_int_equal(password_case("s3cret\n", 0604, password), ACCESS_EXPOSED);
-    assert_int_equal(password_case("", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(password_case("a\tb\n", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(password_case("\r\n", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(password_case("s3cret\rx\n", 0600, password), ACCESS_UNSUITABLE);
-    for (size_t i = 0; i < sizeof saved / sizeof saved[0]; i++) {
-        assert_int_equal(password_case(saved[i].file, 0600, password), ACCESS_OK);
-        assert_string_equal(password, saved[i].password);
+    assert_int_equal(read_password_file("s3cret\n", 0640, password), ACCESS_EXPOSED);
+    assert_int_equal(read_password_file("s3cret\n", 0604, password), ACCESS_EXPOSED);
+    assert_int_equal(read_password_file("", 0600, password), ACCESS_UNSUITABLE);
+    assert_int_equal(read_password_file("a\tb\n", 0600, password), ACCESS_UNSUITABLE);
+    assert_int_equal(read_password_file("\r\n", 0600, password), ACCESS_UNSUITABLE);
+    assert_int_equal(read_password_file("s3cret\rx\n", 0600, password), ACCESS_UNSUITABLE);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(read_password_file(cases[i].file, 0600, password), ACCESS_OK);
+        assert_string_equal(password, cases[i].password);
     }
     assert_int_equal(access_password_read("/nonexistent/x", password), ACCESS_UNREADABLE);
     assert_int_equal(access_password_read("/tmp", password), ACCESS_EXPOSED);

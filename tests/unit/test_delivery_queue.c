@@ -43,7 +43,7 @@ static enum delivery_result deliver(void *userdata, const struct notice *notice)
     return result;
 }
 
-static void failed(void *userdata, const struct notice *notice, unsigned tries)
+static void on_failure(void *userdata, const struct notice *notice, unsigned tries)
 {
     struct receiver *r = userdata;
 
@@ -58,25 +58,25 @@ static struct receiver receiver;
 static struct delivery_queue *start_queue(unsigned tries, uint64_t pause_ns)
 {
     struct delivery_queue_config config = {.deliver = deliver,
-                                           .failed = failed,
+                                           .failed = on_failure,
                                            .userdata = &receiver,
                                            .tries = tries,
                                            .pause_ns = pause_ns,
                                            .pause_max_ns = 4 * pause_ns};
-    struct delivery_queue *c = NULL;
+    struct delivery_queue *queue = NULL;
 
     memset(&receiver, 0, sizeof receiver);
     pthread_mutex_init(&receiver.lock, NULL);
     pthread_cond_init(&receiver.change, NULL);
-    assert_int_equal(delivery_queue_new(&config, &c), 0);
-    return c;
+    assert_int_equal(delivery_queue_new(&config, &queue), 0);
+    return queue;
 }
 
-static bool put(struct delivery_queue *c, uint64_t number, uint64_t *ret_dropped)
+static bool put_notice(struct delivery_queue *queue, uint64_t number, uint64_t *ret_dropped)
 {
     struct notice notice = {.number = number};
 
-    return delivery_queue_put(c, &notice, ret_dropped);
+    return delivery_queue_put(queue, &notice, ret_dropped);
 }
 
 static void wait_tries(unsigned tries)
@@ -102,51 +102,51 @@ static void unblock_receiver(void)
 
 static void test_notices_arrive_in_order(void **state)
 {
-    struct delivery_queue *c = start_queue(3, MS);
+    struct delivery_queue *queue = start_queue(3, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped;
 
     (void)state;
     for (uint64_t i = 1; i <= 20; i++)
-        assert_false(put(c, i, &dropped));
+        assert_false(put_notice(queue, i, &dropped));
     wait_tries(20);
     for (unsigned i = 0; i < 20; i++)
         assert_int_equal(receiver.seen[i], i + 1);
     do
-        delivery_queue_counts(c, &counts);
+        delivery_queue_counts(queue, &counts);
     while (counts.waiting > 0);
     assert_int_equal(counts.put, 20);
     assert_int_equal(counts.delivered, 20);
     assert_int_equal(counts.failed + counts.dropped + counts.retries, 0);
-    assert_true(delivery_queue_end(c, 1000 * MS));
+    assert_true(delivery_queue_end(queue, 1000 * MS));
 }
 
 static void test_failed_delivery_is_retried(void **state)
 {
-    struct delivery_queue *c = start_queue(4, 20 * MS);
+    struct delivery_queue *queue = start_queue(4, 20 * MS);
     struct delivery_queue_counts counts;
     uint64_t dropped, start = clocks_boot_ns();
 
     (void)state;
     receiver.failures = 3;
     receiver.failure_result = DELIVERY_RETRY;
-    put(c, 1, &dropped);
-    put(c, 2, &dropped);
+    put_notice(queue, 1, &dropped);
+    put_notice(queue, 2, &dropped);
     wait_tries(5);
     assert_true(clocks_boot_ns() - start >= (20 + 40 + 80) * MS);
     assert_int_equal(receiver.seen[3], 1); /* the second waits for the first */
     assert_int_equal(receiver.seen[4], 2);
     do
-        delivery_queue_counts(c, &counts);
+        delivery_queue_counts(queue, &counts);
     while (counts.waiting > 0);
     assert_int_equal(counts.delivered, 2);
     assert_int_equal(counts.retries, 3);
-    assert_true(delivery_queue_end(c, 1000 * MS));
+    assert_true(delivery_queue_end(queue, 1000 * MS));
 }
 
 static void expect_failure(enum delivery_result failure_result, unsigned tries)
 {
-    struct delivery_queue *c = start_queue(3, MS);
+    struct delivery_queue *queue = start_queue(3, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped;
 
@@ -154,17 +154,17 @@ static void expect_failure(enum delivery_result failure_result, unsigned tries)
     receiver.failure_result = failure_result;
     if (failure_result == DELIVERY_REFUSED)
         receiver.failures = 1;
-    put(c, 1, &dropped);
-    put(c, 2, &dropped);
+    put_notice(queue, 1, &dropped);
+    put_notice(queue, 2, &dropped);
     wait_tries(tries + 1);
     do
-        delivery_queue_counts(c, &counts);
+        delivery_queue_counts(queue, &counts);
     while (counts.waiting > 0);
     assert_int_equal(receiver.failed_number, 1);
     assert_int_equal(receiver.failed_tries, tries);
     assert_int_equal(counts.failed, 1);
     assert_int_equal(counts.delivered, 1);
-    assert_true(delivery_queue_end(c, 1000 * MS));
+    assert_true(delivery_queue_end(queue, 1000 * MS));
 }
 
 static void test_notice_fails_after_its_last_try(void **state)
@@ -176,61 +176,61 @@ static void test_notice_fails_after_its_last_try(void **state)
 
 static void test_hanging_receiver_does_not_block_the_sender(void **state)
 {
-    struct delivery_queue *c = start_queue(1, MS);
+    struct delivery_queue *queue = start_queue(1, MS);
     struct delivery_queue_counts counts;
     uint64_t dropped = 0;
 
     (void)state;
     receiver.hang = true;
-    put(c, 1, &dropped);
+    put_notice(queue, 1, &dropped);
     wait_tries(1);
     uint64_t start = clocks_boot_ns();
 
     for (uint64_t i = 2; i <= DELIVERY_QUEUE_MAX + 1; i++)
-        assert_false(put(c, i, &dropped));
+        assert_false(put_notice(queue, i, &dropped));
     for (uint64_t i = 0; i < 3; i++) {
-        assert_true(put(c, DELIVERY_QUEUE_MAX + 2 + i, &dropped));
+        assert_true(put_notice(queue, DELIVERY_QUEUE_MAX + 2 + i, &dropped));
         assert_int_equal(dropped, 2 + i); /* the oldest that waits, never the one under way */
     }
     assert_true(clocks_boot_ns() - start < 500 * MS);
-    delivery_queue_counts(c, &counts);
+    delivery_queue_counts(queue, &counts);
     assert_int_equal(counts.waiting, DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(counts.dropped, 3);
     unblock_receiver();
     wait_tries(DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(receiver.seen[1], 5);
     assert_int_equal(receiver.seen[DELIVERY_QUEUE_MAX], DELIVERY_QUEUE_MAX + 4);
-    assert_true(delivery_queue_end(c, 5000 * MS));
+    assert_true(delivery_queue_end(queue, 5000 * MS));
 }
 
 static void test_end_delivers_queued_notices(void **state)
 {
-    struct delivery_queue *c = start_queue(100, MS * 1000 * 3600);
+    struct delivery_queue *queue = start_queue(100, MS * 1000 * 3600);
     uint64_t dropped, start = clocks_boot_ns();
 
     (void)state;
     receiver.failures = 1;
     receiver.failure_result = DELIVERY_RETRY;
-    put(c, 1, &dropped);
+    put_notice(queue, 1, &dropped);
     wait_tries(1); /* now it pauses for an hour */
-    put(c, 2, &dropped);
-    assert_true(delivery_queue_end(c, 5000 * MS));
+    put_notice(queue, 2, &dropped);
+    assert_true(delivery_queue_end(queue, 5000 * MS));
     assert_true(clocks_boot_ns() - start < 4000 * MS);
     assert_int_equal(receiver.seen[receiver.tries - 1], 2);
 }
 
 static void test_end_does_not_wait_for_a_hanging_receiver(void **state)
 {
-    struct delivery_queue *c = start_queue(1, MS);
+    struct delivery_queue *queue = start_queue(1, MS);
     uint64_t dropped, start;
 
     (void)state;
     receiver.hang = true;
-    put(c, 1, &dropped);
-    put(c, 2, &dropped);
+    put_notice(queue, 1, &dropped);
+    put_notice(queue, 2, &dropped);
     wait_tries(1);
     start = clocks_boot_ns();
-    assert_false(delivery_queue_end(c, 50 * MS));
+    assert_false(delivery_queue_end(queue, 50 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
     unblock_receiver(); /* its thread ends by itself, and delivers no more */
     nanosleep(&(struct timespec){.tv_nsec = 50 * (long)MS}, NULL);

@@ -31,7 +31,7 @@ static struct departure_facts last_member(void)
     } while (0)
 
 #define NO_ANSWER (f.db_read = false, f.lease = (struct membership){0})
-#define LEFT      (f.enabled = f.gated = f.leads = f.lease.held = false)
+#define HAS_LEFT  (f.enabled = f.gated = f.leads = f.lease.held = false)
 
 static void test_member_is_last_only_without_a_successor(void **state)
 {
@@ -72,19 +72,19 @@ static void test_nothing_starts_during_a_stop(void **state)
 static void test_disabled_host_is_never_last_member(void **state)
 {
     (void)state;
-    ASSERT_DEPARTURE(DEPARTURE_ALREADY_BLOCKED, LEFT, f.blocked = true);
-    ASSERT_DEPARTURE(DEPARTURE_NONE, LEFT);
-    ASSERT_DEPARTURE(DEPARTURE_NONE, LEFT, NO_ANSWER);
-    ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, LEFT, f.lease.held = true, strcpy(f.lease.holder, "other"));
+    ASSERT_DEPARTURE(DEPARTURE_ALREADY_BLOCKED, HAS_LEFT, f.blocked = true);
+    ASSERT_DEPARTURE(DEPARTURE_NONE, HAS_LEFT);
+    ASSERT_DEPARTURE(DEPARTURE_NONE, HAS_LEFT, NO_ANSWER);
+    ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, HAS_LEFT, f.lease.held = true, strcpy(f.lease.holder, "other"));
 }
 
 static void test_last_member_stays_last_after_interrupted_disable(void **state)
 {
     (void)state;
-    ASSERT_DEPARTURE(DEPARTURE_LAST, LEFT, NO_ANSWER, f.detached = true);
+    ASSERT_DEPARTURE(DEPARTURE_LAST, HAS_LEFT, NO_ANSWER, f.detached = true);
     ASSERT_DEPARTURE(DEPARTURE_LAST, f.successors = LIVENESS_ALIVE, f.lease.retired = true,
                      strcpy(f.lease.retired_by, "me"));
-    ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, LEFT, f.detached = f.lease.held = true,
+    ASSERT_DEPARTURE(DEPARTURE_SUCCESSOR, HAS_LEFT, f.detached = f.lease.held = true,
                      strcpy(f.lease.holder, "other"));
 }
 

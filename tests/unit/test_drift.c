@@ -58,8 +58,8 @@ static const char *file_hash(const char *const *patterns, size_t count)
     return digest + strlen(path) + 1;
 }
 
-static void expect_equal_hashes(const char *a, const char *b, const char *const *patterns, size_t count,
-                                int expected)
+static void assert_hash_equality(const char *a, const char *b, const char *const *patterns, size_t count,
+                                 int expected)
 {
     char first[32];
 
@@ -75,16 +75,16 @@ static void test_line_ends_and_ignored_lines_do_not_change_the_hash(void **state
     static const char *const patterns[] = {"^[[:space:]]*#", "^(host|node)name *="};
 
     (void)state;
-    expect_equal_hashes("a = 1\nb = 2\n", "a = 1\nb = 3\n", NULL, 0, 0);
-    expect_equal_hashes("a = 1\nb = 2\n", "b = 2\na = 1\n", NULL, 0, 0);
-    expect_equal_hashes("a = 1\n", "a = 1\n\n", NULL, 0, 0);
-    expect_equal_hashes("ab\n", "a\nb\n", NULL, 0, 0);
-    expect_equal_hashes("a = 1\nb = 2\n", "a = 1\r\nb = 2", NULL, 0, 1); /* how lines end */
-    expect_equal_hashes("a = 1\n", "# a = 2\na = 1\n", NULL, 0, 0);
-    expect_equal_hashes("a = 1\n", "  # a = 2\na = 1\nhostname = x\nnodename=y", patterns, 2, 1);
-    expect_equal_hashes("a = 1\n", "a = 1 # but\n", patterns, 2, 0);
-    expect_equal_hashes("a = 1\nx hostname = y\n", "a = 1\n", patterns, 2, 0);
-    expect_equal_hashes("", "# nothing\n", patterns, 2, 1);
+    assert_hash_equality("a = 1\nb = 2\n", "a = 1\nb = 3\n", NULL, 0, 0);
+    assert_hash_equality("a = 1\nb = 2\n", "b = 2\na = 1\n", NULL, 0, 0);
+    assert_hash_equality("a = 1\n", "a = 1\n\n", NULL, 0, 0);
+    assert_hash_equality("ab\n", "a\nb\n", NULL, 0, 0);
+    assert_hash_equality("a = 1\nb = 2\n", "a = 1\r\nb = 2", NULL, 0, 1); /* how lines end */
+    assert_hash_equality("a = 1\n", "# a = 2\na = 1\n", NULL, 0, 0);
+    assert_hash_equality("a = 1\n", "  # a = 2\na = 1\nhostname = x\nnodename=y", patterns, 2, 1);
+    assert_hash_equality("a = 1\n", "a = 1 # but\n", patterns, 2, 0);
+    assert_hash_equality("a = 1\nx hostname = y\n", "a = 1\n", patterns, 2, 0);
+    assert_hash_equality("", "# nothing\n", patterns, 2, 1);
 }
 
 /* The hash is a prefix of the output of sha256sum. */
@@ -128,7 +128,7 @@ static void test_unusable_file_gets_a_word_instead_of_a_hash(void **state)
     free(big);
 }
 
-static void put(const char *name, const char *text)
+static void write_named_file(const char *name, const char *text)
 {
     char full_path[96];
 
@@ -163,25 +163,25 @@ static void test_one_hash_covers_a_pattern_or_directory(void **state)
     assert_int_equal(fsio_mkdir_p(inner, 0755), 0);
     assert_string_equal(pattern_hash("d/*.cnf"), "missing");
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        put("d/a.cnf", "1\n");
-        put("d/b.cnf", "2\n");
+        write_named_file("d/a.cnf", "1\n");
+        write_named_file("d/b.cnf", "2\n");
         snprintf(before, sizeof before, "%s", pattern_hash(all[i]));
         assert_int_equal(strlen(before), 12);
-        put("d/b.cnf", "3\n");
+        write_named_file("d/b.cnf", "3\n");
         assert_string_not_equal(pattern_hash(all[i]), before);
-        put("d/b.cnf", "2\r\n");
+        write_named_file("d/b.cnf", "2\r\n");
         assert_string_equal(pattern_hash(all[i]), before);
-        put("d/c.cnf", "");
+        write_named_file("d/c.cnf", "");
         assert_string_not_equal(pattern_hash(all[i]), before);
         unlink(strcat(strcpy(inner, directory), "/d/c.cnf"));
         assert_string_equal(pattern_hash(all[i]), before);
-        put("d/e/x", "in a folder");
+        write_named_file("d/e/x", "in a folder");
         assert_int_equal(strcmp(pattern_hash(all[i]), before) == 0, i == 0);
         unlink(strcat(strcpy(inner, directory), "/d/e/x"));
     }
-    put("d/[a].cnf", "a name like a pattern");
+    write_named_file("d/[a].cnf", "a name like a pattern");
     snprintf(before, sizeof before, "%s", pattern_hash("d/[a].cnf"));
-    put("d/a.cnf", "which this would match");
+    write_named_file("d/a.cnf", "which this would match");
     assert_string_equal(pattern_hash("d/[a].cnf"), before);
     for (const char *const *name = (const char *const[]){"a.cnf", "b.cnf", "[a].cnf", "e", "", NULL}; *name;
          name++) {
@@ -224,9 +224,9 @@ static void test_directory_named_like_a_pattern_is_hashed(void **state)
     (void)state;
     assert_int_equal(fsio_mkdir_p(FSIO_PATH(directory, "e/a[1]"), 0755), 0);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        put("e/a[1]/x", "1\n");
+        write_named_file("e/a[1]/x", "1\n");
         snprintf(before, sizeof before, "%s", pattern_hash(paths[i]));
-        put("e/a[1]/x", "2\n");
+        write_named_file("e/a[1]/x", "2\n");
         assert_string_not_equal(pattern_hash(paths[i]), before);
     }
     assert_int_equal(remove(FSIO_PATH(directory, "e/a[1]/x")), 0);

@@ -25,7 +25,7 @@ enum { CHIPS = sizeof chips / sizeof chips[0] };
 
 struct run {
     const struct chip *chip;
-    uint64_t deadline, now, fires; /* fires: 0 while it was never fed */
+    uint64_t deadline, now, reset_at; /* fires: 0 while it was never fed */
     uint32_t timeout_s;
 };
 
@@ -41,15 +41,15 @@ static uint64_t shortest_lease(const struct chip *c)
 }
 
 /* Feeds the chip as planned, and advances to the next feeding. The guardian wakes @delay_ns late. */
-static void step(struct run *r, uint64_t late)
+static void feed_once(struct run *r, uint64_t delay_ns)
 {
     struct feed f = feed_plan(r->deadline - r->now, &r->chip->device);
 
     if (f.timeout_s > 0) {
         r->timeout_s = f.timeout_s;
-        r->fires = reset_after(r, r->now);
+        r->reset_at = reset_after(r, r->now);
     }
-    r->now += f.next_ns + late;
+    r->now += f.next_ns + delay_ns;
 }
 
 static void test_reset_comes_within_margin(void **state)
@@ -59,10 +59,11 @@ static void test_reset_comes_within_margin(void **state)
         for (uint64_t left = shortest_lease(c); left < 50 * S_NS; left += 37 * MS_NS) {
             struct run r = {.chip = c, .deadline = left};
 
-            while (r.fires == 0 || r.now < r.fires)
-                step(&r, 10 * MS_NS);
-            assert_true(r.fires < r.deadline);
-            assert_true(r.fires + feed_margin_ns(c->device.min_timeout_s, c->device.expiries) >= r.deadline);
+            while (r.reset_at == 0 || r.now < r.reset_at)
+                feed_once(&r, 10 * MS_NS);
+            assert_true(r.reset_at < r.deadline);
+            assert_true(r.reset_at + feed_margin_ns(c->device.min_timeout_s, c->device.expiries) >=
+                        r.deadline);
         }
 }
 
@@ -74,11 +75,11 @@ static void test_reset_precedes_deadline_after_kill(void **state)
         for (uint64_t killed = 10 * MS_NS; killed < 45 * S_NS; killed += 13 * MS_NS) {
             struct run r = {.chip = c, .deadline = 45 * S_NS};
 
-            while (r.now < killed && (r.fires == 0 || r.now < r.fires))
-                step(&r, 0);
-            if (killed < r.fires)
-                r.fires = reset_after(&r, killed);
-            assert_true(r.fires < r.deadline);
+            while (r.now < killed && (r.reset_at == 0 || r.now < r.reset_at))
+                feed_once(&r, 0);
+            if (killed < r.reset_at)
+                r.reset_at = reset_after(&r, killed);
+            assert_true(r.reset_at < r.deadline);
         }
 }
 
@@ -90,8 +91,8 @@ static void test_renewals_prevent_reset(void **state)
     for (uint64_t renewed = 0; renewed < 100 * S_NS; renewed += S_NS / 2) {
         r.deadline = renewed + 99 * S_NS / 10;
         while (r.now < renewed + S_NS / 2)
-            step(&r, 0);
-        assert_true(r.fires > r.now + 5 * S_NS); /* the guardian may be delayed this long */
+            feed_once(&r, 0);
+        assert_true(r.reset_at > r.now + 5 * S_NS); /* the guardian may be delayed this long */
     }
 }
 

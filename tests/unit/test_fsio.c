@@ -96,7 +96,7 @@ static void test_mkdir_p_creates_parents(void **state)
 static char logged[4096];
 static unsigned emitted;
 
-static bool catch_line(enum log_level level, const char *event, const char *message)
+static bool capture_line(enum log_level level, const char *event, const char *message)
 {
     snprintf(logged, sizeof logged, "%d %s %s", (int)level, event, message);
     emitted++;
@@ -108,7 +108,7 @@ static void test_log_line_is_sanitised_and_filtered(void **state)
     char quoted[16];
 
     (void)state;
-    log_set_backend(catch_line);
+    log_set_backend(capture_line);
     log_info("role", "Text", "Act", "lease=%s text=%s", "cmon", "a\nlevel=error");
     assert_string_equal(logged, "2 role lease=cmon text=a?level=error msg=\"Text\" hint=\"Act\"");
     log_debug("role", "Text", NULL, "too quiet");

@@ -62,12 +62,12 @@ static void flood(void)
 }
 
 /* Reads all lines. Together with the "lines=N" counts of lost lines, they must add up to FLOOD. */
-static void read_and_count(void)
+static void assert_lines_read_or_counted_as_lost(void)
 {
     char *text = calloc(FLOOD, 400);
     size_t length = 0;
     ssize_t n;
-    unsigned whole = 0, lost = 0;
+    unsigned complete = 0, lost = 0;
 
     assert_non_null(text);
     assert_int_equal(fcntl(fds[0], F_SETFL, O_NONBLOCK), 0);
@@ -79,13 +79,13 @@ static void read_and_count(void)
     text[length] = '\0';
     for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n")) {
         assert_int_equal(strncmp(line, "ts=", 3), 0); /* no line is torn */
-        whole += strstr(line, " event=flood ") && strlen(line) > 200;
+        complete += strstr(line, " event=flood ") && strlen(line) > 200;
         if (strstr(line, " level=warning event=log-lost lines="))
             lost += (unsigned)atoi(strstr(line, "lines=") + 6);
     }
     free(text);
-    assert_true(whole > 0 && lost > 0);
-    assert_int_equal(whole + lost, FLOOD);
+    assert_true(complete > 0 && lost > 0);
+    assert_int_equal(complete + lost, FLOOD);
 }
 
 static void test_full_pipe_does_not_block(void **state)
@@ -96,7 +96,7 @@ static void test_full_pipe_does_not_block(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0); /* others may share it */
-    read_and_count();
+    assert_lines_read_or_counted_as_lost();
 }
 
 static void test_full_socket_does_not_block(void **state)
@@ -107,7 +107,7 @@ static void test_full_socket_does_not_block(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(fcntl(fds[1], F_GETFL) & O_NONBLOCK, 0);
-    read_and_count();
+    assert_lines_read_or_counted_as_lost();
 }
 
 /* Another user's pipe cannot be reopened, so the log checks for space before it writes. */
@@ -121,7 +121,7 @@ static void test_full_pipe_of_another_user_does_not_block_as_root(void **state)
     log_set_nonblocking();
     flood();
     assert_int_equal(seteuid(0), 0);
-    read_and_count();
+    assert_lines_read_or_counted_as_lost();
 }
 
 /* A file is written in order, whatever else writes to it. */
@@ -149,7 +149,7 @@ static void test_full_journal_does_not_block(void **state)
 {
     char path[] = "/tmp/galera-lease-journal-XXXXXX", name[64], entry[8192] = "";
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    unsigned whole = 0, lost = 0;
+    unsigned complete = 0, lost = 0;
     struct stat st;
     ssize_t n;
 
@@ -170,7 +170,7 @@ static void test_full_journal_does_not_block(void **state)
     n = recv(fds[0], entry, sizeof entry - 1, 0);
     assert_true(n > 0);
     entry[n] = '\0';
-    whole++;
+    complete++;
     entry[strcspn(entry, "\n")] = '\0';
     assert_int_equal(strncmp(entry, "MESSAGE=flood line=0 filler=", 28), 0);
     assert_string_equal(entry + strlen(entry) + 1,
@@ -178,7 +178,7 @@ static void test_full_journal_does_not_block(void **state)
                         "GALERA_LEASE_EVENT=flood\n");
     while ((n = recv(fds[0], entry, sizeof entry - 1, 0)) > 0) {
         entry[n] = '\0';
-        whole += strncmp(entry, "MESSAGE=flood ", 14) == 0;
+        complete += strncmp(entry, "MESSAGE=flood ", 14) == 0;
         if (strncmp(entry, "MESSAGE=log-lost lines=", 23) == 0)
             lost += (unsigned)atoi(entry + 23);
     }
@@ -189,7 +189,7 @@ static void test_full_journal_does_not_block(void **state)
             lost += (unsigned)atoi(entry + 23);
     }
     assert_true(lost > 0);
-    assert_int_equal(whole + lost, FLOOD);
+    assert_int_equal(complete + lost, FLOOD);
     unsetenv("JOURNAL_STREAM");
     unlink(name);
     rmdir(path);
@@ -197,13 +197,13 @@ static void test_full_journal_does_not_block(void **state)
 
 int main(int argc, char **argv)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        T(test_full_pipe_does_not_block),
-        T(test_full_socket_does_not_block),
-        T(test_file_is_written_in_order),
-        T(test_full_journal_does_not_block),
-        T(test_full_pipe_of_another_user_does_not_block_as_root),
+        TEST(test_full_pipe_does_not_block),
+        TEST(test_full_socket_does_not_block),
+        TEST(test_file_is_written_in_order),
+        TEST(test_full_journal_does_not_block),
+        TEST(test_full_pipe_of_another_user_does_not_block_as_root),
     };
 
     signal(SIGPIPE, SIG_IGN);

@@ -33,12 +33,12 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static void end(void *userdata)
+static void exit_loop(void *userdata)
 {
-    struct context *b = userdata;
+    struct context *ctx = userdata;
 
-    b->count++;
-    loop_exit(b->loop, 42);
+    ctx->count++;
+    loop_exit(ctx->loop, 42);
 }
 
 static void count(void *userdata)
@@ -48,22 +48,22 @@ static void count(void *userdata)
 
 static void test_timer_fires_once(void **state)
 {
-    struct context b = {0}, never = {0};
+    struct context ctx = {0}, never = {0};
 
     (void)state;
-    assert_int_equal(loop_new(&b.loop), 0);
-    never.loop = b.loop;
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    never.loop = ctx.loop;
     uint64_t start = now_ns();
 
-    assert_int_equal(loop_set_timer(b.loop, 0, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_set_timer(b.loop, 0, 10000000, count, &b), 0); /* replaces the hour */
-    assert_int_equal(loop_set_timer(b.loop, 1, 30000000, end, &b), 0);
-    assert_int_equal(loop_run(b.loop), 42);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 3600000000000, count, &never), 0);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 10000000, count, &ctx), 0); /* replaces the hour */
+    assert_int_equal(loop_set_timer(ctx.loop, 1, 30000000, exit_loop, &ctx), 0);
+    assert_int_equal(loop_run(ctx.loop), 42);
     assert_true(now_ns() - start >= 30000000);
-    assert_int_equal(b.count, 2); /* one-shot: once each */
+    assert_int_equal(ctx.count, 2); /* one-shot: once each */
     assert_int_equal(never.count, 0);
-    b.loop = loop_free(b.loop);
-    assert_null(b.loop);
+    ctx.loop = loop_free(ctx.loop);
+    assert_null(ctx.loop);
     assert_null(loop_free(NULL));
 }
 
@@ -77,86 +77,86 @@ static void on_inexact_timer(void *userdata)
 
 static void wake_next_iteration(void *userdata)
 {
-    struct context *b = userdata;
+    struct context *ctx = userdata;
 
     strcat(order, "w");
-    assert_int_equal(eventfd_write(b->fd, 1), 0);
+    assert_int_equal(eventfd_write(ctx->fd, 1), 0);
 }
 
 static void on_next_iteration(void *userdata)
 {
-    struct context *b = userdata;
+    struct context *ctx = userdata;
 
     strcat(order, "t");
-    loop_unwatch(b->loop, b->fd);
-    loop_set_timer(b->loop, 3, 30000000, end, b);
+    loop_unwatch(ctx->loop, ctx->fd);
+    loop_set_timer(ctx->loop, 3, 30000000, exit_loop, ctx);
 }
 
 /* The timer may fire 5 ms early or late. It shares a wake-up with another event, and causes no extra one. */
 static void test_inexact_timer_shares_wake_up(void **state)
 {
-    struct context b = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
+    struct context ctx = {.fd = eventfd(0, EFD_CLOEXEC)}, never = {0};
 
     (void)state;
-    assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_watch(b.loop, b.fd, on_next_iteration, &b), 0);
-    assert_int_equal(loop_set_inexact_timer(b.loop, 4, 3600000000000, count, &never), 0);
-    assert_int_equal(loop_set_inexact_timer(b.loop, 1, 100000000, on_inexact_timer, NULL), 0);
-    assert_int_equal(loop_set_timer(b.loop, 0, 97000000, wake_next_iteration, &b), 0);
-    assert_int_equal(loop_run(b.loop), 42);
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    assert_int_equal(loop_watch(ctx.loop, ctx.fd, on_next_iteration, &ctx), 0);
+    assert_int_equal(loop_set_inexact_timer(ctx.loop, 4, 3600000000000, count, &never), 0);
+    assert_int_equal(loop_set_inexact_timer(ctx.loop, 1, 100000000, on_inexact_timer, NULL), 0);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 97000000, wake_next_iteration, &ctx), 0);
+    assert_int_equal(loop_run(ctx.loop), 42);
     /* On a busy machine both may be due when the loop runs: then either comes first. */
     assert_true(strcmp(order, "wnt") == 0 || strcmp(order, "nwt") == 0);
     assert_int_equal(never.count, 0);
-    loop_free(b.loop);
-    close(b.fd);
+    loop_free(ctx.loop);
+    close(ctx.fd);
 }
 
 static void drain(void *userdata)
 {
-    struct context *b = userdata;
+    struct context *ctx = userdata;
     uint64_t value;
 
-    assert_int_equal(read(b->fd, &value, sizeof value), sizeof value);
-    b->count++;
-    loop_unwatch(b->loop, b->fd);
+    assert_int_equal(read(ctx->fd, &value, sizeof value), sizeof value);
+    ctx->count++;
+    loop_unwatch(ctx->loop, ctx->fd);
     value = 1;
-    assert_int_equal(write(b->fd, &value, sizeof value), sizeof value); /* it is no longer watched */
+    assert_int_equal(write(ctx->fd, &value, sizeof value), sizeof value); /* it is no longer watched */
 }
 
 static void test_unwatched_descriptor_is_not_reported(void **state)
 {
-    struct context b = {.fd = eventfd(1, EFD_CLOEXEC)}, exit_timer = {0};
+    struct context ctx = {.fd = eventfd(1, EFD_CLOEXEC)}, exit_timer = {0};
 
     (void)state;
-    assert_int_equal(loop_new(&b.loop), 0);
-    exit_timer.loop = b.loop;
-    assert_int_equal(loop_watch(b.loop, b.fd, drain, &b), 0);
-    assert_int_equal(loop_set_timer(b.loop, 0, 20000000, end, &exit_timer), 0);
-    assert_int_equal(loop_run(b.loop), 42);
-    assert_int_equal(b.count, 1);
-    b.loop = loop_free(b.loop);
-    close(b.fd);
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    exit_timer.loop = ctx.loop;
+    assert_int_equal(loop_watch(ctx.loop, ctx.fd, drain, &ctx), 0);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 20000000, exit_loop, &exit_timer), 0);
+    assert_int_equal(loop_run(ctx.loop), 42);
+    assert_int_equal(ctx.count, 1);
+    ctx.loop = loop_free(ctx.loop);
+    close(ctx.fd);
 }
 
 static void on_signal(void *userdata, int signal)
 {
-    struct context *b = userdata;
+    struct context *ctx = userdata;
 
-    b->signal = signal;
-    loop_exit(b->loop, 0);
+    ctx->signal = signal;
+    loop_exit(ctx->loop, 0);
 }
 
 static void test_signal_is_delivered(void **state)
 {
-    struct context b = {0};
+    struct context ctx = {0};
 
     (void)state;
-    assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_watch_signal(b.loop, SIGUSR1, on_signal, &b), 0);
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    assert_int_equal(loop_watch_signal(ctx.loop, SIGUSR1, on_signal, &ctx), 0);
     kill(getpid(), SIGUSR1);
-    assert_int_equal(loop_run(b.loop), 0);
-    assert_int_equal(b.signal, SIGUSR1);
-    b.loop = loop_free(b.loop);
+    assert_int_equal(loop_run(ctx.loop), 0);
+    assert_int_equal(ctx.signal, SIGUSR1);
+    ctx.loop = loop_free(ctx.loop);
 }
 
 static void send_signal(void *userdata)
@@ -167,16 +167,16 @@ static void send_signal(void *userdata)
 
 static void test_after_function_follows_timers_and_signals(void **state)
 {
-    struct context b = {0}, after = {0};
+    struct context ctx = {0}, after = {0};
 
     (void)state;
-    assert_int_equal(loop_new(&b.loop), 0);
-    loop_after_callback(b.loop, count, &after);
-    assert_int_equal(loop_watch_signal(b.loop, SIGUSR1, on_signal, &b), 0);
-    assert_int_equal(loop_set_timer(b.loop, 0, 0, send_signal, NULL), 0);
-    assert_int_equal(loop_run(b.loop), 0);
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    loop_after_callback(ctx.loop, count, &after);
+    assert_int_equal(loop_watch_signal(ctx.loop, SIGUSR1, on_signal, &ctx), 0);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 0, send_signal, NULL), 0);
+    assert_int_equal(loop_run(ctx.loop), 0);
     assert_int_equal(after.count, 2);
-    b.loop = loop_free(b.loop);
+    ctx.loop = loop_free(ctx.loop);
 }
 
 static void spin_in_callback(void *userdata)
@@ -185,13 +185,13 @@ static void spin_in_callback(void *userdata)
 
     while (now_ns() - start < 5000000)
         ;
-    end(userdata);
+    exit_loop(userdata);
 }
 
 static void sleep_in_callback(void *userdata)
 {
     poll(NULL, 0, 20);
-    end(userdata);
+    exit_loop(userdata);
 }
 
 /* Seven busy processes compete for this process's CPU. */
@@ -218,36 +218,36 @@ static void compete_for_cpu(void *userdata)
         waitpid(others[i], NULL, 0);
     }
     sched_setaffinity(0, sizeof all, &all);
-    end(userdata);
+    exit_loop(userdata);
 }
 
-static void stall_of(loop_fn fn, uint64_t *ret_whole, uint64_t *ret_own)
+static void measure_stall(loop_fn fn, uint64_t *ret_total, uint64_t *ret_own)
 {
-    struct context b = {0};
+    struct context ctx = {0};
 
-    assert_int_equal(loop_new(&b.loop), 0);
-    assert_int_equal(loop_set_timer(b.loop, 0, 0, fn, &b), 0);
-    assert_int_equal(loop_run(b.loop), 42);
-    *ret_whole = loop_take_stall_ns(b.loop);
-    *ret_own = loop_take_own_stall_ns(b.loop);
-    assert_int_equal(loop_take_stall_ns(b.loop), 0);
-    assert_int_equal(loop_take_own_stall_ns(b.loop), 0);
-    b.loop = loop_free(b.loop);
+    assert_int_equal(loop_new(&ctx.loop), 0);
+    assert_int_equal(loop_set_timer(ctx.loop, 0, 0, fn, &ctx), 0);
+    assert_int_equal(loop_run(ctx.loop), 42);
+    *ret_total = loop_take_stall_ns(ctx.loop);
+    *ret_own = loop_take_own_stall_ns(ctx.loop);
+    assert_int_equal(loop_take_stall_ns(ctx.loop), 0);
+    assert_int_equal(loop_take_own_stall_ns(ctx.loop), 0);
+    ctx.loop = loop_free(ctx.loop);
 }
 
 static void test_own_stall_excludes_cpu_wait(void **state)
 {
-    uint64_t whole, own;
+    uint64_t total, own;
 
     (void)state;
-    stall_of(spin_in_callback, &whole, &own);
-    assert_true(whole >= 5000000);
+    measure_stall(spin_in_callback, &total, &own);
+    assert_true(total >= 5000000);
     /* Sleeping counts as the loop's own stall ... */
-    stall_of(sleep_in_callback, &whole, &own);
-    assert_true(whole >= 20000000 && own >= 15000000);
+    measure_stall(sleep_in_callback, &total, &own);
+    assert_true(total >= 20000000 && own >= 15000000);
     /* ... waiting for a CPU is not. */
-    stall_of(compete_for_cpu, &whole, &own);
-    assert_true(whole >= 200000000 && own < whole / 2);
+    measure_stall(compete_for_cpu, &total, &own);
+    assert_true(total >= 200000000 && own < total / 2);
 }
 
 int main(void)

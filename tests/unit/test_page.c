@@ -102,8 +102,8 @@ static void test_states_follow_arm_fence_and_stop(void **state)
 static void test_deadline_is_rounded_down(void **state)
 {
     (void)state;
-    for (uint64_t odd = 0; odd < 2000; odd += 333) {
-        uint64_t deadline = deadline_in(20 * S) + odd;
+    for (uint64_t offset_ns = 0; offset_ns < 2000; offset_ns += 333) {
+        uint64_t deadline = deadline_in(20 * S) + offset_ns;
 
         assert_int_equal(page_arm(page, 1, deadline, &sidecar_clock), PAGE_OK);
         assert_true(read_page().until_fence_ns <= deadline - sidecar_clock.fast_ns - K - M);
@@ -258,7 +258,7 @@ static uint64_t now_ns(void)
     return (uint64_t)t.tv_sec * S + (uint64_t)t.tv_nsec;
 }
 
-static atomic_bool ending, started;
+static atomic_bool stop_threads, fence_begun;
 static atomic_ulong fences;
 
 static void *fence_on_order_thread(void *userdata)
@@ -266,7 +266,7 @@ static void *fence_on_order_thread(void *userdata)
     struct page_clock clock = {0};
 
     (void)userdata;
-    while (!atomic_load(&ending)) {
+    while (!atomic_load(&stop_threads)) {
         struct page_view view = page_read(page, &clock);
 
         if (view.state == PAGE_STATE_FENCING && page_set_stopped(page, &view))
@@ -286,7 +286,7 @@ static void test_each_order_causes_one_fence(void **state)
     pthread_t thread;
 
     (void)state;
-    atomic_store(&ending, false);
+    atomic_store(&stop_threads, false);
     atomic_store(&fences, 0);
     assert_int_equal(pthread_create(&thread, NULL, fence_on_order_thread, NULL), 0);
     do { /* once at least, also on a machine that is busy with other things */
@@ -301,7 +301,7 @@ static void test_each_order_causes_one_fence(void **state)
         assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_OK);
         assert_int_equal(page_disarm(page), PAGE_OK);
     } while (now_ns() < end);
-    atomic_store(&ending, true);
+    atomic_store(&stop_threads, true);
     pthread_join(thread, NULL);
     assert_true(atomic_load(&fences) == orders);
 }
@@ -311,12 +311,12 @@ static void *begin_fence_thread(void *userdata)
     struct page_clock clock = {0};
 
     (void)userdata;
-    while (!atomic_load(&ending)) {
+    while (!atomic_load(&stop_threads)) {
         struct page_view view = page_read(page, &clock);
 
         if (view.state == PAGE_STATE_ARMED && page_begin_fence(page, &view)) {
-            atomic_store(&started, true);
-            while (atomic_load(&started) && !atomic_load(&ending))
+            atomic_store(&fence_begun, true);
+            while (atomic_load(&fence_begun) && !atomic_load(&stop_threads))
                 sched_yield();
             page_set_stopped(page, &view);
         }
@@ -332,29 +332,29 @@ static void test_extension_fails_once_fence_has_begun(void **state)
     pthread_t thread;
 
     (void)state;
-    atomic_store(&ending, false);
-    atomic_store(&started, false);
+    atomic_store(&stop_threads, false);
+    atomic_store(&fence_begun, false);
     assert_int_equal(pthread_create(&thread, NULL, begin_fence_thread, NULL), 0);
     do {
         bool fencing = false;
 
         page_arm(page, rounds, deadline_in(20 * S), &sidecar_clock);
         while (!fencing) {
-            bool known = atomic_load(&started);
+            bool had_begun = atomic_load(&fence_begun);
 
             fencing = page_extend(page, sidecar_clock.fast_ns + 20 * S, &sidecar_clock) == PAGE_FENCING;
-            assert_true(fencing || !known);
+            assert_true(fencing || !had_begun);
         }
-        while (!atomic_load(&started))
+        while (!atomic_load(&fence_begun))
             sched_yield();
-        atomic_store(&started, false);
+        atomic_store(&fence_begun, false);
         while (!page_stopped(page, &epoch))
             sched_yield();
         assert_true(epoch == rounds);
         assert_int_equal(page_disarm(page), PAGE_OK);
         rounds++;
     } while (now_ns() < end);
-    atomic_store(&ending, true);
+    atomic_store(&stop_threads, true);
     pthread_join(thread, NULL);
 }
 
@@ -393,20 +393,20 @@ static void test_fence_keeps_deadline(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        T(test_states_follow_arm_fence_and_stop),
-        T(test_watchdog_state_applies_to_one_generation),
-        T(test_fence_keeps_deadline),
-        T(test_deadline_is_rounded_down),
-        T(test_fence_is_due_without_anchor),
-        T(test_stopped_applies_to_one_generation),
-        T(test_extended_page_is_not_fenced),
-        T(test_only_armed_epoch_may_start),
-        T(test_foreign_file_is_not_mapped),
-        T(test_anchor_is_consistent_after_writer_is_killed),
-        T(test_each_order_causes_one_fence),
-        T(test_extension_fails_once_fence_has_begun),
+        TEST(test_states_follow_arm_fence_and_stop),
+        TEST(test_watchdog_state_applies_to_one_generation),
+        TEST(test_fence_keeps_deadline),
+        TEST(test_deadline_is_rounded_down),
+        TEST(test_fence_is_due_without_anchor),
+        TEST(test_stopped_applies_to_one_generation),
+        TEST(test_extended_page_is_not_fenced),
+        TEST(test_only_armed_epoch_may_start),
+        TEST(test_foreign_file_is_not_mapped),
+        TEST(test_anchor_is_consistent_after_writer_is_killed),
+        TEST(test_each_order_causes_one_fence),
+        TEST(test_extension_fails_once_fence_has_begun),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

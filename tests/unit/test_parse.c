@@ -137,8 +137,8 @@ static void test_socket_address_needs_number_and_port(void **state)
         "::1:80", "[::1]", "[127.0.0.1]:80", "[::1:80",    "1.2.3.4:8x",  "[]:80",         "1.2.3.4 :80",
         "]:80"};
     struct sockaddr_storage a;
-    const struct sockaddr_in *four = (void *)&a;
-    const struct sockaddr_in6 *six = (void *)&a;
+    const struct sockaddr_in *ipv4 = (void *)&a;
+    const struct sockaddr_in6 *ipv6 = (void *)&a;
     socklen_t size = 0;
 
     (void)state;
@@ -147,15 +147,15 @@ static void test_socket_address_needs_number_and_port(void **state)
             fail_msg("\"%s\" was taken", bad[i]);
     assert_int_equal(size, 0);
     assert_int_equal(parse_socket_address("127.0.0.1:8008", &a, &size), 0);
-    assert_int_equal(size, sizeof *four);
-    assert_int_equal(four->sin_family, AF_INET);
-    assert_int_equal(four->sin_port, htons(8008));
-    assert_int_equal(four->sin_addr.s_addr, htonl(INADDR_LOOPBACK));
+    assert_int_equal(size, sizeof *ipv4);
+    assert_int_equal(ipv4->sin_family, AF_INET);
+    assert_int_equal(ipv4->sin_port, htons(8008));
+    assert_int_equal(ipv4->sin_addr.s_addr, htonl(INADDR_LOOPBACK));
     assert_int_equal(parse_socket_address("[::1]:65535", &a, &size), 0);
-    assert_int_equal(size, sizeof *six);
-    assert_int_equal(six->sin6_family, AF_INET6);
-    assert_int_equal(six->sin6_port, 65535);
-    assert_memory_equal(&six->sin6_addr, &in6addr_loopback, sizeof in6addr_loopback);
+    assert_int_equal(size, sizeof *ipv6);
+    assert_int_equal(ipv6->sin6_family, AF_INET6);
+    assert_int_equal(ipv6->sin6_port, 65535);
+    assert_memory_equal(&ipv6->sin6_addr, &in6addr_loopback, sizeof in6addr_loopback);
 }
 
 int main(void)

@@ -12,7 +12,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define OURS PLAN_FILE_HEADER "enable\n"
+#define OUR_HEADER PLAN_FILE_HEADER "enable\n"
 #define MAKE_CA(name)                                                                                        \
     "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=" name              \
     " -keyout " name ".key -out " name ".crt 2>/dev/null"
@@ -43,7 +43,7 @@ static int leave_directory(void **state)
     return chdir("/");
 }
 
-static int run(bool dry_run)
+static int run_and_free_plan(bool dry_run)
 {
     int r = plan_run(&plan, dry_run);
 
@@ -54,16 +54,16 @@ static int run(bool dry_run)
 static void test_file_steps_are_idempotent(void **state)
 {
     (void)state;
-    assert_true(plan_write(&plan, "d/file", OURS "a\n"));
-    assert_int_equal(run(true), CLI_OK);
+    assert_true(plan_write(&plan, "d/file", OUR_HEADER "a\n"));
+    assert_int_equal(run_and_free_plan(true), CLI_OK);
     shell("test ! -e d");
-    assert_true(plan_write(&plan, "d/file", OURS "a\n"));
-    assert_int_equal(run(false), CLI_OK);
-    assert_false(plan_write(&plan, "d/file", OURS "a\n"));
+    assert_true(plan_write(&plan, "d/file", OUR_HEADER "a\n"));
+    assert_int_equal(run_and_free_plan(false), CLI_OK);
+    assert_false(plan_write(&plan, "d/file", OUR_HEADER "a\n"));
     assert_false(plan_has_changes(&plan));
-    assert_true(plan_write(&plan, "d/file", OURS));
+    assert_true(plan_write(&plan, "d/file", OUR_HEADER));
     assert_true(plan_remove(&plan, "d/file"));
-    assert_int_equal(run(false), CLI_OK);
+    assert_int_equal(run_and_free_plan(false), CLI_OK);
     shell("test ! -e d");
     assert_false(plan_remove(&plan, "d/file"));
 }
@@ -76,9 +76,9 @@ static void test_foreign_files_are_left_unchanged(void **state)
     shell("echo mine >text; : >empty; ln -s /dev/null masked; ln -s nowhere dangling");
     for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
         assert_false(plan_remove(&plan, paths[i]));
-        plan_write(&plan, "./first", OURS);
-        plan_write(&plan, paths[i], OURS);
-        assert_int_equal(run(false), CLI_FAILED);
+        plan_write(&plan, "./first", OUR_HEADER);
+        plan_write(&plan, paths[i], OUR_HEADER);
+        assert_int_equal(run_and_free_plan(false), CLI_FAILED);
     }
     shell("grep -q mine text && test ! -s empty -a -L masked -a -L dangling -a ! -e first");
 }
@@ -98,7 +98,7 @@ static void test_failed_step_ends_the_plan(void **state)
     assert_false(plan_has_changes(&plan));
     plan_call(&plan, fail_step, &calls, "step %d", 2);
     assert_int_equal(plan_run(&plan, true), CLI_OK);
-    assert_int_equal(run(false), CLI_TIMEOUT);
+    assert_int_equal(run_and_free_plan(false), CLI_TIMEOUT);
     assert_int_equal(calls, 1);
 }
 
@@ -106,8 +106,9 @@ static const char *copy_ca(const char *lease, const char *from)
 {
     static char path[CONFIG_PATH_MAX];
 
-    return ca_file_plan(&plan, "etc/", lease, from, path) == CLI_OK && run(false) == CLI_OK ? path
-                                                                                            : "refused";
+    return ca_file_plan(&plan, "etc/", lease, from, path) == CLI_OK && run_and_free_plan(false) == CLI_OK
+               ? path
+               : "refused";
 }
 
 static void test_only_certificates_are_copied(void **state)

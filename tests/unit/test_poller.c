@@ -31,17 +31,17 @@ static void check(void *userdata, struct poller_result *ret)
 
 static struct poller *start_poller(uint64_t interval_ns)
 {
-    struct poller *w = NULL;
+    struct poller *poller = NULL;
 
     atomic_store(&check_count, 0);
     atomic_store(&hang, false);
-    assert_int_equal(poller_new(check, NULL, interval_ns, &w), 0);
-    return w;
+    assert_int_equal(poller_new(check, NULL, interval_ns, &poller), 0);
+    return poller;
 }
 
-static void wait_result(struct poller *w)
+static void wait_result(struct poller *poller)
 {
-    struct pollfd readable = {.fd = poller_fd(w), .events = POLLIN};
+    struct pollfd readable = {.fd = poller_fd(poller), .events = POLLIN};
 
     assert_int_equal(poll(&readable, 1, 10000), 1);
 }
@@ -49,27 +49,27 @@ static void wait_result(struct poller *w)
 static void test_check_runs_at_once_and_repeats(void **state)
 {
     uint64_t start = clocks_boot_ns(); /* before its thread is there */
-    struct poller *w = start_poller(250 * MS);
+    struct poller *poller = start_poller(250 * MS);
     struct poller_result result;
 
     (void)state;
     for (unsigned i = 1; i <= 3; i++) {
         char text[32];
 
-        wait_result(w);
-        assert_true(poller_take(w, &result));
+        wait_result(poller);
+        assert_true(poller_take(poller, &result));
         snprintf(text, sizeof text, "answer %u", i);
         assert_string_equal(result.text, text);
         assert_int_equal(result.ok, i % 2 == 0);
-        assert_false(poller_take(w, &result)); /* each once */
+        assert_false(poller_take(poller, &result)); /* each once */
     }
     assert_true(clocks_boot_ns() - start >= 500 * MS);
-    assert_true(poller_end(w, 5000 * MS));
+    assert_true(poller_end(poller, 5000 * MS));
 }
 
 static void test_only_the_newest_result_is_taken(void **state)
 {
-    struct poller *w = start_poller(MS);
+    struct poller *poller = start_poller(MS);
     struct poller_result result;
 
     (void)state;
@@ -77,30 +77,30 @@ static void test_only_the_newest_result_is_taken(void **state)
         poll(NULL, 0, 1);
     unsigned least = atomic_load(&check_count) - 1, number;
 
-    assert_true(poller_take(w, &result));
+    assert_true(poller_take(poller, &result));
     assert_int_equal(sscanf(result.text, "answer %u", &number), 1);
     assert_true(number >= least);
-    assert_true(poller_end(w, 5000 * MS));
+    assert_true(poller_end(poller, 5000 * MS));
 }
 
 static void test_hanging_check_does_not_block_the_caller(void **state)
 {
-    static struct poller *w; /* never freed; static, so it is not reported as a leak */
+    static struct poller *poller; /* never freed; static, so it is not reported as a leak */
     struct poller_result result;
 
     (void)state;
-    w = start_poller(MS);
-    wait_result(w);
+    poller = start_poller(MS);
+    wait_result(poller);
     atomic_store(&hang, true);
     unsigned before = atomic_load(&check_count);
 
     while (atomic_load(&check_count) == before) /* it hangs in this one */
         poll(NULL, 0, 1);
-    poller_take(w, &result);
+    poller_take(poller, &result);
     uint64_t start = clocks_boot_ns();
 
-    assert_false(poller_take(w, &result));
-    assert_false(poller_end(w, 50 * MS));
+    assert_false(poller_take(poller, &result));
+    assert_false(poller_end(poller, 50 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
     atomic_store(&hang, false);
     poll(NULL, 0, 50);
@@ -108,13 +108,13 @@ static void test_hanging_check_does_not_block_the_caller(void **state)
 
 static void test_end_interrupts_the_pause(void **state)
 {
-    struct poller *w = start_poller(MS * 1000 * 3600);
+    struct poller *poller = start_poller(MS * 1000 * 3600);
     uint64_t start;
 
     (void)state;
-    wait_result(w);
+    wait_result(poller);
     start = clocks_boot_ns();
-    assert_true(poller_end(w, 5000 * MS));
+    assert_true(poller_end(poller, 5000 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
 }
 

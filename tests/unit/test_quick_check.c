@@ -33,7 +33,7 @@ static void write_file(const char *name, const char *text)
     assert_int_equal(fsio_replace(path, text, strlen(text), 0755, false), 0);
 }
 
-static void command(const char *format, ...)
+static void run_shell(const char *format, ...)
 {
     char text[1024];
     va_list args;
@@ -44,10 +44,10 @@ static void command(const char *format, ...)
     assert_int_equal(system(text), 0);
 }
 
-static int clean(void **state)
+static int clean_up(void **state)
 {
     (void)state;
-    command("[ ! -e %s/pid ] || kill -9 $(cat %s/pid); rm -rf %s/*", base_dir, base_dir, base_dir);
+    run_shell("[ ! -e %s/pid ] || kill -9 $(cat %s/pid); rm -rf %s/*", base_dir, base_dir, base_dir);
     return 0;
 }
 
@@ -68,7 +68,7 @@ static struct hook_facts facts_for_role(const char *role)
                                .nonce = nonce};
 }
 
-static enum hook_outcome run(const char *hook, enum hook_kind kind, const char *role)
+static enum hook_outcome run_hook(const char *hook, enum hook_kind kind, const char *role)
 {
     char path[256];
     struct hook_facts facts = facts_for_role(role);
@@ -105,7 +105,7 @@ static void test_only_shipped_hook_selects_driver(void **state)
     const char *hooks = getenv("HOOKS");
 
     (void)state;
-    command("cp %s/process %s; ln -s %s/process %s/link", hooks, base_dir, hooks, base_dir);
+    run_shell("cp %s/process %s; ln -s %s/process %s/link", hooks, base_dir, hooks, base_dir);
     assert_int_equal(driver_of(hooks, "process"), CONTROLLER_DRIVER_PROCESS);
     assert_int_equal(driver_of(hooks, "systemd"), CONTROLLER_DRIVER_UNIT);
     assert_int_equal(driver_of(base_dir, "link"), CONTROLLER_DRIVER_PROCESS);
@@ -120,17 +120,17 @@ static void test_quick_check_agrees_with_hook(void **state)
 {
     (void)state;
     assert_int_equal(quick_check("follower"), HOOK_NOT_RUN); /* the hook scans once in each boot */
-    assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
+    assert_int_equal(run_hook("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
     assert_int_equal(quick_check("follower"), HOOK_STOPPED);
     assert_int_equal(quick_check("leader"), HOOK_NOT_RUN);
 
     write_file("process.conf", "COMMAND='sleep 600'\n");
-    assert_int_equal(run("process", HOOK_PROMOTE, "promoting"), HOOK_OK);
+    assert_int_equal(run_hook("process", HOOK_PROMOTE, "promoting"), HOOK_OK);
     assert_int_equal(quick_check("leader"), HOOK_OK);
     assert_int_equal(quick_check("follower"), HOOK_NOT_RUN);
     assert_int_equal(quick_check("demoting"), HOOK_NOT_RUN);
 
-    assert_int_equal(run("process", HOOK_FENCE, "demoting"), HOOK_OK);
+    assert_int_equal(run_hook("process", HOOK_FENCE, "demoting"), HOOK_OK);
     assert_int_equal(quick_check("leader"), HOOK_NOT_RUN);
     assert_int_equal(quick_check("follower"), HOOK_STOPPED);
 }
@@ -139,24 +139,24 @@ static void test_quick_check_agrees_with_hook(void **state)
 static void test_quick_check_does_not_hide_rogue(void **state)
 {
     (void)state;
-    assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
-    command("env GALERA_LEASE_CONTROLLER=1 GALERA_LEASE_NAME=%s GALERA_LEASE_MEMBER=node1 "
-            "GALERA_LEASE_STATEDIR=%s "
-            "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
-            lease, base_dir, base_dir);
+    assert_int_equal(run_hook("process", HOOK_CHECK, "follower"), HOOK_STOPPED);
+    run_shell("env GALERA_LEASE_CONTROLLER=1 GALERA_LEASE_NAME=%s GALERA_LEASE_MEMBER=node1 "
+              "GALERA_LEASE_STATEDIR=%s "
+              "sleep 600 >/dev/null 2>&1 & echo $! >%s/pid",
+              lease, base_dir, base_dir);
     for (uint64_t end = clocks_boot_ns() + 5 * S;
          clocks_boot_ns() < end && quick_check("follower") == HOOK_STOPPED;)
         usleep(1000); /* until it has its environment */
     assert_int_equal(quick_check("follower"), HOOK_NOT_RUN);
-    assert_int_equal(run("process", HOOK_CHECK, "follower"), HOOK_OK);
+    assert_int_equal(run_hook("process", HOOK_CHECK, "follower"), HOOK_OK);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_only_shipped_hook_selects_driver, clean, clean),
-        cmocka_unit_test_setup_teardown(test_quick_check_agrees_with_hook, clean, clean),
-        cmocka_unit_test_setup_teardown(test_quick_check_does_not_hide_rogue, clean, clean),
+        cmocka_unit_test_setup_teardown(test_only_shipped_hook_selects_driver, clean_up, clean_up),
+        cmocka_unit_test_setup_teardown(test_quick_check_agrees_with_hook, clean_up, clean_up),
+        cmocka_unit_test_setup_teardown(test_quick_check_does_not_hide_rogue, clean_up, clean_up),
     };
 
     if (!mkdtemp(base_dir) || chmod(base_dir, 0755) < 0)

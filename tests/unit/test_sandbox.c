@@ -17,7 +17,7 @@
 static struct config config;
 static char text[SANDBOX_TEXT_SIZE];
 
-static int make_unit(void **state)
+static int set_up_unit_config(void **state)
 {
     char *const hooks[] = {config.promote, config.demote, config.fence, config.check};
 
@@ -47,7 +47,7 @@ static void test_custom_programs_get_no_sandbox(void **state)
 {
     const struct {
         char *field;
-        bool starts;
+        bool allowed_in_sandbox;
     } programs[] = {{config.promote},
                     {config.demote},
                     {config.fence},
@@ -57,10 +57,10 @@ static void test_custom_programs_get_no_sandbox(void **state)
                     {config.notify, true}};
 
     for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
-        make_unit(state);
+        set_up_unit_config(state);
         strcpy(programs[i].field, "/usr/local/bin/custom");
         assert_false(sandbox_text(&config, text, sizeof text));
-        assert_int_equal(confinement_allows_config(&config), programs[i].starts);
+        assert_int_equal(confinement_allows_config(&config), programs[i].allowed_in_sandbox);
         unsetenv(SANDBOX_VARIABLE);
         assert_true(confinement_allows_config(&config));
     }
@@ -87,9 +87,9 @@ static void test_system_directories_stay_writable(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_units_get_a_sandbox, make_unit),
-        cmocka_unit_test_setup(test_custom_programs_get_no_sandbox, make_unit),
-        cmocka_unit_test_setup(test_system_directories_stay_writable, make_unit),
+        cmocka_unit_test_setup(test_units_get_a_sandbox, set_up_unit_config),
+        cmocka_unit_test_setup(test_custom_programs_get_no_sandbox, set_up_unit_config),
+        cmocka_unit_test_setup(test_system_directories_stay_writable, set_up_unit_config),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,8 +23,8 @@
 #define CONTROLLER "GALERA_LEASE_CONTROLLER=1"
 #define STATE_DIR  "GALERA_LEASE_STATEDIR=/var/lib/galera-lease/cmon"
 
-static char name[64], similar[64],
-    bulk[3][60000]; /* the name is only ours: other tests run beside this one */
+static char name[64], similar_name[64],
+    large_variables[3][60000]; /* the name is only ours: other tests run beside this one */
 static const char *const marks[] = {CONTROLLER, name, NULL};
 static const struct scan scan = {.marks = marks, .optional_mark = STATE_DIR};
 
@@ -40,7 +40,7 @@ static bool has_environment(pid_t pid)
     return has;
 }
 
-static pid_t start(const char *const environment[])
+static pid_t start_process(const char *const environment[])
 {
     char *argv[] = {(char *)"sleep", (char *)"600", NULL}, none;
     int started[2];
@@ -61,7 +61,7 @@ static pid_t start(const char *const environment[])
     return pid;
 }
 
-static void end(pid_t pid)
+static void kill_process(pid_t pid)
 {
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);
@@ -79,22 +79,24 @@ static void test_process_matches_only_with_all_marks(void **state)
         {"another directory", false, {CONTROLLER, name, STATE_DIR "2"}},
         {"a directory with a similar name", true, {CONTROLLER, name, "GALERA_LEASE_STATEDIR2=/x"}},
         {"not a controller", false, {name, STATE_DIR}},
-        {"another lease", false, {CONTROLLER, similar, STATE_DIR}},
+        {"another lease", false, {CONTROLLER, similar_name, STATE_DIR}},
         {"one mark twice", false, {CONTROLLER, CONTROLLER, STATE_DIR}},
-        {"after much else", true, {bulk[0], bulk[1], bulk[2], CONTROLLER, name, STATE_DIR}},
+        {"after much else",
+         true,
+         {large_variables[0], large_variables[1], large_variables[2], CONTROLLER, name, STATE_DIR}},
     };
     char found[4096];
 
     (void)state;
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        pid_t pid = start(cases[i].environment);
+        pid_t pid = start_process(cases[i].environment);
 
         char expected[16] = "";
 
         if (cases[i].found)
             snprintf(expected, sizeof expected, "%d", (int)pid);
         assert_int_equal(scan_list(&scan, found, sizeof found), 0);
-        end(pid);
+        kill_process(pid);
         if (strcmp(found, expected) != 0)
             fail_msg("%s: \"%s\" instead of \"%s\"", cases[i].what, found, expected);
     }
@@ -103,7 +105,7 @@ static void test_process_matches_only_with_all_marks(void **state)
 static void test_list_has_all_matches_or_fails(void **state)
 {
     const char *const environment[] = {CONTROLLER, name, NULL};
-    pid_t one = start(environment), two = start(environment);
+    pid_t one = start_process(environment), two = start_process(environment);
     char found[64], expected[64];
 
     (void)state;
@@ -111,15 +113,15 @@ static void test_list_has_all_matches_or_fails(void **state)
     assert_int_equal(scan_list(&scan, found, sizeof found), 0);
     int r = scan_list(&scan, found, strlen(expected)); /* too small: no partial result */
 
-    end(one);
-    end(two);
+    kill_process(one);
+    kill_process(two);
     assert_int_equal(r, -E2BIG);
 }
 
 /* A failed search must not report "nothing found". */
 static void test_incomplete_scan_is_an_error(void **state)
 {
-    struct rlimit before, few;
+    struct rlimit before, low_limit;
     char found[64];
     int r[2], free_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 
@@ -127,8 +129,8 @@ static void test_incomplete_scan_is_an_error(void **state)
     close(free_fd);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     for (unsigned i = 0; i < 2; i++) { /* cannot open /proc, then cannot open a process in it */
-        few = (struct rlimit){.rlim_cur = (rlim_t)free_fd + i, .rlim_max = before.rlim_max};
-        assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
+        low_limit = (struct rlimit){.rlim_cur = (rlim_t)free_fd + i, .rlim_max = before.rlim_max};
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &low_limit), 0);
         r[i] = scan_list(&scan, found, sizeof found);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     }
@@ -140,10 +142,10 @@ static int set_up(void **state)
 {
     (void)state;
     snprintf(name, sizeof name, "GALERA_LEASE_NAME=unit-%d", (int)getpid());
-    snprintf(similar, sizeof similar, "%s0", name);
+    snprintf(similar_name, sizeof similar_name, "%s0", name);
     for (unsigned i = 0; i < 3; i++) {
-        memset(bulk[i], 'x', sizeof bulk[i] - 1);
-        bulk[i][1] = '=';
+        memset(large_variables[i], 'x', sizeof large_variables[i] - 1);
+        large_variables[i][1] = '=';
     }
     return 0;
 }

@@ -52,7 +52,7 @@ static void test_grant_is_found_in_show_grants(void **state)
         CELL("GRANT EXECUTE ON PROCEDURE `galera_lease`.`ask` TO `r`"));
     static const struct {
         const char *sql;
-        bool given;
+        bool granted;
     } cases[] = {
         {"GRANT SELECT ON galera_lease.lease TO r", true},
         {"GRANT UPDATE (a, b)\n    ON galera_lease.lease TO r", true},
@@ -71,7 +71,7 @@ static void test_grant_is_found_in_show_grants(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        if (schema_grants_include(cases[i].sql, lines) != cases[i].given)
+        if (schema_grants_include(cases[i].sql, lines) != cases[i].granted)
             fail_msg("%s", cases[i].sql);
     assert_false(schema_grants_include(cases[0].sql, NULL));
 }
@@ -79,26 +79,26 @@ static void test_grant_is_found_in_show_grants(void **state)
 /* An administrator's privileges, also through a role: on all schemas, on ours, or by a pattern. */
 static void test_privilege_is_found_through_roles_and_patterns(void **state)
 {
-    const struct table *one = TABLE(1, CELL("GRANT `dba` TO `alice`@`%`"),
-                                    CELL("GRANT CREATE USER, SET USER ON *.* TO `dba`"),
-                                    CELL("GRANT SELECT, CREATE ROUTINE ON `galera\\_lease`.* TO `dba`"),
-                                    CELL("GRANT TRIGGER ON `galera%`.* TO `dba` WITH GRANT OPTION"),
-                                    CELL("GRANT DROP ON `galera`.* TO `dba`"),
-                                    CELL("GRANT ALL PRIVILEGES ON `app`.* TO `dba`")),
+    const struct table *partial = TABLE(1, CELL("GRANT `dba` TO `alice`@`%`"),
+                                        CELL("GRANT CREATE USER, SET USER ON *.* TO `dba`"),
+                                        CELL("GRANT SELECT, CREATE ROUTINE ON `galera\\_lease`.* TO `dba`"),
+                                        CELL("GRANT TRIGGER ON `galera%`.* TO `dba` WITH GRANT OPTION"),
+                                        CELL("GRANT DROP ON `galera`.* TO `dba`"),
+                                        CELL("GRANT ALL PRIVILEGES ON `app`.* TO `dba`")),
                        *schema = TABLE(1, CELL("GRANT ALL PRIVILEGES ON `galera_lease`.* TO `dba`")),
                        *all = TABLE(1, CELL("GRANT ALL PRIVILEGES ON *.* TO `root`@`localhost` WITH GRANT "
                                             "OPTION"));
-    static const char *const given[] = {"SELECT", "CREATE ROUTINE", "TRIGGER", "GRANT OPTION"},
+    static const char *const granted[] = {"SELECT", "CREATE ROUTINE", "TRIGGER", "GRANT OPTION"},
                              *const lacking[] = {"CREATE", "DROP", "ALTER"};
     (void)state;
 
-    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++)
-        assert_true(schema_grants_allow(given[i], "galera_lease", one) &&
-                    schema_grants_allow(given[i], "galera_lease", all));
+    for (size_t i = 0; i < sizeof granted / sizeof granted[0]; i++)
+        assert_true(schema_grants_allow(granted[i], "galera_lease", partial) &&
+                    schema_grants_allow(granted[i], "galera_lease", all));
     for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
-        assert_true(!schema_grants_allow(lacking[i], "galera_lease", one) &&
+        assert_true(!schema_grants_allow(lacking[i], "galera_lease", partial) &&
                     schema_grants_allow(lacking[i], "galera_lease", schema));
-    assert_true(schema_grants_allow("SET USER", NULL, one) && schema_grants_allow("SET USER", NULL, all));
+    assert_true(schema_grants_allow("SET USER", NULL, partial) && schema_grants_allow("SET USER", NULL, all));
     assert_false(schema_grants_allow("SET USER", NULL, schema));
     assert_false(schema_grants_allow("GRANT OPTION", "galera_lease", schema));
 }

@@ -37,7 +37,7 @@ static void load(const char *text)
 }
 
 static const struct {
-    const char *endpoints, *more, *expected;
+    const char *endpoints, *extra_options, *expected;
 } orders[] = {
     {"\"" SERVER "\", \"192.0.2.1\", \"127.0.0.1\", \"192.0.2.3\"", "", SERVER " 192.0.2.3 192.0.2.1 "},
     {"\"" NO_SERVER "\", \"192.0.2.1\", \"127.0.0.1\", \"192.0.2.3\"", "", "127.0.0.1 192.0.2.3 192.0.2.1 "},
@@ -60,7 +60,7 @@ static void test_own_node_comes_first(void **state)
                  "name = \"a\"; user = \"u\"; member = \"m\"; controller_unit = \"c\"; tls = false; "
                  "password_file = \"/p\"; "
                  "own_node_first = true; endpoints = (%s); %s",
-                 orders[i].endpoints, orders[i].more);
+                 orders[i].endpoints, orders[i].extra_options);
         load(text);
         found[0] = '\0';
         for (size_t e = 0; e < config.endpoint_count; e++)
@@ -178,11 +178,11 @@ static void test_socket_of_another_user_is_not_trusted(void **state)
     (void)state;
 
     close(mkstemp(path));
-    bool own = setup_socket_is_trusted(path), given = chown(path, 54321, 0) == 0;
+    bool own = setup_socket_is_trusted(path), chowned = chown(path, 54321, 0) == 0;
     bool foreign = setup_socket_is_trusted(path);
 
     unlink(path);
-    assert_int_equal(own, given); /* only root can change the owner */
+    assert_int_equal(own, chowned); /* only root can change the owner */
     assert_false(foreign);
 }
 

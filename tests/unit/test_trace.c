@@ -18,7 +18,7 @@
 #define ROUNDS 20000
 
 static uint64_t seed, random_state;
-static char text[TRACE_LIST_MAX], again[TRACE_LIST_MAX];
+static char text[TRACE_LIST_MAX], reprinted[TRACE_LIST_MAX];
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
 {
@@ -50,7 +50,7 @@ static unsigned random_below(unsigned n)
     return (unsigned)(random_u64() % n);
 }
 
-static void name(char *to)
+static void random_name(char *to)
 {
     size_t length = random_below(LEASE_NAME_MAX + 1);
 
@@ -58,7 +58,7 @@ static void name(char *to)
         to[i] = (char)(1 + random_below(255));
 }
 
-static void nonce(uint8_t *to)
+static void random_nonce(uint8_t *to)
 {
     size_t length = random_below(LEASE_NONCE_SIZE + 1);
 
@@ -66,20 +66,20 @@ static void nonce(uint8_t *to)
         to[i] = (uint8_t)random_u64();
 }
 
-static void version(struct lease_version *v)
+static void random_version(struct lease_version *v)
 {
     v->epoch = random_number();
     v->counter = random_number();
-    nonce(v->nonce.bytes);
+    random_nonce(v->nonce.bytes);
 }
 
-static void row(struct lease_row *r)
+static void random_row(struct lease_row *r)
 {
-    version(&r->version);
+    random_version(&r->version);
     r->ttl_ms = (uint32_t)random_number();
     r->state = random_below(3);
-    name(r->holder);
-    name(r->target);
+    random_name(r->holder);
+    random_name(r->target);
     r->epoch_table = random_number();
     r->hold_ms = (uint32_t)random_number();
     r->hold_request = random_number();
@@ -95,9 +95,9 @@ static void random_start(struct lease_event *e)
                                           .remaining_ns = random_number(),
                                           .mid_promote = random_below(2),
                                           .rebooted = random_below(2)};
-    nonce(e->start.nonce.bytes);
-    nonce(e->start.next.bytes);
-    nonce(e->start.incarnation.bytes);
+    random_nonce(e->start.nonce.bytes);
+    random_nonce(e->start.next.bytes);
+    random_nonce(e->start.incarnation.bytes);
     e->start.adopt = random_below(2);
 }
 
@@ -119,8 +119,8 @@ static void random_members(struct trace_event *t, struct lease_event *e)
         struct lease_member *m = &t->members[i];
 
         m->name[0] = 'm'; /* a member needs a name */
-        name(m->name + 1 - (m->name[1] != 0));
-        nonce(m->incarnation.bytes);
+        random_name(m->name + 1 - (m->name[1] != 0));
+        random_nonce(m->incarnation.bytes);
         m->heartbeat = random_number();
         m->epoch_seen = random_number();
         m->priority = (uint32_t)random_number();
@@ -149,7 +149,7 @@ static void random_read(struct lease_event *e)
     e->read.non_primary = random_below(2);
     e->read.instance = random_number();
     e->read.instance_up_ns = random_number();
-    row(&e->read.row);
+    random_row(&e->read.row);
 }
 
 static void random_event(struct trace_event *t)
@@ -160,7 +160,7 @@ static void random_event(struct trace_event *t)
     e->type = random_below(LEASE_EVENT_STOP + 1);
     e->now.fast_ns = random_number();
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
-    nonce(e->entropy);
+    random_nonce(e->entropy);
     switch (e->type) {
     case LEASE_EVENT_START: random_start(e); break;
     case LEASE_EVENT_READ: random_read(e); break;
@@ -188,7 +188,7 @@ static void random_event(struct trace_event *t)
         e->request.id = random_number();
         e->request.reason = random_below(LEASE_REASONS);
         e->request.hold_ns = random_number();
-        name(e->request.target);
+        random_name(e->request.target);
         break;
     case LEASE_EVENT_FITNESS: e->fitness.fit = random_below(2); break;
     case LEASE_EVENT_SETTINGS: random_settings(e); break;
@@ -209,22 +209,22 @@ static void random_event(struct trace_event *t)
 
 static void test_events_round_trip(void **state)
 {
-    static struct trace_event t, back;
+    static struct trace_event t, parsed;
     struct trace_error error;
 
     (void)state;
     for (unsigned i = 0; i < ROUNDS; i++) {
         random_event(&t);
         assert_true(trace_event_print(&t.event, text, sizeof text) > 0);
-        if (trace_event_parse(text, &back, &error) < 0)
+        if (trace_event_parse(text, &parsed, &error) < 0)
             fail_msg("column %zu: %s: %s", error.column, error.what, text);
         if (t.event.type == LEASE_EVENT_MEMBERS)
-            back.event.members.list = t.event.members.list; /* the same list elsewhere */
-        assert_memory_equal(&back, &t, sizeof t);
-        back.event.members.list =
-            t.event.type == LEASE_EVENT_MEMBERS ? back.members : back.event.members.list;
-        assert_true(trace_event_print(&back.event, again, sizeof again) > 0);
-        assert_string_equal(text, again);
+            parsed.event.members.list = t.event.members.list; /* the same list elsewhere */
+        assert_memory_equal(&parsed, &t, sizeof t);
+        parsed.event.members.list =
+            t.event.type == LEASE_EVENT_MEMBERS ? parsed.members : parsed.event.members.list;
+        assert_true(trace_event_print(&parsed.event, reprinted, sizeof reprinted) > 0);
+        assert_string_equal(text, reprinted);
     }
 }
 
@@ -241,8 +241,8 @@ static void random_command(struct lease_command *c)
     case LEASE_COMMAND_WRITE:
         c->write.op = (uint32_t)random_number();
         c->write.kind = random_below(5);
-        version(&c->write.expected);
-        row(&c->write.wanted);
+        random_version(&c->write.expected);
+        random_row(&c->write.wanted);
         break;
     case LEASE_COMMAND_CANCEL: c->cancel.op = (uint32_t)random_number(); break;
     case LEASE_COMMAND_HOOK:
@@ -250,9 +250,9 @@ static void random_command(struct lease_command *c)
         c->hook.hook = random_below(3);
         c->hook.budget_ns = random_number();
         c->hook.epoch = random_number();
-        nonce(c->hook.nonce.bytes);
+        random_nonce(c->hook.nonce.bytes);
         c->hook.reason = random_below(LEASE_REASONS);
-        name(c->hook.previous);
+        random_name(c->hook.previous);
         break;
     case LEASE_COMMAND_HOOK_KILL: c->hook_kill.id = (uint32_t)random_number(); break;
     case LEASE_COMMAND_ARM:
@@ -261,14 +261,14 @@ static void random_command(struct lease_command *c)
     case LEASE_COMMAND_DISARM:
         c->guard.epoch = random_number();
         c->guard.deadline_ns = random_number();
-        nonce(c->guard.nonce.bytes);
+        random_nonce(c->guard.nonce.bytes);
         break;
     case LEASE_COMMAND_SAVE:
         c->save.id = (uint32_t)random_number();
         c->save.durable = random_below(2);
         c->save.epoch_seen = random_number();
-        nonce(c->save.nonce.bytes);
-        nonce(c->save.next.bytes);
+        random_nonce(c->save.nonce.bytes);
+        random_nonce(c->save.next.bytes);
         c->save.epoch = random_number();
         c->save.deadline_ns = random_number();
         break;
@@ -283,7 +283,7 @@ static void random_command(struct lease_command *c)
         c->probe.id = (uint32_t)random_number();
         c->probe.endpoints = (uint32_t)random_number();
         c->probe.pulse = random_below(2);
-        nonce(c->probe.nonce.bytes);
+        random_nonce(c->probe.nonce.bytes);
         break;
     case LEASE_COMMAND_EXIT: break;
     }
@@ -291,22 +291,22 @@ static void random_command(struct lease_command *c)
 
 static void test_commands_round_trip(void **state)
 {
-    struct lease_command c, back;
+    struct lease_command c, parsed;
     struct trace_error error;
 
     (void)state;
     for (unsigned i = 0; i < ROUNDS; i++) {
         random_command(&c);
         assert_true(trace_command_print(&c, text, sizeof text) > 0);
-        if (trace_command_parse(text, &back, &error) < 0)
+        if (trace_command_parse(text, &parsed, &error) < 0)
             fail_msg("column %zu: %s: %s", error.column, error.what, text);
-        assert_memory_equal(&back, &c, sizeof c);
+        assert_memory_equal(&parsed, &c, sizeof c);
     }
 }
 
 static void test_states_round_trip(void **state)
 {
-    static struct lease lease, back;
+    static struct lease lease, parsed;
     static char line[TRACE_STATE_MAX];
     struct lease_config config = {.member = "m1", .priority = 100};
     struct trace_error error;
@@ -317,12 +317,12 @@ static void test_states_round_trip(void **state)
     for (unsigned i = 0; i < 200; i++) {
         ((uint8_t *)&lease)[random_u64() % sizeof lease] = (uint8_t)random_u64();
         assert_true(trace_state_print(&lease, line, sizeof line) > 0);
-        assert_int_equal(trace_state_parse(line, &back, &error), 0);
-        assert_memory_equal(&back, &lease, sizeof lease);
+        assert_int_equal(trace_state_parse(line, &parsed, &error), 0);
+        assert_memory_equal(&parsed, &lease, sizeof lease);
     }
     strcat(line, "00");
-    assert_int_equal(trace_state_parse(line, &back, &error), -EINVAL);
-    assert_int_equal(trace_state_parse("state build=0 size=1 bytes=00", &back, &error), -EINVAL);
+    assert_int_equal(trace_state_parse(line, &parsed, &error), -EINVAL);
+    assert_int_equal(trace_state_parse("state build=0 size=1 bytes=00", &parsed, &error), -EINVAL);
     assert_string_equal(error.what, "this state is of another build");
     memset(&lease, 0xa5, sizeof lease); /* the longest that there is */
     assert_true(trace_state_print(&lease, line, sizeof line) > 0);
@@ -390,21 +390,21 @@ static void test_bad_line_reports_column_and_error(void **state)
     assert_string_equal(error.what, "a write says \"then\" what it sets");
 }
 
-static void assert_word_count(const char *const *words, unsigned count)
+static void assert_name_count(const char *const *names, unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
-        assert_non_null(words[i]);
-    assert_null(words[count]);
+        assert_non_null(names[i]);
+    assert_null(names[count]);
 }
 
 static void test_every_enum_value_has_a_word(void **state)
 {
     (void)state;
-    assert_word_count(lease_reason_names, LEASE_REASONS);
-    assert_word_count(lease_role_names, LEASE_ROLES);
-    assert_word_count(lease_result_names, LEASE_RESULT_UNKNOWN + 1);
-    assert_word_count(lease_write_names, LEASE_WRITE_RELEASE + 1);
-    assert_word_count(lease_note_names, LEASE_NOTE_LAST + 1);
+    assert_name_count(lease_reason_names, LEASE_REASONS);
+    assert_name_count(lease_role_names, LEASE_ROLES);
+    assert_name_count(lease_result_names, LEASE_RESULT_UNKNOWN + 1);
+    assert_name_count(lease_write_names, LEASE_WRITE_RELEASE + 1);
+    assert_name_count(lease_note_names, LEASE_NOTE_LAST + 1);
     for (unsigned i = 0; i < LEASE_STATUSES; i++)
         assert_non_null(lease_status_text(i));
     for (unsigned i = 0; i <= LEASE_NOTE_LAST; i++) {

@@ -23,7 +23,7 @@
 #define MS_NS UINT64_C(1000000)
 #define SYSFS "/sys/class/watchdog/watchdog0/"
 
-#define SOON(condition)                                                                                      \
+#define WAIT_UNTIL(condition)                                                                                \
     for (unsigned waited_ms = 0; !(condition); waited_ms++) {                                                \
         assert_true(waited_ms < 5000);                                                                       \
         usleep(1000);                                                                                        \
@@ -41,7 +41,7 @@ static struct page_config config;
 static struct page *page;
 static struct watchdog *watchdog;
 static struct clocks clocks;
-static char mark[PATH_MAX];
+static char marker_path[PATH_MAX];
 
 /* ---------------------------------------------------------------- the kernel */
 
@@ -118,7 +118,7 @@ int __wrap_fsio_read(const char *path, char *buf, size_t size, size_t *ret_lengt
 
 /* ---------------------------------------------------------------- the sidecar */
 
-static void put(const char *path, const char *text)
+static void write_file(const char *path, const char *text)
 {
     assert_int_equal(fsio_replace(path, text, strlen(text), 0600, false), 0);
 }
@@ -139,8 +139,8 @@ static int set_up(void **state)
                                   .watchdog_lease = {1300 * MS_NS, 40000 * MS_NS}};
     snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
     snprintf(config.watchdog_device, sizeof config.watchdog_device, "%s/device", dir);
-    snprintf(mark, sizeof mark, "%s/watchdog", dir);
-    put(config.watchdog_device, "");
+    snprintf(marker_path, sizeof marker_path, "%s/watchdog", dir);
+    write_file(config.watchdog_device, "");
     clocks_init(&clocks);
     assert_int_equal(page_create(&config, &page, &fd), 0);
     return close(fd);
@@ -152,7 +152,7 @@ static int tear_down(void **state)
     watchdog_end(watchdog);
     watchdog = NULL;
     page = page_unmap(page);
-    unlink(mark);
+    unlink(marker_path);
     return remove(config.watchdog_device) | rmdir(config.run_dir);
 }
 
@@ -170,7 +170,7 @@ static void settle(void)
     usleep(150000);
 }
 
-static void lease_left(uint64_t ms)
+static void set_lease_left_ms(uint64_t ms)
 {
     clocks_sample(&clocks);
     if (page_extend(page, clocks.fast_ns + ms * MS_NS, &clocks) == PAGE_DISARMED)
@@ -185,10 +185,10 @@ static bool reports(enum device_state state)
     return page_get_watchdog(page, &current) == state && current;
 }
 
-static void lead(void)
+static void arm_as_leader(void)
 {
-    lease_left(3600000);
-    SOON(reports(DEVICE_ARMED));
+    set_lease_left_ms(3600000);
+    WAIT_UNTIL(reports(DEVICE_ARMED));
 }
 
 static bool disarmed(void)
@@ -201,7 +201,7 @@ static bool disarmed(void)
 static void make_orphaned_device(void)
 {
     driver.active = true;
-    put(mark, config.watchdog_device);
+    write_file(marker_path, config.watchdog_device);
 }
 
 /* ---------------------------------------------------------------- the rules */
@@ -209,19 +209,19 @@ static void make_orphaned_device(void)
 static void test_device_is_fed_only_within_the_deadline(void **state)
 {
     (void)state;
-    lead();
+    arm_as_leader();
     assert_int_equal(driver.timeout_s, 60);
-    lease_left(10000);
-    SOON(driver.timeout_s < 10);
-    lease_left(2000);
+    set_lease_left_ms(10000);
+    WAIT_UNTIL(driver.timeout_s < 10);
+    set_lease_left_ms(2000);
     settle();
     int feedings = driver.feedings;
 
     settle();
     settle();
     assert_in_range(driver.feedings, feedings, feedings + 1); /* one may have been under way */
-    lease_left(30000);
-    SOON(driver.timeout_s > 10);
+    set_lease_left_ms(30000);
+    WAIT_UNTIL(driver.timeout_s > 10);
 }
 
 static void test_device_is_disarmed_only_after_the_stop(void **state)
@@ -229,8 +229,8 @@ static void test_device_is_disarmed_only_after_the_stop(void **state)
     struct page_clock clock = {0};
 
     (void)state;
-    lead();
-    lease_left(0);
+    arm_as_leader();
+    set_lease_left_ms(0);
     settle();
     page_order_fence(page, 1);
     settle();
@@ -239,7 +239,7 @@ static void test_device_is_disarmed_only_after_the_stop(void **state)
 
     assert_true(page_set_stopped(page, &view));
     wake();
-    SOON(disarmed());
+    WAIT_UNTIL(disarmed());
 }
 
 static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
@@ -247,12 +247,12 @@ static void test_orphaned_device_runs_until_stop_is_confirmed(void **state)
     (void)state;
     make_orphaned_device();
     wake();
-    SOON(atomic_load(&page->watchdog) != 0);
+    WAIT_UNTIL(atomic_load(&page->watchdog) != 0);
     assert_false(disarmed());
     assert_int_equal(driver.feedings, 0);
     atomic_store(&page->stop_confirmed, true);
     wake();
-    SOON(disarmed());
+    WAIT_UNTIL(disarmed());
 }
 
 static void test_orphaned_device_is_taken_over_after_failed_open(void **state)
@@ -261,11 +261,11 @@ static void test_orphaned_device_is_taken_over_after_failed_open(void **state)
     make_orphaned_device();
     assert_int_equal(unlink(config.watchdog_device), 0);
     assert_int_equal(mkdir(config.watchdog_device, 0700), 0); /* open() fails */
-    lease_left(30000);
-    SOON(reports(DEVICE_MISSING));
+    set_lease_left_ms(30000);
+    WAIT_UNTIL(reports(DEVICE_MISSING));
     assert_int_equal(rmdir(config.watchdog_device), 0);
-    put(config.watchdog_device, "");
-    SOON(reports(DEVICE_ARMED));
+    write_file(config.watchdog_device, "");
+    WAIT_UNTIL(reports(DEVICE_ARMED));
     assert_false(disarmed());
 }
 
@@ -273,8 +273,8 @@ static void test_orphaned_device_is_taken_over_after_failed_open(void **state)
 
 static void assert_refused(enum device_state expected)
 {
-    lease_left(30000);
-    SOON(reports(expected));
+    set_lease_left_ms(30000);
+    WAIT_UNTIL(reports(expected));
     page_disarm(page);
     settle();
     assert_true(reports(expected));
@@ -306,8 +306,8 @@ static void test_long_hidden_min_timeout_is_refused(void **state)
 {
     (void)state;
     driver.min_timeout_s = 3;
-    lease_left(30000);
-    SOON(reports(DEVICE_TOO_SLOW));
+    set_lease_left_ms(30000);
+    WAIT_UNTIL(reports(DEVICE_TOO_SLOW));
     assert_true(disarmed());
     page_disarm(page);
     settle();
@@ -316,7 +316,7 @@ static void test_long_hidden_min_timeout_is_refused(void **state)
     assert_int_equal(page->watchdog_min_timeout_s, 3);
     driver.identity = "Software Watchdog"; /* as advised */
     wake();
-    SOON(reports(DEVICE_USABLE));
+    WAIT_UNTIL(reports(DEVICE_USABLE));
 }
 
 static void test_short_hidden_min_timeout_is_accepted(void **state)
@@ -324,8 +324,8 @@ static void test_short_hidden_min_timeout_is_accepted(void **state)
     (void)state;
     driver.min_timeout_s = 3;
     page->config.watchdog_lease.margin_ns = 4300 * MS_NS;
-    lead();
-    lease_left(3000);
+    arm_as_leader();
+    set_lease_left_ms(3000);
     settle();
     assert_false(disarmed());
 }
@@ -334,30 +334,30 @@ static void test_max_timeout_is_respected(void **state)
 {
     (void)state;
     driver.max_timeout_s = 15;
-    lead();
+    arm_as_leader();
     assert_int_equal(driver.timeout_s, 15);
 }
 
 static void test_broken_device_is_stopped_on_healthy_host(void **state)
 {
     (void)state;
-    lead();
+    arm_as_leader();
     driver.min_timeout_s = INT_MAX;
     wake();
-    SOON(reports(DEVICE_FAILED));
+    WAIT_UNTIL(reports(DEVICE_FAILED));
     assert_true(disarmed());
 }
 
 static void test_broken_device_keeps_running_during_fence(void **state)
 {
     (void)state;
-    lead();
+    arm_as_leader();
     page_order_fence(page, 1);
     wake();
-    SOON(reports(DEVICE_ARMED));
+    WAIT_UNTIL(reports(DEVICE_ARMED));
     driver.min_timeout_s = INT_MAX;
     settle();
-    SOON(driver.refusals > 0);
+    WAIT_UNTIL(driver.refusals > 0);
     assert_false(disarmed());
 }
 
@@ -403,10 +403,10 @@ static void test_timeout_allows_for_two_expiries(void **state)
     driver.identity = "iTCO_wdt";
     driver.min_timeout_s = 3;
     page->config.watchdog_lease.margin_ns = 15300 * MS_NS;
-    lead();
+    arm_as_leader();
     assert_int_equal(driver.timeout_s, 30);
-    lease_left(40000);
-    SOON(driver.timeout_s < 20);
+    set_lease_left_ms(40000);
+    WAIT_UNTIL(driver.timeout_s < 20);
 }
 
 static void test_driver_without_sysfs_is_refused(void **state)
@@ -434,11 +434,11 @@ static void test_pretimeout_is_restored(void **state)
     assert_int_equal(probe_with_margin(1300, &facts), DEVICE_USABLE);
     assert_int_equal(close(device_open(config.watchdog_device, config.run_dir, 1, &facts, &opened)), 0);
     driver.active = true;
-    lead();
+    arm_as_leader();
     assert_int_equal(driver.pretimeout_s, 0); /* it would panic a healthy host */
     page_disarm(page);
     wake();
-    SOON(disarmed());
+    WAIT_UNTIL(disarmed());
     assert_int_equal(driver.timeout_s, 30);
     assert_int_equal(driver.pretimeout_s, 9);
 }

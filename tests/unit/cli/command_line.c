@@ -15,7 +15,7 @@ static const struct {
     const char *words[8];
     int code;
     const char *message; /* on stdout for 0, else on stderr */
-} lines[] = {
+} runs[] = {
     {{NULL}, CLI_USAGE, "usage: galera-lease VERB"},
     {{"--help"},
      CLI_OK,
@@ -84,16 +84,16 @@ static const struct {
 static void test_command_lines_give_code_and_message(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(runs); i++) {
         int count = 0;
 
-        while (count < 8 && lines[i].words[count])
+        while (count < 8 && runs[i].words[count])
             count++;
-        int code = run_program(lines[i].words, count);
+        int code = run_program(runs[i].words, count);
 
-        if (code != lines[i].code || !strstr(code == CLI_OK ? out : err, lines[i].message))
+        if (code != runs[i].code || !strstr(code == CLI_OK ? out : err, runs[i].message))
             fail_msg("line %zu (%s %s): exit %d\nstdout: %s\nstderr: %s", i,
-                     count > 0 ? lines[i].words[0] : "", count > 1 ? lines[i].words[1] : "", code, out, err);
+                     count > 0 ? runs[i].words[0] : "", count > 1 ? runs[i].words[1] : "", code, out, err);
         /* Results on stdout, errors on stderr, never mixed. */
         assert_string_equal(code == CLI_OK ? err : out, "");
     }
@@ -142,12 +142,12 @@ static void test_missing_schema_suggests_init(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
         struct blocking_error error = {.error = numbers[i], .endpoint = "h:1", .text = "no such thing"};
-        int fd = open_temporary(), old = dup(STDERR_FILENO);
+        int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
         session_report("cannot read the lease", BLOCKING_FAILED, &error);
-        dup2(old, STDERR_FILENO);
-        close(old);
+        dup2(saved_stderr, STDERR_FILENO);
+        close(saved_stderr);
         read_and_close(fd, err, sizeof err);
         static const char expected[] =
             "galera-lease: cannot read the lease: h:1: there is no schema galera_lease here "
@@ -174,12 +174,12 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct blocking_error error = {.error = rows[i].error, .endpoint = "h:1", .text = "text"};
-        int fd = open_temporary(), old = dup(STDERR_FILENO);
+        int fd = open_temporary(), saved_stderr = dup(STDERR_FILENO);
 
         dup2(fd, STDERR_FILENO);
         assert_int_equal(session_report_connect(BLOCKING_UNREACHABLE, &error), CLI_UNREACHABLE);
-        dup2(old, STDERR_FILENO);
-        close(old);
+        dup2(saved_stderr, STDERR_FILENO);
+        close(saved_stderr);
         read_and_close(fd, err, sizeof err);
         assert_non_null(strstr(err, rows[i].message));
         assert_non_null(strstr(err, "h:1: text\n"));
@@ -192,16 +192,18 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
 
 static void test_every_endpoint_is_named(void **state)
 {
-    char both[512];
+    char expected_prefix[512];
 
     (void)state;
     assert_int_equal(RUN_PROGRAM("list", "--config", "CONFIG"), CLI_UNREACHABLE);
     const char *second = strchr(err, '\n') + 1;
 
-    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/none: ", directory);
-    assert_memory_equal(err, both, strlen(both));
-    snprintf(both, sizeof both, "galera-lease: cannot reach the database: unix:%s/other: ", directory);
-    assert_memory_equal(second, both, strlen(both));
+    snprintf(expected_prefix, sizeof expected_prefix,
+             "galera-lease: cannot reach the database: unix:%s/none: ", directory);
+    assert_memory_equal(err, expected_prefix, strlen(expected_prefix));
+    snprintf(expected_prefix, sizeof expected_prefix,
+             "galera-lease: cannot reach the database: unix:%s/other: ", directory);
+    assert_memory_equal(second, expected_prefix, strlen(expected_prefix));
     assert_string_equal(strchr(second, '\n'), "\n");
 }
 

@@ -9,10 +9,10 @@
 #include "fixture.h"
 #include "util/macro.h"
 
-static const struct lease_row held = {
+static const struct lease_row held_row = {
     .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "node1"};
 
-static const struct rows_member three[] = {
+static const struct rows_member three_members[] = {
     {.member = {.name = "node1", .epoch_seen = 41, .priority = 100},
      .address = "10.0.0.1",
      .port = 9501,
@@ -35,7 +35,7 @@ static const struct rows_member three[] = {
      .seen_ms = 1100},
 };
 
-static const struct rows_member irregular[] = {
+static const struct rows_member irregular_members[] = {
     {.member = {.name = "node1", .epoch_seen = 42},
      .role = "leader",
      .seen_ms = 9001,
@@ -47,7 +47,7 @@ static const struct rows_member irregular[] = {
     {.member = {.name = "n4"}, .role = "follower", .seen_at = "x", .seen_ms = UINT64_C(3) * 86400000},
 };
 
-static const char *table(const struct listing *l, bool long_list)
+static const char *print_table(const struct listing *l, bool long_list)
 {
     char *text = NULL;
     size_t size;
@@ -62,10 +62,10 @@ static const char *table(const struct listing *l, bool long_list)
 
 static void test_long_list_has_seen_column(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held, .members = three, .count = 3};
+    const struct listing l = {.lease = "cmon", .row = &held_row, .members = three_members, .count = 3};
 
     (void)state;
-    assert_string_equal(table(&l, true),
+    assert_string_equal(print_table(&l, true),
                         "S VERSION  NAME   ADDRESS    PORT  EPOCH  SEEN  COMMENT\n"
                         "l 2.3.4    node1  10.0.0.1   9501     42  0.4s  Acting as leader.\n"
                         "f 2.3.4    node2  10.0.0.2   9501     42  0.9s  Accepting heartbeats.\n"
@@ -76,22 +76,23 @@ static void test_long_list_has_seen_column(void **state)
 
 static void test_short_list_omits_seen_column(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held, .members = three, .count = 2};
+    const struct listing l = {.lease = "cmon", .row = &held_row, .members = three_members, .count = 2};
 
     (void)state;
-    assert_string_equal(table(&l, false), "S VERSION  NAME   ADDRESS    PORT  EPOCH  COMMENT\n"
-                                          "l 2.3.4    node1  10.0.0.1   9501     42  Acting as leader.\n"
-                                          "f 2.3.4    node2  10.0.0.2   9501     42  Accepting heartbeats.\n"
-                                          "Total: 2 controller(s)\n");
+    assert_string_equal(print_table(&l, false),
+                        "S VERSION  NAME   ADDRESS    PORT  EPOCH  COMMENT\n"
+                        "l 2.3.4    node1  10.0.0.1   9501     42  Acting as leader.\n"
+                        "f 2.3.4    node2  10.0.0.2   9501     42  Accepting heartbeats.\n"
+                        "Total: 2 controller(s)\n");
 }
 
 static void test_silent_and_changing_members_do_not_lead(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held, .members = irregular, .count = 4};
+    const struct listing l = {.lease = "cmon", .row = &held_row, .members = irregular_members, .count = 4};
 
     (void)state;
     assert_string_equal(
-        table(&l, true),
+        print_table(&l, true),
         "S VERSION  NAME   ADDRESS   PORT  EPOCH  SEEN  COMMENT\n"
         "- -        node1  -            -     42  9.0s  Not seen since 2026-01-02 03:04:05.678; it holds the "
         "lease.\n"
@@ -103,8 +104,8 @@ static void test_silent_and_changing_members_do_not_lead(void **state)
 }
 
 /*
- * `acts`: the emergency release must not overrule this member. That includes a member that has just begun,
- * because its row lags. `stops`: the release is meant for this member; only a member that is seen now can
+ * `active`: the emergency release must not overrule this member. That includes a member that has just begun,
+ * because its row lags. `stopping`: the release is meant for this member; only a member that is seen now can
  * qualify. For all other members, the lease row decides.
  */
 static void test_only_a_seen_holder_is_active_or_stopping(void **state)
@@ -112,7 +113,7 @@ static void test_only_a_seen_holder_is_active_or_stopping(void **state)
     static const struct {
         const char *role;
         uint64_t seen_ms;
-        bool holder, acts, stops;
+        bool holder, active, stopping;
     } rows[] = {{"leader", 0, true, true, false},        {"promoting", 0, true, true, false},
                 {"acquiring", 0, true, true, false},     {"follower", 0, true, false, false},
                 {"demoting", 0, true, false, true},      {"fenced", 0, true, false, true},
@@ -120,38 +121,38 @@ static void test_only_a_seen_holder_is_active_or_stopping(void **state)
                 {"demoting", 99000, true, false, false}, {"follower", 99000, true, false, false},
                 {"leader", 0, false, false, false},      {"promoting", 0, false, false, false},
                 {"demoting", 0, false, false, false}};
-    const struct listing l = {.lease = "cmon", .row = &held};
+    const struct listing l = {.lease = "cmon", .row = &held_row};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         struct rows_member m = {.seen_ms = rows[i].seen_ms};
 
-        strcpy(m.member.name, rows[i].holder ? held.holder : "another");
+        strcpy(m.member.name, rows[i].holder ? held_row.holder : "another");
         strcpy(m.role, rows[i].role);
-        assert_int_equal(listing_is_active(&l, &m), rows[i].acts);
-        assert_int_equal(listing_is_stopping(&l, &m), rows[i].stops);
+        assert_int_equal(listing_is_active(&l, &m), rows[i].active);
+        assert_int_equal(listing_is_stopping(&l, &m), rows[i].stopping);
     }
 }
 
 static void test_empty_list_prints_total(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held};
+    const struct listing l = {.lease = "cmon", .row = &held_row};
 
     (void)state;
-    assert_non_null(strstr(table(&l, true), "Total: 0 controller(s)\n"));
+    assert_non_null(strstr(print_table(&l, true), "Total: 0 controller(s)\n"));
 }
 
 /* The holder named in a free row is not the leader. */
 static void test_free_row_has_no_leader(void **state)
 {
-    struct lease_row row = held;
-    const struct listing l = {.lease = "cmon", .row = &row, .members = three, .count = 3};
+    struct lease_row row = held_row;
+    const struct listing l = {.lease = "cmon", .row = &row, .members = three_members, .count = 3};
 
     (void)state;
     row.state = LEASE_ROW_FREE;
     assert_false(listing_has_leader(&l));
-    assert_int_equal(listing_state_char(&l, &three[0]), '?');
-    assert_int_equal(listing_epoch(&l, &three[0]), 41);
+    assert_int_equal(listing_state_char(&l, &three_members[0]), '?');
+    assert_int_equal(listing_epoch(&l, &three_members[0]), 41);
 }
 
 /* Rows as the database returns them. A test copies the first alarm into the other rows. */
@@ -168,8 +169,9 @@ static const struct table no_rows = {.rows = 0};
 
 static void test_notices_show_hold_and_alarms(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held, .hold = &hold, .alarms = &alarms};
-    const struct listing quiet = {.lease = "cmon", .row = &held, .hold = &no_rows, .alarms = &no_rows};
+    const struct listing l = {.lease = "cmon", .row = &held_row, .hold = &hold, .alarms = &alarms};
+    const struct listing without_notices = {
+        .lease = "cmon", .row = &held_row, .hold = &no_rows, .alarms = &no_rows};
     static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, epoch 41\n";
     static const char first[] = "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n";
     char *text = NULL;
@@ -190,7 +192,7 @@ static void test_notices_show_hold_and_alarms(void **state)
                         "After you have investigated: galera-lease alarm ack --lease cmon --reason ...\n");
     free(text);
     f = open_memstream(&text, &size);
-    listing_print_notices(&quiet, f);
+    listing_print_notices(&without_notices, f);
     fclose(f);
     assert_string_equal(text, "");
     free(text);
@@ -199,16 +201,20 @@ static void test_notices_show_hold_and_alarms(void **state)
 /* The fields that scripts read do not change: the role, the sign and the comment. */
 static void test_starting_leader_keeps_its_json_fields(void **state)
 {
-    struct rows_member leader = three[0];
-    const struct listing l = {
-        .lease = "cmon", .row = &held, .members = &leader, .count = 1, .hold = &no_rows, .alarms = &no_rows};
+    struct rows_member leader = three_members[0];
+    const struct listing l = {.lease = "cmon",
+                              .row = &held_row,
+                              .members = &leader,
+                              .count = 1,
+                              .hold = &no_rows,
+                              .alarms = &no_rows};
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);
 
     (void)state;
     strcpy(leader.why_not, ROWS_STARTING_TEXT);
-    assert_non_null(strstr(table(&l, true), "Acting as leader. Its controller is starting.\n"));
+    assert_non_null(strstr(print_table(&l, true), "Acting as leader. Its controller is starting.\n"));
     assert_true(listing_has_leader(&l));
     assert_int_equal(listing_print_json(&l, f), 0);
     fclose(f);
@@ -223,8 +229,12 @@ static void test_starting_leader_keeps_its_json_fields(void **state)
 
 static void test_json_has_members_hold_and_alarms(void **state)
 {
-    const struct listing l = {
-        .lease = "cmon", .row = &held, .members = three, .count = 3, .hold = &hold, .alarms = &alarms};
+    const struct listing l = {.lease = "cmon",
+                              .row = &held_row,
+                              .members = three_members,
+                              .count = 3,
+                              .hold = &hold,
+                              .alarms = &alarms};
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);
@@ -260,8 +270,12 @@ static void test_json_has_members_hold_and_alarms(void **state)
 
 static void test_json_fails_on_full_disk(void **state)
 {
-    const struct listing l = {
-        .lease = "cmon", .row = &held, .members = three, .count = 3, .hold = &no_rows, .alarms = &no_rows};
+    const struct listing l = {.lease = "cmon",
+                              .row = &held_row,
+                              .members = three_members,
+                              .count = 3,
+                              .hold = &no_rows,
+                              .alarms = &no_rows};
     FILE *f = fopen("/dev/full", "w");
 
     (void)state;

@@ -74,13 +74,13 @@ static void test_status_without_sidecar_queries_database(void **state)
 {
     static const char *const broken[] = {
         "", "{", "[]", "{\"pid\": 0}", "{\"pid\": -1}", "{\"pid\": 99999999999}", "{\"pid\": \"1\"}"};
-    pid_t gone = fork();
+    pid_t exited_pid = fork();
 
     (void)state;
-    if (gone == 0)
+    if (exited_pid == 0)
         _exit(0);
-    assert_int_equal(waitpid(gone, NULL, 0), gone);
-    write_status(gone, 0);
+    assert_int_equal(waitpid(exited_pid, NULL, 0), exited_pid);
+    write_status(exited_pid, 0);
     assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
     for (size_t i = 0; i < ARRAY_SIZE(broken); i++) {
         assert_int_equal(fsio_replace(status_path, broken[i], strlen(broken[i]), 0644, false), 0);

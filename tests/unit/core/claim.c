@@ -9,7 +9,7 @@ static void test_unsettled_nonce_is_not_replaced(void **state)
     struct lease_nonce first;
 
     (void)state;
-    follow(&w, &(struct lease_row){.ttl_ms = 20000});
+    boot_with_row(&w, &(struct lease_row){.ttl_ms = 20000});
     first = w.write.write.wanted.version.nonce;
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
@@ -30,7 +30,7 @@ static void test_claim_is_not_repeated_on_restarted_server(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     tick(&w, S);
@@ -45,14 +45,14 @@ static void test_claim_is_replaced_after_row_went_back(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     first = w.lease.claim.nonce;
     answer_write(&w, LEASE_RESULT_UNKNOWN);
     w.row.version.counter = 25; /* the version that the claim waits for is gone for ever */
     tick(&w, S);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
-    watch(&w, 60 * S);
+    run_follower(&w, 60 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
     assert_memory_not_equal(&w.lease.claim.nonce, &first, sizeof first);
 }
@@ -65,7 +65,7 @@ static void test_claim_epoch_rises_above_remembered_epochs(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     assert_int_equal(w.write.write.wanted.version.epoch, 4);
     feed(&w, &e); /* m2 remembers epoch 4, whose commit was lost */
     answer_write(&w, LEASE_RESULT_OK);
@@ -81,16 +81,16 @@ static void test_resume_uses_new_nonce_and_restart_new_epoch(void **state)
         .epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 15 * S};
 
     (void)state;
-    start(&w, &saved_state);
+    start_sidecar(&w, &saved_state);
     assert_int_equal(w.guard.type, LEASE_COMMAND_ARM);
     w.row = held_row(4, 40);
-    guardian(&w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME); /* R7 */
     assert_true(memcmp(&w.write.write.wanted.version.nonce, &saved_state.nonce, sizeof saved_state.nonce) !=
                 0);
     answer_write(&w, LEASE_RESULT_OK);
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP); /* R9 */
     assert_int_equal(w.write.write.wanted.version.epoch, 5);
     assert_int_equal(w.promotes, 0);
@@ -103,8 +103,8 @@ static void test_late_resume_never_starts_under_its_old_epoch(void **state)
     struct world w;
 
     (void)state;
-    start(&w, &saved_state);
-    guardian(&w, LEASE_GUARDIAN_UP);
+    start_sidecar(&w, &saved_state);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
@@ -112,14 +112,14 @@ static void test_late_resume_never_starts_under_its_old_epoch(void **state)
     while (w.lease.role != LEASE_FOLLOWER) { /* no answer: the deadline comes, the controller is stopped */
         tick(&w, 100 * MS);
         if (w.lease.hook.id != 0)
-            hook_ends(&w, LEASE_HOOK_STOPPED);
+            end_hook(&w, LEASE_HOOK_STOPPED);
         if (w.lease.save.id != 0)
-            saved(&w);
+            confirm_save(&w);
     }
     if (w.lease.save.id != 0)
-        saved(&w);
+        confirm_save(&w);
     w.lease.op.id = 0;
-    watch(&w, 40 * S);
+    run_follower(&w, 40 * S);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_ACQUIRE);
     assert_true(w.write.write.wanted.version.epoch > 5); /* R8, R9: never the epoch of the start before */
 }
@@ -131,15 +131,15 @@ static void test_late_confirmation_of_abandoned_claim_is_ignored(void **state)
     struct world w;
 
     (void)state;
-    start(&w, &saved_state);
-    guardian(&w, LEASE_GUARDIAN_UP);
+    start_sidecar(&w, &saved_state);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     w.row = held_row(5, 50);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
     while (w.lease.role == LEASE_ACQUIRING)
         tick(&w, 100 * MS);
-    hook_ends(&w, LEASE_HOOK_DONE);
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     answer_write(&w, LEASE_RESULT_OK); /* the resume, at last */
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);

@@ -9,7 +9,7 @@ static void test_held_row_is_watched_for_a_whole_ttl(void **state)
     struct lease_row row = held_row(3, 30);
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     uint64_t since = w.lease.watch.since_slow_ns;
 
     while (w.lease.role == LEASE_FOLLOWER) {
@@ -28,11 +28,11 @@ static void test_challenger_counts_on_the_slow_clock(void **state)
     struct lease_row row = held_row(3, 30);
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     w.now.fast_ns += 100 * S; /* a suspend: only the fast clock advances */
     tick(&w, MS);
     if (w.lease.hook.id != 0)
-        hook_ends(&w, LEASE_HOOK_STOPPED);
+        end_hook(&w, LEASE_HOOK_STOPPED);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
@@ -46,13 +46,13 @@ static void test_free_row_below_remembered_epoch_is_watched(void **state)
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS, .members = {.list = &member, .count = 1}};
 
     (void)state;
-    start(&w, NULL);
+    start_sidecar(&w, NULL);
     w.row = row;
-    guardian(&w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     feed(&w, &e);
     answer_read(&w, LEASE_RESULT_OK);
-    hook_ends(&w, LEASE_HOOK_DONE);
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* not at once */
     for (unsigned i = 0; i < 60 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, 500 * MS);
@@ -63,16 +63,16 @@ static void test_free_row_below_remembered_epoch_is_watched(void **state)
 
 static void test_recreated_row_is_watched(void **state)
 {
-    struct lease_row row = held_row(3, 30), again = {.ttl_ms = 20000, .epoch_table = 3};
+    struct lease_row row = held_row(3, 30), recreated = {.ttl_ms = 20000, .epoch_table = 3};
     struct world w;
 
     (void)state;
-    again.version.epoch = 3;
-    follow(&w, &row);
-    w.row = again; /* deleted and made again between two reads: its holder may still act */
-    watch(&w, 15 * S);
+    recreated.version.epoch = 3;
+    boot_with_row(&w, &row);
+    w.row = recreated; /* deleted and made again between two reads: its holder may still act */
+    run_follower(&w, 15 * S);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4 */
-    watch(&w, 6 * S);
+    run_follower(&w, 6 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
@@ -83,10 +83,10 @@ static void test_short_edited_ttl_does_not_shorten_watch(void **state)
 
     (void)state;
     row.ttl_ms = 5000; /* the first that we see of this version */
-    follow(&w, &row);
-    watch(&w, 15 * S);
+    boot_with_row(&w, &row);
+    run_follower(&w, 15 * S);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4 */
-    watch(&w, 6 * S);
+    run_follower(&w, 6 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
@@ -96,15 +96,15 @@ static void test_server_restart_restarts_watch(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &row);
-    watch(&w, 15 * S);
+    boot_with_row(&w, &row);
+    run_follower(&w, 15 * S);
     while (w.lease.op.id == 0)
         tick(&w, 100 * MS);
     answer_read_of_new_server(&w); /* the same row: but renewals after it may be lost */
     w.lease.watch.instance = 7;    /* the next answers are of the same server */
-    watch(&w, 15 * S);
+    run_follower(&w, 15 * S);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER); /* R4 */
-    watch(&w, 6 * S);
+    run_follower(&w, 6 * S);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
 }
 
@@ -119,7 +119,7 @@ static void test_rank_follows_priority_then_name(void **state)
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS, .members = {.list = members, .count = 4}};
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     feed(&w, &e);
     assert_int_equal(lease_rank(&w.lease), 0); /* no heartbeat was seen yet */
     for (unsigned i = 0; i < 4; i++)
@@ -142,7 +142,7 @@ static void test_full_peer_table_reuses_slots(void **state)
                             .members = {.list = gone, .count = LEASE_MEMBERS_MAX}};
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     for (unsigned i = 0; i < LEASE_MEMBERS_MAX; i++)
         snprintf(gone[i].name, sizeof gone[i].name, "gone%u", i);
     feed(&w, &e);

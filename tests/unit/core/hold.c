@@ -14,7 +14,7 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     send_request(&w, LEASE_REQUEST_HOLD, 600 * S);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW); /* at once */
     assert_int_equal(w.write.write.wanted.ttl_ms, 600000);   /* R12 */
@@ -31,11 +31,11 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.lease.deadline_ns >= before && w.lease.deadline_ns <= before + S);
     while (w.lease.hook.id != 0)
-        hook_ends(&w, LEASE_HOOK_DONE);
+        end_hook(&w, LEASE_HOOK_DONE);
     send_request(&w, LEASE_REQUEST_UNHOLD, 0);
     assert_int_equal(w.lease.op.id, 0); /* R7: a restart would use the saved deadline */
     assert_int_equal(w.lease.save.deadline_ns, w.now.fast_ns + 19800 * MS);
-    saved(&w);
+    confirm_save(&w);
     assert_int_equal(w.write.write.wanted.ttl_ms, 20000);
     /* R1: the answer may be lost, so the deadline falls before it is known. */
     assert_int_equal(w.lease.deadline_ns, w.now.fast_ns + 19800 * MS);
@@ -48,13 +48,13 @@ static void test_hold_ends_by_itself(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     send_request(&w, LEASE_REQUEST_HOLD, 30 * S);
     for (unsigned i = 0; i < 70; i++) {
         if (w.lease.op.id != 0)
             answer_write(&w, LEASE_RESULT_OK);
         if (w.lease.hook.id != 0)
-            hook_ends(&w, LEASE_HOOK_DONE);
+            end_hook(&w, LEASE_HOOK_DONE);
         tick(&w, 500 * MS);
     }
     assert_int_equal(w.lease.role, LEASE_LEADER);
@@ -71,10 +71,10 @@ static void test_hold_survives_resume(void **state)
         .epoch_seen = 4, .epoch = 4, .nonce = {{9}}, .remaining_ns = 300 * S};
 
     (void)state;
-    start(&w, &saved_state);
+    start_sidecar(&w, &saved_state);
     w.row = held_row(4, 40);
     w.row.ttl_ms = 400000;
-    guardian(&w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RESUME);
     assert_int_equal(w.write.write.wanted.ttl_ms, 303030);  /* to the stored deadline */
@@ -92,7 +92,7 @@ static void test_lost_hold_is_watched_in_full(void **state)
 
     (void)state;
     row.ttl_ms = 600000;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     w.row = stale;
     for (unsigned i = 0; i < 600 && w.lease.role == LEASE_FOLLOWER; i++) {
         tick(&w, S);

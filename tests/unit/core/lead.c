@@ -6,11 +6,11 @@ static void test_start_needs_epoch_saved_and_seen(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &(struct lease_row){.ttl_ms = 20000});
+    boot_with_row(&w, &(struct lease_row){.ttl_ms = 20000});
     answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.save.save.durable && w.save.save.epoch_seen == 1); /* R8 */
     assert_int_equal(w.promotes, 0);
-    saved(&w);
+    confirm_save(&w);
     assert_true(w.read.read.causal && w.read.read.controller_endpoint); /* R9 */
     assert_int_equal(w.promotes, 0);
     answer_read(&w, LEASE_RESULT_OK);
@@ -25,7 +25,7 @@ static void test_deadline_counts_from_send(void **state)
     uint64_t sent;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     tick(&w, 2 * S);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW);
     sent = w.now.fast_ns;
@@ -42,7 +42,7 @@ static void test_unknown_write_neither_extends_nor_loses(void **state)
     uint64_t deadline;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     deadline = w.lease.deadline_ns;
     tick(&w, 2 * S);
     answer_write(&w, LEASE_RESULT_UNKNOWN);
@@ -68,7 +68,7 @@ static void test_foreign_nonce_fences_at_once(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     tick(&w, 2 * S);
     w.row = held_row(5, 50);
     answer_write(&w, LEASE_RESULT_MISMATCH);
@@ -76,7 +76,7 @@ static void test_foreign_nonce_fences_at_once(void **state)
     assert_int_equal(w.lease.role, LEASE_FENCED); /* R2 */
     assert_int_equal(w.fences, 1);
     assert_int_equal(w.releases, 0);
-    guardian(&w, LEASE_GUARDIAN_STOPPED);
+    feed_guardian_event(&w, LEASE_GUARDIAN_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
 }
 
@@ -85,7 +85,7 @@ static void test_fence_is_first_command_after_loss(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     tick(&w, 2 * S);
     w.row = held_row(5, 50);
     answer_write(&w, LEASE_RESULT_MISMATCH);
@@ -100,7 +100,7 @@ static void test_twin_write_fences(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     tick(&w, 2 * S);
     w.row.version.counter += 5; /* our nonce, a counter that we never wrote */
     answer_write(&w, LEASE_RESULT_MISMATCH);
@@ -115,7 +115,7 @@ static void test_silence_demotes_in_time(void **state)
     uint64_t deadline;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     deadline = w.lease.deadline_ns;
     while (w.lease.role == LEASE_LEADER) {
         struct lease_now wake = lease_next_wakeup(&w.lease);
@@ -123,7 +123,7 @@ static void test_silence_demotes_in_time(void **state)
 
         tick(&w, delay < MS ? MS : delay);
         if (w.lease.hook.id != 0 && w.lease.hook.kind == LEASE_HOOK_CHECK && w.lease.role == LEASE_LEADER)
-            hook_ends(&w, LEASE_HOOK_DONE);
+            end_hook(&w, LEASE_HOOK_DONE);
         assert_true(w.now.fast_ns < deadline);
     }
     assert_int_equal(w.lease.role, LEASE_DEMOTING); /* R5 */
@@ -136,24 +136,24 @@ static void test_release_only_after_confirmed_stop(void **state)
     struct lease_event e = {.type = LEASE_EVENT_STOP};
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     feed(&w, &e);
     answer_write(&w, LEASE_RESULT_OK); /* the handover is announced */
     tick(&w, 2 * S);
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
     while (w.lease.op.id != 0)
         answer_write(&w, LEASE_RESULT_OK);
-    hook_ends(&w, LEASE_HOOK_DONE);
-    hook_ends(&w, LEASE_HOOK_DONE); /* the check: it still runs */
+    end_hook(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_DONE); /* the check: it still runs */
     assert_int_equal(w.fences, 1);
     tick(&w, 3 * S);
     answer_write(&w, LEASE_RESULT_OK); /* R6: renewed meanwhile */
     assert_int_equal(w.write.write.kind, LEASE_WRITE_RENEW);
     assert_int_equal(w.releases, 0);
-    guardian(&w, LEASE_GUARDIAN_STOPPED);
+    feed_guardian_event(&w, LEASE_GUARDIAN_STOPPED);
     assert_int_equal(w.save.save.deadline_ns, 0); /* R7: erased before */
     assert_int_equal(w.releases, 0);
-    saved(&w);
+    confirm_save(&w);
     assert_int_equal(w.releases, 1);
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.exits, 1);
@@ -165,12 +165,12 @@ static void test_rogue_controller_is_stopped(void **state)
     struct lease_row row = held_row(3, 30);
 
     (void)state;
-    follow(&w, &row);
+    boot_with_row(&w, &row);
     if (w.lease.op.id != 0)
         answer_read(&w, LEASE_RESULT_OK);
     tick(&w, 5 * S);
     assert_int_equal(w.hook.hook.hook, LEASE_HOOK_CHECK);
-    hook_ends(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_DONE);
     assert_int_equal(w.lease.role, LEASE_DEMOTING); /* R13 */
     assert_int_equal(w.lease.reason, LEASE_REASON_ROGUE);
     assert_int_equal(w.hook.hook.hook, LEASE_HOOK_DEMOTE);
@@ -181,14 +181,14 @@ static void test_restart_in_place_bumps_the_epoch(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     tick(&w, 5 * S);
     while (w.lease.op.id != 0)
         answer_write(&w, LEASE_RESULT_OK);
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
-    hook_ends(&w, LEASE_HOOK_DONE);
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
     assert_int_equal(w.write.write.kind, LEASE_WRITE_BUMP);
     assert_int_equal(w.write.write.wanted.version.epoch, 2);
@@ -199,12 +199,12 @@ static void test_two_guardian_deaths_prevent_start(void **state)
     struct world w;
 
     (void)state;
-    follow(&w, &(struct lease_row){.ttl_ms = 20000});
+    boot_with_row(&w, &(struct lease_row){.ttl_ms = 20000});
     assert_int_equal(w.lease.role, LEASE_ACQUIRING);
-    guardian(&w, LEASE_GUARDIAN_DOWN);
-    guardian(&w, LEASE_GUARDIAN_UP);
-    guardian(&w, LEASE_GUARDIAN_DOWN);
-    guardian(&w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(&w, LEASE_GUARDIAN_DOWN);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(&w, LEASE_GUARDIAN_DOWN);
+    feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.promotes, 0); /* not started, to be stopped in the same step */
     assert_int_equal(w.lease.role, LEASE_DEMOTING);
@@ -215,17 +215,17 @@ static void test_late_renewal_of_abandoned_lease_is_ignored(void **state)
     struct world w;
 
     (void)state;
-    lead(&w);
+    start_as_leader(&w);
     while (w.lease.role != LEASE_DEMOTING) {
         tick(&w, 100 * MS);
         if (w.lease.hook.id != 0 && w.lease.hook.kind == LEASE_HOOK_CHECK)
-            hook_ends(&w, LEASE_HOOK_DONE);
+            end_hook(&w, LEASE_HOOK_DONE);
     }
-    hook_ends(&w, LEASE_HOOK_DONE);
+    end_hook(&w, LEASE_HOOK_DONE);
     while (w.lease.op.id == 0 || !w.lease.op.is_write)
         tick(&w, 100 * MS);
     w.lease.deadline_ns = w.now.fast_ns; /* sent before the deadline, answered after it */
-    hook_ends(&w, LEASE_HOOK_STOPPED);
+    end_hook(&w, LEASE_HOOK_STOPPED);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);

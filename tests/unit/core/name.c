@@ -1,7 +1,7 @@
 /* Two sidecars with one name: the newer one exits, a dead one is replaced, and a leader keeps its name. */
 #include "world.h"
 
-static void members(struct world *w, uint8_t incarnation, uint64_t heartbeat)
+static void feed_row_with_our_name(struct world *w, uint8_t incarnation, uint64_t heartbeat)
 {
     struct lease_member row = {.name = "m1", .heartbeat = heartbeat, .incarnation = {{incarnation}}};
     struct lease_event e = {.type = LEASE_EVENT_MEMBERS, .members = {.list = &row, .count = 1}};
@@ -9,20 +9,20 @@ static void members(struct world *w, uint8_t incarnation, uint64_t heartbeat)
     feed(w, &e);
 }
 
-static void start_named(struct world *w, uint8_t previous)
+static void start_with_unconfirmed_name(struct world *w, uint8_t previous_incarnation)
 {
-    struct lease_event e = {.type = LEASE_EVENT_START, .start = {.incarnation = {{previous}}}};
+    struct lease_event e = {.type = LEASE_EVENT_START, .start = {.incarnation = {{previous_incarnation}}}};
     struct lease_config config;
 
-    start(w, NULL);
+    start_sidecar(w, NULL);
     config = w->lease.config;
     config.incarnation = (struct lease_nonce){{5}};
     lease_init(&w->lease, &config);
     feed(w, &e);
-    guardian(w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(w, LEASE_GUARDIAN_UP);
     answer_read(w, LEASE_RESULT_OK);
-    hook_ends(w, LEASE_HOOK_DONE);
-    hook_ends(w, LEASE_HOOK_STOPPED);
+    end_hook(w, LEASE_HOOK_DONE);
+    end_hook(w, LEASE_HOOK_STOPPED);
     assert_int_equal(w->lease.role, LEASE_FOLLOWER); /* R10: the name is checked first */
     assert_int_equal(lease_heartbeat_mode(&w->lease), LEASE_HEARTBEAT_WAIT);
 }
@@ -32,13 +32,13 @@ static void test_newer_sidecar_with_live_name_exits(void **state)
     struct world w;
 
     (void)state;
-    start_named(&w, 0);
-    members(&w, 7, 100);
+    start_with_unconfirmed_name(&w, 0);
+    feed_row_with_our_name(&w, 7, 100);
     assert_int_equal(w.lease.role, LEASE_FOLLOWER);
-    members(&w, 7, 101);
+    feed_row_with_our_name(&w, 7, 101);
     assert_int_equal(w.lease.name.state, LEASE_NAME_DUPLICATE); /* R10 */
     if (w.lease.save.id != 0)
-        saved(&w);
+        confirm_save(&w);
     assert_int_equal(w.exits, 1);
 }
 
@@ -47,21 +47,21 @@ static void test_name_of_dead_sidecar_is_taken(void **state)
     struct world w;
 
     (void)state;
-    start_named(&w, 0);
-    members(&w, 7, 100);
+    start_with_unconfirmed_name(&w, 0);
+    feed_row_with_our_name(&w, 7, 100);
     tick(&w, 10 * S);
-    members(&w, 7, 100);
+    feed_row_with_our_name(&w, 7, 100);
     assert_int_equal(w.lease.name.state, LEASE_NAME_UNKNOWN); /* may only be slow */
     tick(&w, 2 * S);
-    members(&w, 7, 100);
+    feed_row_with_our_name(&w, 7, 100);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
-    members(&w, 5, 1);
+    feed_row_with_our_name(&w, 5, 1);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_IF_OURS);
-    start_named(&w, 7); /* the sidecar before us on this host */
-    members(&w, 7, 100);
+    start_with_unconfirmed_name(&w, 7); /* the sidecar before us on this host */
+    feed_row_with_our_name(&w, 7, 100);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
-    start_named(&w, 0);
-    members(&w, 0, 100); /* it has exited cleanly */
+    start_with_unconfirmed_name(&w, 0);
+    feed_row_with_our_name(&w, 0, 100); /* it has exited cleanly */
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
 }
 
@@ -70,19 +70,19 @@ static void test_leader_keeps_its_name(void **state)
     struct world w;
 
     (void)state;
-    start_named(&w, 0);
-    members(&w, 5, 1);
+    start_with_unconfirmed_name(&w, 0);
+    feed_row_with_our_name(&w, 5, 1);
     if (w.lease.save.id != 0)
-        saved(&w);
+        confirm_save(&w);
     while (w.lease.role == LEASE_FOLLOWER) {
         tick(&w, 500 * MS);
         if (w.lease.op.id != 0 && !w.lease.op.is_write)
             answer_read(&w, LEASE_RESULT_OK);
     }
     answer_write(&w, LEASE_RESULT_OK);
-    members(&w, 7, 1);
+    feed_row_with_our_name(&w, 7, 1);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_IF_OURS);
-    members(&w, 7, 2);
+    feed_row_with_our_name(&w, 7, 2);
     assert_int_equal(lease_heartbeat_mode(&w.lease), LEASE_HEARTBEAT_OVERWRITE);
     assert_int_equal(w.lease.name.state, LEASE_NAME_OURS);
     assert_int_equal(w.exits, 0);

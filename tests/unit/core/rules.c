@@ -71,25 +71,26 @@ static void test_old_single_overrides_stay_valid(void **state)
     (void)state;
     for (uint64_t ttl = S; ttl <= 40 * S; ttl += S / 2)
         for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
-            for (uint64_t named = ttl / 100; named < ttl; named += ttl / 100) {
-                struct lease_timing was = {.ttl_ns = ttl,
-                                           .renew_ns = ttl / 10,
-                                           .demote_budget_ns = ttl / 4,
-                                           .kill_budget_ns = ttl / 10,
-                                           .margin_ns = ttl / 20,
-                                           .promote_budget_ns = 3 * ttl,
-                                           .poll_ns = ttl / 40,
-                                           .check_interval_ns = ttl / 4,
-                                           .check_budget_ns = ttl / 10},
-                                    is;
+            for (uint64_t override_ns = ttl / 100; override_ns < ttl; override_ns += ttl / 100) {
+                struct lease_timing old_timing = {.ttl_ns = ttl,
+                                                  .renew_ns = ttl / 10,
+                                                  .demote_budget_ns = ttl / 4,
+                                                  .kill_budget_ns = ttl / 10,
+                                                  .margin_ns = ttl / 20,
+                                                  .promote_budget_ns = 3 * ttl,
+                                                  .poll_ns = ttl / 40,
+                                                  .check_interval_ns = ttl / 4,
+                                                  .check_budget_ns = ttl / 10},
+                                    new_timing;
 
-                lease_timing_defaults(ttl, &is);
-                memcpy((char *)&was + fields[i], &named, sizeof named);
-                memcpy((char *)&is + fields[i], &named, sizeof named);
-                if (lease_timing_check(&was) != LEASE_TIMING_OK || was.check_budget_ns > was.kill_budget_ns)
+                lease_timing_defaults(ttl, &new_timing);
+                memcpy((char *)&old_timing + fields[i], &override_ns, sizeof override_ns);
+                memcpy((char *)&new_timing + fields[i], &override_ns, sizeof override_ns);
+                if (lease_timing_check(&old_timing) != LEASE_TIMING_OK ||
+                    old_timing.check_budget_ns > old_timing.kill_budget_ns)
                     continue;
                 valid++;
-                assert_int_equal(lease_timing_check(&is), LEASE_TIMING_OK);
+                assert_int_equal(lease_timing_check(&new_timing), LEASE_TIMING_OK);
             }
     assert_true(valid > 1000);
 }
@@ -106,11 +107,12 @@ static void test_silent_endpoint_leaves_time_for_next(void **state)
         for (t.demote_budget_ns = S; t.demote_budget_ns <= 17 * S; t.demote_budget_ns += S / 10) {
             if (lease_timing_check(&t) != LEASE_TIMING_OK)
                 continue;
-            uint64_t second = t.renew_ns + lease_timing_endpoint_limit_ns(&t);
-            uint64_t demote = lease_timing_valid_ns(t.ttl_ns) - lease_timing_demote_lead_ns(&t);
+            uint64_t second_write_ns = t.renew_ns + lease_timing_endpoint_limit_ns(&t);
+            uint64_t demote_point_ns = lease_timing_valid_ns(t.ttl_ns) - lease_timing_demote_lead_ns(&t);
 
             allowed++;
-            assert_true(second + t.renew_ns / 2 <= demote || second + t.ttl_ns * 9 / 100 <= demote);
+            assert_true(second_write_ns + t.renew_ns / 2 <= demote_point_ns ||
+                        second_write_ns + t.ttl_ns * 9 / 100 <= demote_point_ns);
             assert_true(lease_timing_endpoint_limit_ns(&t) >= t.renew_ns / 2);
             assert_true(lease_timing_endpoint_limit_ns(&t) <= 8 * S);
         }

@@ -12,17 +12,17 @@ _Noreturn void lease_assert_failed(const char *expression, const char *file, int
 
 void feed(struct world *w, struct lease_event *e)
 {
-    struct lease twin = w->lease;
-    struct lease_commands other;
+    struct lease copy = w->lease;
+    struct lease_commands copy_commands;
 
     e->now = w->now;
     memset(e->entropy, ++w->seed, sizeof e->entropy);
     lease_step(&w->lease, e, &w->out);
     /* Same state and same event: same commands and same state. */
-    lease_step(&twin, e, &other);
-    assert_int_equal(w->out.count, other.count);
-    assert_memory_equal(w->out.list, other.list, other.count * sizeof other.list[0]);
-    assert_memory_equal(&w->lease, &twin, sizeof twin);
+    lease_step(&copy, e, &copy_commands);
+    assert_int_equal(w->out.count, copy_commands.count);
+    assert_memory_equal(w->out.list, copy_commands.list, copy_commands.count * sizeof copy_commands.list[0]);
+    assert_memory_equal(&w->lease, &copy, sizeof copy);
     for (size_t i = 0; i < w->out.count; i++) {
         struct lease_command *c = &w->out.list[i];
 
@@ -101,7 +101,7 @@ void answer_write(struct world *w, enum lease_result answer)
     feed(w, &e);
 }
 
-void hook_ends(struct world *w, enum lease_hook_result result)
+void end_hook(struct world *w, enum lease_hook_result result)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK};
 
@@ -111,7 +111,7 @@ void hook_ends(struct world *w, enum lease_hook_result result)
     feed(w, &e);
 }
 
-void guardian(struct world *w, enum lease_guardian_event kind)
+void feed_guardian_event(struct world *w, enum lease_guardian_event kind)
 {
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
 
@@ -120,7 +120,7 @@ void guardian(struct world *w, enum lease_guardian_event kind)
     feed(w, &e);
 }
 
-void saved(struct world *w)
+void confirm_save(struct world *w)
 {
     struct lease_event e = {.type = LEASE_EVENT_SAVED, .saved = {.id = w->lease.save.id, .ok = true}};
 
@@ -128,7 +128,7 @@ void saved(struct world *w)
     feed(w, &e);
 }
 
-void start(struct world *w, const struct lease_saved_state *saved_state)
+void start_sidecar(struct world *w, const struct lease_saved_state *saved_state)
 {
     struct lease_config config = {
         .member = "m1", .priority = 100, .restarts = 1, .check_failures = 2, .restart_window_ns = 600 * S};
@@ -144,27 +144,27 @@ void start(struct world *w, const struct lease_saved_state *saved_state)
     feed(w, &e);
 }
 
-void follow(struct world *w, const struct lease_row *row)
+void boot_with_row(struct world *w, const struct lease_row *row)
 {
     struct lease_row own_row = *row;
 
-    start(w, NULL);
+    start_sidecar(w, NULL);
     w->row = own_row;
-    guardian(w, LEASE_GUARDIAN_UP);
+    feed_guardian_event(w, LEASE_GUARDIAN_UP);
     answer_read(w, LEASE_RESULT_OK);
-    hook_ends(w, LEASE_HOOK_DONE);
-    hook_ends(w, LEASE_HOOK_STOPPED);
+    end_hook(w, LEASE_HOOK_DONE);
+    end_hook(w, LEASE_HOOK_STOPPED);
 }
 
-void lead(struct world *w)
+void start_as_leader(struct world *w)
 {
-    follow(w, &(struct lease_row){.ttl_ms = 20000});
+    boot_with_row(w, &(struct lease_row){.ttl_ms = 20000});
     assert_int_equal(w->lease.role, LEASE_ACQUIRING);
     answer_write(w, LEASE_RESULT_OK);
-    saved(w);
+    confirm_save(w);
     answer_read(w, LEASE_RESULT_OK);
     assert_int_equal(w->lease.role, LEASE_PROMOTING);
-    hook_ends(w, LEASE_HOOK_DONE);
+    end_hook(w, LEASE_HOOK_DONE);
     assert_int_equal(w->lease.role, LEASE_LEADER);
 }
 
@@ -173,10 +173,10 @@ void answer_follower(struct world *w)
     if (w->lease.op.id != 0 && !w->lease.op.is_write)
         answer_read(w, LEASE_RESULT_OK);
     if (w->lease.hook.id != 0)
-        hook_ends(w, LEASE_HOOK_STOPPED);
+        end_hook(w, LEASE_HOOK_STOPPED);
 }
 
-void watch(struct world *w, uint64_t ns)
+void run_follower(struct world *w, uint64_t ns)
 {
     uint64_t until = w->now.fast_ns + ns;
 

@@ -35,20 +35,20 @@ void answer_read(struct world *w, enum lease_result answer);
 void answer_write(struct world *w, enum lease_result answer);
 /* The same read, answered by a server that has just been started. */
 void answer_read_of_new_server(struct world *w);
-void hook_ends(struct world *w, enum lease_hook_result result);
-void guardian(struct world *w, enum lease_guardian_event kind);
+void end_hook(struct world *w, enum lease_hook_result result);
+void feed_guardian_event(struct world *w, enum lease_guardian_event kind);
 /* Confirms the pending save of the state file. */
-void saved(struct world *w);
+void confirm_save(struct world *w);
 
 /* A sidecar called m1 with a ttl of 20 s; @saved_state is the content of its state file, or NULL. */
-void start(struct world *w, const struct lease_saved_state *saved_state);
+void start_sidecar(struct world *w, const struct lease_saved_state *saved_state);
 /* Starts a sidecar that reads @row and confirms the first stop. It then follows, or claims a free row. */
-void follow(struct world *w, const struct lease_row *row);
-void lead(struct world *w);
+void boot_with_row(struct world *w, const struct lease_row *row);
+void start_as_leader(struct world *w);
 /* Answers a follower's pending read and check, if any. */
 void answer_follower(struct world *w);
 /* Answers the follower's reads until @ns have passed or it claims the lease. */
-void watch(struct world *w, uint64_t ns);
+void run_follower(struct world *w, uint64_t ns);
 /* A row that m2 holds. */
 struct lease_row held_row(uint64_t epoch, uint64_t counter);
 

@@ -13,7 +13,7 @@
 #include "fixture.h"
 
 /* Removes the grants that contain @text. */
-static void revoke(const char *text)
+static void revoke_grants(const char *text)
 {
     for (size_t i = 0; i < facts.database.grant_count; i++)
         if (strstr(facts.database.grants[i], text))
@@ -21,7 +21,7 @@ static void revoke(const char *text)
 }
 
 /* Replaces text in the provider options of node @i, or of all nodes if @i is negative. */
-static void provider(int i, const char *from, const char *to)
+static void replace_provider_option(int i, const char *from, const char *to)
 {
     for (size_t n = 0; n < facts.node_count; n++) {
         char rest[DOCTOR_PROVIDER_MAX], *at = strstr(facts.nodes[n].provider, from);
@@ -58,14 +58,14 @@ static void make_unreachable(unsigned error, const char *text)
     facts.database = (struct doctor_database){0};
 }
 
-static void cut_off(size_t i)
+static void make_non_primary(size_t i)
 {
     facts.nodes[i].server.primary = false;
     strcpy(facts.nodes[i].server.status, "non-Primary");
 }
 
 /* Sets the component that node @i reports. */
-static void view(size_t i, uint64_t conf_id, uint64_t size)
+static void set_view(size_t i, uint64_t conf_id, uint64_t size)
 {
     facts.nodes[i].view.conf_id = conf_id;
     facts.nodes[i].view.size = size;
@@ -82,8 +82,8 @@ FAULT(all_unreachable, make_unreachable(2002, "refused"))
 FAULT(all_silent, make_unreachable(2013, ""))
 FAULT(wrong_password, make_unreachable(1045, "Access denied"))
 FAULT(one_endpoint, facts.node_count = 1)
-FAULT(one_cut_off, cut_off(0))
-FAULT(no_quorum, cut_off(0); cut_off(1); cut_off(2))
+FAULT(one_cut_off, make_non_primary(0))
+FAULT(no_quorum, make_non_primary(0); make_non_primary(1); make_non_primary(2))
 FAULT(no_galera, facts.nodes[2].server.galera = false)
 FAULT(wsrep_off, facts.nodes[2].server.galera = false; facts.nodes[2].server.wsrep_off = true)
 
@@ -94,15 +94,15 @@ static void make_unusable(size_t i, unsigned error)
     strcpy(facts.nodes[i].unusable_reason, "binlog_ignore_db or binlog_do_db leaves it out");
 }
 
-static void in_another_cluster(size_t i)
+static void move_to_other_cluster(size_t i)
 {
     facts.nodes[i].unusable_error = WORKER_ERROR_OTHER_CLUSTER;
     strcpy(facts.nodes[i].unusable_reason, "this node is in cluster B, but the lease belongs to cluster A");
     set_value(&facts.nodes[i], "wsrep_cluster_state_uuid", "B");
 }
 
-FAULT(bootstrapped_alone, in_another_cluster(0))
-FAULT(restored_to_other_cluster, for (size_t i = 0; i < facts.node_count; i++) in_another_cluster(i))
+FAULT(bootstrapped_alone, move_to_other_cluster(0))
+FAULT(restored_to_other_cluster, for (size_t i = 0; i < facts.node_count; i++) move_to_other_cluster(i))
 FAULT(one_filtered, make_unusable(1, WORKER_ERROR_NOT_REPLICATED))
 FAULT(all_filtered,
       for (size_t i = 0; i < facts.node_count; i++) make_unusable(i, WORKER_ERROR_NOT_REPLICATED))
@@ -118,63 +118,68 @@ FAULT(other_galera, set_value(&facts.nodes[1], "wsrep_provider_version", "26.4.1
 FAULT(other_cluster, set_value(&facts.nodes[2], "wsrep_cluster_state_uuid", "bbbb"))
 FAULT(same_node, facts.nodes[2].server.instance = facts.nodes[1].server.instance)
 FAULT(two_nodes, set_value(&facts.nodes[0], "wsrep_cluster_size", "2"))
-FAULT(bootstrapped_twice, view(0, 6, 1))
-FAULT(bootstrapped_twice_alike, view(0, 5, 2); view(1, 5, 2); view(2, 5, 2))
-FAULT(bootstrapped_twice_and_a_donor, facts.nodes[0].view.steady = false; view(1, 6, 1))
-FAULT(view_is_changing, view(0, 6, 1); facts.nodes[0].view.steady = false)
-FAULT(views_read_at_different_times, view(0, 6, 1); facts.nodes[0].view.from_ns = 1800000000;
+FAULT(bootstrapped_twice, set_view(0, 6, 1))
+FAULT(bootstrapped_twice_with_equal_views, set_view(0, 5, 2); set_view(1, 5, 2); set_view(2, 5, 2))
+FAULT(bootstrapped_twice_and_a_donor, facts.nodes[0].view.steady = false; set_view(1, 6, 1))
+FAULT(view_is_changing, set_view(0, 6, 1); facts.nodes[0].view.steady = false)
+FAULT(views_read_at_different_times, set_view(0, 6, 1); facts.nodes[0].view.from_ns = 1800000000;
       facts.nodes[0].view.to_ns = 2800000000)
-FAULT(same_single_node_twice, set_value(&facts.nodes[0], "wsrep_cluster_size", "1"); view(0, 5, 1);
-      facts.node_count = 2; facts.nodes[1].server.instance = 7; view(1, 5, 1))
-FAULT(ignore_sb, provider(1, "ignore_sb = false", "ignore_sb = true"))
-FAULT(boolean_synonyms, provider(-1, "ignore_sb = false", "ignore_sb = no");
-      provider(-1, "ignore_quorum = false", "ignore_quorum = NO"))
+FAULT(same_single_node_twice, set_value(&facts.nodes[0], "wsrep_cluster_size", "1"); set_view(0, 5, 1);
+      facts.node_count = 2; facts.nodes[1].server.instance = 7; set_view(1, 5, 1))
+FAULT(ignore_sb, replace_provider_option(1, "ignore_sb = false", "ignore_sb = true"))
+FAULT(boolean_synonyms, replace_provider_option(-1, "ignore_sb = false", "ignore_sb = no");
+      replace_provider_option(-1, "ignore_quorum = false", "ignore_quorum = NO"))
 FAULT(ignore_sb_yes, set_value(&facts.nodes[1], "wsrep_provider_pc_weight", "1");
-      provider(1, "ignore_sb = false", "ignore_sb = yes"))
-FAULT(ignore_quorum, provider(1, "ignore_quorum = false", "ignore_quorum = true"))
-FAULT(commit_order, provider(1, "commit_order = 3", "commit_order = 2"))
+      replace_provider_option(1, "ignore_sb = false", "ignore_sb = yes"))
+FAULT(ignore_quorum, replace_provider_option(1, "ignore_quorum = false", "ignore_quorum = true"))
+FAULT(commit_order, replace_provider_option(1, "commit_order = 3", "commit_order = 2"))
 FAULT(flush_log, set_value(&facts.nodes[1], "innodb_flush_log_at_trx_commit", "2"))
 FAULT(applier_triggers, set_value(&facts.nodes[1], "slave_run_triggers_for_rbr", "YES"))
 FAULT(desync, set_value(&facts.nodes[1], "wsrep_desync", "ON"))
 FAULT(short_wait_timeout, set_value(&facts.nodes[1], "wait_timeout", "30"))
 FAULT(setting_unreadable, set_value(&facts.nodes[1], "binlog_format", ""))
 FAULT(short_ttl, set_ttl(6))
-FAULT(tuned_ttl, set_ttl(6); provider(-1, "suspect_timeout = PT5S", "suspect_timeout = PT1S");
-      provider(-1, "keepalive_period = PT1S; evs.s", "keepalive_period = PT0.25S; evs.s");
-      provider(-1, "inactive_check_period = PT0.5S", "inactive_check_period = PT0.25S");
-      provider(-1, "join_retrans_period = PT1S", "join_retrans_period = PT0.3S");
-      provider(-1, "install_timeout = PT7.5S", "install_timeout = PT3S"))
+FAULT(tuned_ttl, set_ttl(6); replace_provider_option(-1, "suspect_timeout = PT5S", "suspect_timeout = PT1S");
+      replace_provider_option(-1, "keepalive_period = PT1S; evs.s", "keepalive_period = PT0.25S; evs.s");
+      replace_provider_option(-1, "inactive_check_period = PT0.5S", "inactive_check_period = PT0.25S");
+      replace_provider_option(-1, "join_retrans_period = PT1S", "join_retrans_period = PT0.3S");
+      replace_provider_option(-1, "install_timeout = PT7.5S", "install_timeout = PT3S"))
 FAULT(tiny_ttl, set_ttl(2))
 FAULT(big_demote_budget, set_time_option("demote_budget", 12 * LEASE_NS_PER_S))
-FAULT(slow_suspicion, provider(0, "suspect_timeout = PT5S", "suspect_timeout = PT14S"))
-FAULT(install_timeout_too_short, provider(-1, "install_timeout = PT7.5S", "install_timeout = PT2S"))
-FAULT(slow_retrans, provider(-1, "join_retrans_period = PT1S", "join_retrans_period = PT1.8S");
-      provider(-1, "suspect_timeout = PT5S", "suspect_timeout = PT3.5S"))
-FAULT(rare_keepalive, provider(-1, "keepalive_period = PT1S; evs.s", "keepalive_period = PT2S; evs.s"))
-FAULT(short_inactive_timeout, provider(-1, "inactive_timeout = PT15S", "inactive_timeout = PT4S"))
-FAULT(times_differ, provider(2, "suspect_timeout = PT5S", "suspect_timeout = PT6S"))
-FAULT(long_peer_timeout, provider(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
-FAULT(short_causal_timeout, provider(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
+FAULT(long_suspect_timeout, replace_provider_option(0, "suspect_timeout = PT5S", "suspect_timeout = PT14S"))
+FAULT(install_timeout_too_short,
+      replace_provider_option(-1, "install_timeout = PT7.5S", "install_timeout = PT2S"))
+FAULT(slow_retrans, replace_provider_option(-1, "join_retrans_period = PT1S", "join_retrans_period = PT1.8S");
+      replace_provider_option(-1, "suspect_timeout = PT5S", "suspect_timeout = PT3.5S"))
+FAULT(rare_keepalive,
+      replace_provider_option(-1, "keepalive_period = PT1S; evs.s", "keepalive_period = PT2S; evs.s"))
+FAULT(short_inactive_timeout,
+      replace_provider_option(-1, "inactive_timeout = PT15S", "inactive_timeout = PT4S"))
+FAULT(times_differ, replace_provider_option(2, "suspect_timeout = PT5S", "suspect_timeout = PT6S"))
+FAULT(long_peer_timeout, replace_provider_option(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
+FAULT(short_causal_timeout,
+      replace_provider_option(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
 FAULT(no_provider, facts.nodes[1].provider[0] = '\0')
-FAULT(clock_off, facts.nodes[1].samples[0].server_us += 2000900;
+FAULT(clock_offset, facts.nodes[1].samples[0].server_us += 2000900;
       facts.nodes[1].samples[1].server_us += 2000900)
-FAULT(clock_maybe_off, facts.nodes[1].samples[0].server_us += 2000000;
+FAULT(clock_offset_within_error, facts.nodes[1].samples[0].server_us += 2000000;
       facts.nodes[1].samples[1].server_us += 2000000)
 FAULT(clock_fast, facts.nodes[1].samples[1].server_us += 12000)
 FAULT(clock_slow, facts.nodes[1].samples[1].server_us -= 12000)
-FAULT(clock_maybe_fast, facts.nodes[1].samples[1].server_us += 10500)
+FAULT(clock_fast_within_error, facts.nodes[1].samples[1].server_us += 10500)
 FAULT(no_schema, facts.nodes[0].server.schema = WORKER_SCHEMA_NONE)
 FAULT(new_schema, facts.nodes[1].server.schema = SCHEMA_VERSION + 1)
 FAULT(myisam, strcpy(facts.database.tables[1].engine, "MyISAM"))
-FAULT(no_key, facts.database.tables[1].primary_key = false)
+FAULT(no_primary_key, facts.database.tables[1].primary_key = false)
 FAULT(no_lease, facts.database.lease_found = false)
-FAULT(no_owner, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
+FAULT(definer_missing, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
       strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
 FAULT(table_query_timed_out, facts.database.tables_read = false; facts.database.table_count = 0)
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
-FAULT(table_gone, facts.database.schema.known = false; strcpy(facts.database.tables[3].name, "foreign_table"))
+FAULT(table_missing, facts.database.schema.known = false;
+      strcpy(facts.database.tables[3].name, "foreign_table"))
 FAULT(old_schema, facts.database.schema.known = false)
-FAULT(part_gone, facts.database.schema.missing_count = 1;
+FAULT(part_missing, facts.database.schema.missing_count = 1;
       strcpy(facts.database.schema.missing, "VIEW leader"))
 FAULT(part_outdated, facts.database.schema.behind = true; facts.database.schema.outdated_count = 1;
       strcpy(facts.database.schema.outdated, "PROCEDURE ask"))
@@ -183,12 +188,12 @@ FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; facts.database.on_hold = true)
 FAULT(alarms, facts.database.open_alarms = 2)
 FAULT(no_default_role, facts.database.role[0] = '\0')
-FAULT(no_role, facts.database.role[0] = '\0'; revoke("galera_lease"))
-FAULT(grant_lacks_columns, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(no_role, facts.database.role[0] = '\0'; revoke_grants("galera_lease"))
+FAULT(grant_lacks_columns, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE (`epoch`, `state`), SELECT (`counter`) ON `galera_lease`.`lease` TO `x`"))
-FAULT(no_procedure, revoke("`hold` TO"))
-FAULT(no_function, revoke("`file_drift` TO"))
-FAULT(grant_on_whole_table, revoke("`galera_lease`.`lease` TO `galera_lease_sidecar`");
+FAULT(no_procedure, revoke_grants("`hold` TO"))
+FAULT(no_function, revoke_grants("`file_drift` TO"))
+FAULT(grant_on_whole_table, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
       add_grant("GRANT UPDATE ON `galera_lease`.`lease` TO `x`"))
 FAULT(grant_on_all_databases, add_grant("GRANT ALL PRIVILEGES ON *.* TO `x`@`localhost` WITH GRANT OPTION"))
 FAULT(grant_on_whole_schema, add_grant("GRANT SELECT, UPDATE ON `galera\\_lease`.* TO `x`"))
@@ -198,12 +203,12 @@ FAULT(grant_on_guard_procedure, add_grant("GRANT EXECUTE ON PROCEDURE `galera_le
 FAULT(grant_on_writer, add_grant("GRANT SELECT, UPDATE ON `galera_lease`.`writer` TO `x`"))
 FAULT(no_grants, facts.database.grant_count = 0)
 FAULT(duplicate_name, strcpy(members[0].address, "10.0.0.9"))
-FAULT(duplicate_gone, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");
+FAULT(name_of_ended_member_reused, strcpy(config.member, "node3"); strcpy(members[2].address, "10.0.0.9");
       members[2].seen_ms = 60000; strcpy(members[2].role, "ended"))
 FAULT(name_without_sidecar, facts.host.sidecar_running = false)
-FAULT(unseen, members[2].seen_ms = 9001)
-FAULT(unseen_for_a_shorter_ttl, facts.database.row.ttl_ms = 6000; members[2].seen_ms = 3401)
-FAULT(ended, members[2].seen_ms = 90001; strcpy(members[2].role, "ended"))
+FAULT(member_not_seen, members[2].seen_ms = 9001)
+FAULT(member_not_seen_with_short_ttl, facts.database.row.ttl_ms = 6000; members[2].seen_ms = 3401)
+FAULT(member_ended, members[2].seen_ms = 90001; strcpy(members[2].role, "ended"))
 static bool http_unreachable[3] = {false, true, false};
 FAULT(no_http, facts.database.http_unreachable = http_unreachable; members[1].http_port = 8008)
 FAULT(drift, members[1].member.drifted = true)
@@ -238,9 +243,9 @@ FAULT(no_eligible_member, no_leader(); members[1].member.priority = 0;
       strcpy(members[1].why_not, "The disk is full."))
 FAULT(own_node_unreachable, make_node_unreachable(0, 2002, "refused"))
 FAULT(only_other_member_eligible, members[0].member.priority = 0; members[2].member.priority = 0)
-FAULT(no_standby, members[1].member.priority = 0; members[2].member.priority = 0)
+FAULT(no_other_eligible_member, members[1].member.priority = 0; members[2].member.priority = 0)
 FAULT(no_sidecar, facts.host.sidecar_running = false)
-FAULT(frozen, facts.host.responsive = false; facts.host.age_s = 60)
+FAULT(sidecar_frozen, facts.host.responsive = false; facts.host.age_s = 60)
 FAULT(state_full, facts.host.state_full = true)
 FAULT(state_read_only, facts.host.state_read_only = true)
 FAULT(run_dir_full, facts.host.responsive = false; facts.host.run_dir_full = true; facts.host.age_s = 60;
@@ -250,47 +255,50 @@ FAULT(no_guardian, facts.host.guardian_up = false)
 FAULT(no_guardian_file, facts.host.guardian_executable = false)
 FAULT(no_launcher, facts.host.launcher_executable = false)
 FAULT(epoch_regressed, facts.host.regression = true)
-static void unit(const char *state)
+static void set_unit_state(const char *state)
 {
     strcpy(config.controller_unit, "cmon.service");
     strcpy(facts.host.units[0].name, "cmon.service");
     facts.host.unit_count = 1;
     strcpy(facts.host.units[0].state, state);
 }
-FAULT(unit_enabled, unit("enabled"))
-FAULT(unit_runtime, unit("enabled-runtime"))
-FAULT(unit_gated, unit("enabled"); facts.host.units[0].gated = true)
-FAULT(unit_gate_not_read, unit("enabled");
+FAULT(unit_enabled, set_unit_state("enabled"))
+FAULT(unit_runtime, set_unit_state("enabled-runtime"))
+FAULT(unit_gated, set_unit_state("enabled"); facts.host.units[0].gated = true)
+FAULT(unit_gate_not_read, set_unit_state("enabled");
       facts.host.units[0].gated = facts.host.units[0].needs_reload = true)
-FAULT(unit_without_gate, unit("disabled"); strcpy(config.promote, "/usr/libexec/galera-lease/hooks/systemd"))
-FAULT(unit_disabled, unit("disabled"))
-FAULT(unit_missing, unit("not-found"))
-FAULT(unit_state_unknown, unit(""))
-static void runs_as(const char *role, const char *state)
+FAULT(unit_without_gate, set_unit_state("disabled");
+      strcpy(config.promote, "/usr/libexec/galera-lease/hooks/systemd"))
+FAULT(unit_disabled, set_unit_state("disabled"))
+FAULT(unit_missing, set_unit_state("not-found"))
+FAULT(unit_state_unknown, set_unit_state(""))
+static void set_role_and_unit_activity(const char *role, const char *state)
 {
-    unit("disabled");
+    set_unit_state("disabled");
     strcpy(facts.host.role, role);
     strcpy(facts.host.units[0].active, state);
 }
-FAULT(unit_runs_on_follower, runs_as("follower", "active"))
-FAULT(unit_begins_on_follower, runs_as("follower", "activating"))
-FAULT(unit_runs_without_sidecar, runs_as("leader", "active"); facts.host.sidecar_running = false)
-FAULT(unit_runs_on_leader, runs_as("leader", "active"))
-FAULT(unit_stopped_on_follower, runs_as("follower", "inactive"))
-static void hook(const char *role, enum doctor_hook_result result)
+FAULT(unit_runs_on_follower, set_role_and_unit_activity("follower", "active"))
+FAULT(unit_activating_on_follower, set_role_and_unit_activity("follower", "activating"))
+FAULT(unit_runs_without_sidecar, set_role_and_unit_activity("leader", "active");
+      facts.host.sidecar_running = false)
+FAULT(unit_runs_on_leader, set_role_and_unit_activity("leader", "active"))
+FAULT(unit_stopped_on_follower, set_role_and_unit_activity("follower", "inactive"))
+static void set_check_result(const char *role, enum doctor_hook_result result)
 {
     strcpy(facts.host.role, role);
     facts.host.check = result;
 }
-FAULT(runs_on_leader, hook("leader", DOCTOR_HOOK_RUNNING))
-FAULT(stopped_on_follower, hook("follower", DOCTOR_HOOK_STOPPED))
-FAULT(runs_on_follower, hook("follower", DOCTOR_HOOK_RUNNING))
-FAULT(stopped_on_leader, hook("leader", DOCTOR_HOOK_STOPPED))
-FAULT(hook_unhealthy, hook("leader", DOCTOR_HOOK_UNHEALTHY);
+FAULT(runs_on_leader, set_check_result("leader", DOCTOR_HOOK_RUNNING))
+FAULT(stopped_on_follower, set_check_result("follower", DOCTOR_HOOK_STOPPED))
+FAULT(runs_on_follower, set_check_result("follower", DOCTOR_HOOK_RUNNING))
+FAULT(stopped_on_leader, set_check_result("leader", DOCTOR_HOOK_STOPPED))
+FAULT(hook_unhealthy, set_check_result("leader", DOCTOR_HOOK_UNHEALTHY);
       strcpy(facts.host.check_text, "no answer within check_budget"))
-FAULT(hook_while_promoting, hook("promoting", DOCTOR_HOOK_STOPPED))
-FAULT(runs_without_sidecar, hook("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
-FAULT(runs_with_unknown_role, hook("leader", DOCTOR_HOOK_RUNNING); facts.host.responsive = false)
-FAULT(hook_slow, hook("leader", DOCTOR_HOOK_RUNNING); facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
+FAULT(hook_while_promoting, set_check_result("promoting", DOCTOR_HOOK_STOPPED))
+FAULT(runs_without_sidecar, set_check_result("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
+FAULT(runs_with_unknown_role, set_check_result("leader", DOCTOR_HOOK_RUNNING); facts.host.responsive = false)
+FAULT(hook_slow, set_check_result("leader", DOCTOR_HOOK_RUNNING);
+      facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
 
 #endif

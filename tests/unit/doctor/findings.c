@@ -60,8 +60,8 @@ static const struct {
     {CASE(bootstrapped_twice_and_a_donor), FINDING_FAIL, "cluster", "and 10.0.0.2:3306 in another, of 1 ",
      "bootstrapped twice"},
     {CASE(same_single_node_twice), FINDING_OK, "cluster", "one cluster of 1 node(s)", NULL},
-    {CASE(bootstrapped_twice_alike), FINDING_FAIL, "cluster", "than the 2 node(s) of their component",
-     "bootstrapped twice"},
+    {CASE(bootstrapped_twice_with_equal_views), FINDING_FAIL, "cluster",
+     "than the 2 node(s) of their component", "bootstrapped twice"},
     {CASE(ignore_sb), FINDING_FAIL, "setting", "pc.ignore_sb is true",
      "wsrep_provider_options = 'pc.ignore_sb=false'"},
     {CASE(ignore_sb_yes), FINDING_FAIL, "setting", "pc.ignore_sb is yes",
@@ -84,8 +84,8 @@ static const struct {
     {CASE(tiny_ttl), FINDING_FAIL, "times", "ttl 2s tolerates a silence of only 1280ms",
      "no evs.* times are safe for ttl 2s"},
     {CASE(big_demote_budget), FINDING_FAIL, "times", "a silence of only 2800ms", "ttl = \"26s\" or more"},
-    {CASE(slow_suspicion), FINDING_FAIL, "times", "suspect_timeout 14s", "ttl = \"35s\""},
-    {CASE(slow_suspicion), FINDING_WARN, "times",
+    {CASE(long_suspect_timeout), FINDING_FAIL, "times", "suspect_timeout 14s", "ttl = \"35s\""},
+    {CASE(long_suspect_timeout), FINDING_WARN, "times",
      "differ from those of unix:/s: evs.suspect_timeout 5s, there 14s", "same"},
     {CASE(install_timeout_too_short), FINDING_FAIL, "times", "install_timeout 2s leaves no time to retry",
      "a third"},
@@ -97,22 +97,23 @@ static const struct {
     {CASE(long_peer_timeout), FINDING_WARN, "times", "gmcast.peer_timeout 11s is longer", "lower"},
     {CASE(short_causal_timeout), FINDING_WARN, "times", "repl.causal_read_timeout 100ms", "PT30S"},
     {CASE(no_provider), FINDING_SKIP, "times", "could not be read", NULL},
-    {CASE(clock_off), FINDING_WARN, "clock", "differs from this host's by 2.0 s", "chrony"},
-    {CASE(clock_maybe_off), FINDING_OK, "clock", "within 2000.4 ms", NULL},
+    {CASE(clock_offset), FINDING_WARN, "clock", "differs from this host's by 2.0 s", "chrony"},
+    {CASE(clock_offset_within_error), FINDING_OK, "clock", "within 2000.4 ms", NULL},
     {CASE(clock_fast), FINDING_WARN, "clock", "ran at 1.01 to 1.01 times", "time service"},
     {CASE(clock_slow), FINDING_WARN, "clock", "ran at 0.99 to 0.99 times", "time service"},
     {CASE(no_schema), FINDING_FAIL, "schema", "no schema galera_lease", "galera-lease init"},
     {CASE(new_schema), FINDING_FAIL, "schema", "has version 2, this program knows 1", "same version"},
     {CASE(myisam), FINDING_FAIL, "schema", "engine is MyISAM", "InnoDB"},
-    {CASE(no_key), FINDING_FAIL, "schema", "no primary key", "init"},
+    {CASE(no_primary_key), FINDING_FAIL, "schema", "no primary key", "init"},
     {CASE(no_lease), FINDING_FAIL, "lease", "no row for the lease cmon", "galera-lease init"},
-    {CASE(no_owner), FINDING_FAIL, "lease",
+    {CASE(definer_missing), FINDING_FAIL, "lease",
      "cannot be read: The user specified as a definer does not exist (error 1449)", "run galera-lease init"},
     {CASE(table_query_timed_out), FINDING_SKIP, "schema", "the tables timed out", NULL},
-    {CASE(table_gone), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
+    {CASE(table_missing), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
     {CASE(old_schema), FINDING_NOTICE, "schema", "from an earlier version of galera-lease, or parts",
      "run galera-lease init"},
-    {CASE(part_gone), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader", "run galera-lease init"},
+    {CASE(part_missing), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader",
+     "run galera-lease init"},
     {CASE(part_outdated), FINDING_NOTICE, "schema", "earlier version of galera-lease: PROCEDURE ask",
      "run galera-lease init"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},
@@ -135,8 +136,9 @@ static const struct {
     {CASE(duplicate_name), FINDING_FAIL, "members",
      "uses this member's name (\"10.0.0.9\", here \"10.0.0.1\")", "its own name"},
     {CASE(name_without_sidecar), FINDING_WARN, "members", "was seen 0.9 s ago", "its own name"},
-    {CASE(unseen), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05", "start its sidecar"},
-    {CASE(unseen_for_a_shorter_ttl), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05",
+    {CASE(member_not_seen), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05",
+     "start its sidecar"},
+    {CASE(member_not_seen_with_short_ttl), FINDING_WARN, "members", "not seen since 2026-01-02 03:04:05",
      "start its sidecar"},
     {CASE(no_http), FINDING_WARN, "http", "HTTP port 10.0.0.2:8008 cannot be reached", "http_listen"},
     {CASE(drift), FINDING_WARN, "members", "differ from the leader's", "the same"},
@@ -169,9 +171,9 @@ static const struct {
      "controller_endpoint"},
     {CASE(one_cut_off), FINDING_WARN, "endpoint", "until it answers, this member is not elected",
      "controller_endpoint"},
-    {CASE(no_standby), FINDING_WARN, "members", "no other member could lead", "priority"},
+    {CASE(no_other_eligible_member), FINDING_WARN, "members", "no other member could lead", "priority"},
     {CASE(no_sidecar), FINDING_WARN, "sidecar", "no sidecar of lease cmon runs", "start it"},
-    {CASE(frozen), FINDING_FAIL, "sidecar", "has written nothing for 60 s", "restart it"},
+    {CASE(sidecar_frozen), FINDING_FAIL, "sidecar", "has written nothing for 60 s", "restart it"},
     {CASE(state_full), FINDING_FAIL, "sidecar",
      "state_dir is full: until it is writable, this member starts no controller", "free some space"},
     {CASE(state_read_only), FINDING_FAIL, "sidecar", "state_dir is read-only", "remount"},
@@ -193,7 +195,7 @@ static const struct {
     {CASE(unit_missing), FINDING_WARN, "unit", "no such unit", "controller_unit"},
     {CASE(unit_runs_on_follower), FINDING_FAIL, "unit", "is active, and this member does not lead",
      "systemctl stop cmon.service"},
-    {CASE(unit_begins_on_follower), FINDING_FAIL, "unit", "is activating", "systemctl stop"},
+    {CASE(unit_activating_on_follower), FINDING_FAIL, "unit", "is activating", "systemctl stop"},
     {CASE(unit_runs_without_sidecar), FINDING_FAIL, "unit", "is active, and this member", "systemctl stop"},
     {CASE(unit_runs_on_leader), FINDING_OK, "unit", "is disabled", NULL},
     {CASE(unit_stopped_on_follower), FINDING_OK, "unit", "is disabled", NULL},
@@ -220,10 +222,10 @@ static const struct {
                         {CASE(cluster_not_recorded)},
                         {CASE(grant_on_whole_table)},
                         {CASE(grant_on_guard_procedure)},
-                        {CASE(duplicate_gone)},
-                        {CASE(ended)},
-                        {CASE(clock_maybe_fast)},
-                        {CASE(clock_maybe_off)},
+                        {CASE(name_of_ended_member_reused)},
+                        {CASE(member_ended)},
+                        {CASE(clock_fast_within_error)},
+                        {CASE(clock_offset_within_error)},
                         {CASE(unit_disabled)},
                         {CASE(stopped_on_follower)},
                         {CASE(runs_on_leader)},
@@ -233,14 +235,14 @@ static const struct {
                         {CASE(unit_runs_on_leader)},
                         {CASE(unit_stopped_on_follower)}};
 
-static bool found(size_t i)
+static bool has_expected_finding(size_t i)
 {
     for (size_t j = 0; j < findings.count; j++) {
-        const struct finding *one = &findings.list[j];
+        const struct finding *finding = &findings.list[j];
 
-        if (one->level == cases[i].level && strcmp(one->topic, cases[i].topic) == 0 &&
-            strstr(one->text, cases[i].text) &&
-            (cases[i].fix ? strstr(one->fix, cases[i].fix) != NULL : one->fix[0] == '\0'))
+        if (finding->level == cases[i].level && strcmp(finding->topic, cases[i].topic) == 0 &&
+            strstr(finding->text, cases[i].text) &&
+            (cases[i].fix ? strstr(finding->fix, cases[i].fix) != NULL : finding->fix[0] == '\0'))
             return true;
     }
     return false;
@@ -273,11 +275,11 @@ static void test_each_fault_has_its_finding_and_fix(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         fixture_reset();
         doctor_check_all(&facts, &findings);
-        assert_false(found(i)); /* a healthy lease must not have this finding */
+        assert_false(has_expected_finding(i)); /* a healthy lease must not have this finding */
         fixture_reset();
         cases[i].inject();
         doctor_check_all(&facts, &findings);
-        if (!found(i)) {
+        if (!has_expected_finding(i)) {
             print_findings();
             fail_msg("%s: finding is missing: %s %s: %s", cases[i].name, finding_level_name(cases[i].level),
                      cases[i].topic, cases[i].text);

@@ -4,7 +4,7 @@
 #include "fixture.h"
 
 /* The level of the first finding that has @text in its text or its fix; FINDING_LEVELS: none. */
-static enum finding_level level_of(const char *text)
+static enum finding_level finding_level_for(const char *text)
 {
     memset(&findings, 0, sizeof findings);
     doctor_check_all(&facts, &findings);
@@ -14,7 +14,7 @@ static enum finding_level level_of(const char *text)
     return FINDING_LEVELS;
 }
 
-static void stall(enum holder_evidence evidence)
+static void simulate_stall(enum holder_evidence evidence)
 {
     fixture_reset();
     facts.database.freshness = (struct freshness){.stale_ms = 7200000, .evidence = evidence};
@@ -27,20 +27,20 @@ static void stall(enum holder_evidence evidence)
 static void test_stall_with_pulses_is_one_warning(void **state)
 {
     (void)state;
-    stall(EVIDENCE_PULSE);
+    simulate_stall(EVIDENCE_PULSE);
     facts.nodes[0].unusable_error = CR_SERVER_LOST;
     strcpy(facts.host.health_error, "no answer");
-    assert_int_equal(level_of("writes are stalled; node1 keeps leading"), FINDING_WARN);
+    assert_int_equal(finding_level_for("writes are stalled; node1 keeps leading"), FINDING_WARN);
     assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
 }
 
 static void test_stall_without_pulses_fails(void **state)
 {
     (void)state;
-    stall(EVIDENCE_NONE);
-    assert_int_equal(level_of("node1 leads until its lease runs out"), FINDING_FAIL);
+    simulate_stall(EVIDENCE_NONE);
+    assert_int_equal(finding_level_for("node1 leads until its lease runs out"), FINDING_FAIL);
     strcpy(facts.host.role, "follower");
-    assert_int_equal(level_of("unknown whether node1 still leads"), FINDING_FAIL);
+    assert_int_equal(finding_level_for("unknown whether node1 still leads"), FINDING_FAIL);
     assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
 }
 
@@ -49,18 +49,18 @@ static void test_forget_is_advised_only_after_long_silence(void **state)
     (void)state;
     fixture_reset();
     members[2].seen_ms = 600000;
-    assert_int_equal(level_of("forget"), FINDING_LEVELS);
+    assert_int_equal(finding_level_for("forget"), FINDING_LEVELS);
     members[2].seen_ms = 7200000;
-    assert_int_equal(level_of("forget --member node3"), FINDING_WARN);
+    assert_int_equal(finding_level_for("forget --member node3"), FINDING_WARN);
     facts.nodes[2].freshness.stale_ms = 7200000;
-    assert_int_equal(level_of("forget"), FINDING_LEVELS);
-    assert_int_equal(level_of("this node is behind"), FINDING_WARN);
+    assert_int_equal(finding_level_for("forget"), FINDING_LEVELS);
+    assert_int_equal(finding_level_for("this node is behind"), FINDING_WARN);
 }
 
 /* The warning has its remedy and names hold. Afterwards the facts are healthy again. */
 static void assert_unprotected(const char *cause, const char *remedy)
 {
-    assert_int_equal(level_of(cause), FINDING_NOTICE);
+    assert_int_equal(finding_level_for(cause), FINDING_NOTICE);
     const struct finding *last = &findings.list[findings.count - 1];
 
     assert_non_null(strstr(last->fix, remedy));
@@ -85,7 +85,7 @@ static void test_missing_stall_protection_does_not_change_exit_code(void **state
     facts.database.pulse_readable = false;
     assert_unprotected("pulse table", "galera-lease init");
     members[1].member.reads_pulse = false;
-    assert_int_equal(level_of("forget"), FINDING_LEVELS);
+    assert_int_equal(finding_level_for("forget"), FINDING_LEVELS);
     assert_unprotected("last heartbeat", "upgrade");
     members[1].member.reads_pulse = false;
     strcpy(members[1].role, "ended");
@@ -97,7 +97,7 @@ static void test_missing_stall_protection_does_not_change_exit_code(void **state
     assert_unprotected("not ready to pulse", "leader's host");
     facts.node_count = 2;
     config.stall_timeout_ns = 0;
-    assert_int_equal(level_of("stall_timeout is 0"), FINDING_SKIP);
+    assert_int_equal(finding_level_for("stall_timeout is 0"), FINDING_SKIP);
     assert_int_equal(findings_worst(&findings), FINDING_OK);
 }
 
@@ -106,15 +106,15 @@ static void test_mark_that_prevents_a_takeover_fails(void **state)
     (void)state;
     fixture_reset();
     facts.database.row.marked = true;
-    assert_int_equal(level_of("the pulse cannot be read"), FINDING_FAIL);
+    assert_int_equal(finding_level_for("the pulse cannot be read"), FINDING_FAIL);
     facts.database.row.pulse = 1;
     members[0].seen_ms = 60000;
     members[1].member.reads_pulse = false;
-    assert_int_equal(level_of("--i-stopped-it"), FINDING_LEVELS);
+    assert_int_equal(finding_level_for("--i-stopped-it"), FINDING_LEVELS);
     members[2].member.reads_pulse = false;
-    assert_int_equal(level_of("--i-stopped-it"), FINDING_FAIL);
+    assert_int_equal(finding_level_for("--i-stopped-it"), FINDING_FAIL);
     facts.database.freshness.evidence = EVIDENCE_RENEWAL;
-    assert_int_equal(level_of("--i-stopped-it"), FINDING_LEVELS);
+    assert_int_equal(finding_level_for("--i-stopped-it"), FINDING_LEVELS);
 }
 
 int doctor_stall_tests(void)

@@ -7,7 +7,7 @@
 #include "fixture.h"
 #include "util/format.h"
 
-static void load(const char *times)
+static void load_config(const char *times)
 {
     static struct config_errors errors;
     char path[] = "/tmp/test_doctor.XXXXXX";
@@ -27,20 +27,20 @@ static void load(const char *times)
         fail_msg("%s: %s", times, errors.list[0]);
 }
 
-static void follow_advice(const char *ttl_text, const char *others, enum device_driver driver,
-                          uint32_t min_timeout_s)
+static void assert_advised_times_fit(const char *ttl_text, const char *others, enum device_driver driver,
+                                     uint32_t min_timeout_s)
 {
-    char times[256], advice[CONFIG_ADVICE_MAX], margin[32], longer[32];
+    char times[256], advice[CONFIG_ADVICE_MAX], margin[32], advised_ttl[32];
 
     snprintf(times, sizeof times, "ttl = \"%s\"; %s", ttl_text, others);
-    load(times);
+    load_config(times);
     const struct lease_timing before = config.timing;
 
     config_watchdog_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
-    assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, longer), 2);
+    assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, advised_ttl), 2);
     assert_non_null(strstr(advice, "has the commands")); /* it is not truncated */
-    snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", longer, margin, others);
-    load(times);
+    snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", advised_ttl, margin, others);
+    load_config(times);
     const struct feed_lease lease = config_watchdog_lease(&config.timing);
     uint64_t silent_ns = lease_timing_silent_ns(&config.timing);
 
@@ -58,8 +58,8 @@ static void test_advised_times_fit_the_watchdog(void **state)
     for (size_t t = 0; t < sizeof ttls / sizeof ttls[0]; t++)
         for (size_t o = 0; o < sizeof others / sizeof others[0]; o++)
             for (uint32_t min_timeout_s = 1; min_timeout_s <= 60; min_timeout_s++) {
-                follow_advice(ttls[t], others[o], DEVICE_OTHER, min_timeout_s);
-                follow_advice(ttls[t], others[o], DEVICE_WDAT, min_timeout_s);
+                assert_advised_times_fit(ttls[t], others[o], DEVICE_OTHER, min_timeout_s);
+                assert_advised_times_fit(ttls[t], others[o], DEVICE_WDAT, min_timeout_s);
             }
 }
 
@@ -69,7 +69,7 @@ static void test_advice_names_margin_and_ttl_that_fit(void **state)
     char advice[CONFIG_ADVICE_MAX];
 
     (void)state;
-    load("");
+    load_config("");
     config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_ITCO, 5, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
     assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
@@ -86,7 +86,7 @@ static void test_softdog_is_advised_when_no_times_fit(void **state)
     char advice[CONFIG_ADVICE_MAX];
 
     (void)state;
-    load("");
+    load_config("");
     config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1000, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
     config_watchdog_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
@@ -135,8 +135,8 @@ static void test_advised_ttl_counts_the_watchdogs_margin(void **state)
     (void)state;
     for (uint64_t stall_ns = LEASE_NS_PER_S; stall_ns <= 10 * LEASE_NS_PER_S;
          stall_ns += LEASE_NS_PER_S / 2) {
-        load("");
-        load(FORMAT(32, "ttl = \"%us\";", (unsigned)doctor_ttl_needed_s(&config, stall_ns)));
+        load_config("");
+        load_config(FORMAT(32, "ttl = \"%us\";", (unsigned)doctor_ttl_needed_s(&config, stall_ns)));
         assert_true(lease_timing_silent_ns(&config.timing) >= stall_ns);
     }
 }

@@ -27,7 +27,7 @@ static void test_fence_begins_at_deadline(void **state)
     page_stopped(page, &epoch);
     assert_int_equal(epoch, 7);
     assert_false(exists("runs"));
-    assert_string_equal(contents("log"), "fence epoch=7 reason=deadline\n");
+    assert_string_equal(file_text("log"), "fence epoch=7 reason=deadline\n");
     assert_int_equal(page_disarm(page), PAGE_OK);
     assert_true(guardian_runs()); /* it goes on watching */
 }
@@ -42,7 +42,7 @@ static void test_extended_deadline_delays_fence(void **state)
         arm(7, 600 * MS);
         poll(NULL, 0, 50);
     }
-    assert_string_equal(contents("log"), "");
+    assert_string_equal(file_text("log"), "");
     arm(7, 3600 * S);
     poll(NULL, 0, 200);
     assert_false(page_fencing(page));
@@ -61,7 +61,7 @@ static void test_ordered_fence_runs_while_disarmed(void **state)
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
     assert_true(page_stopped(page, &epoch) && epoch == 5);
-    assert_string_equal(contents("log"), "fence epoch=5 reason=ordered\n");
+    assert_string_equal(file_text("log"), "fence epoch=5 reason=ordered\n");
 }
 
 /*
@@ -73,7 +73,7 @@ static void test_stop_is_reported_for_newest_epoch(void **state)
     uint64_t epoch;
 
     (void)state;
-    script("fence", "true"); /* the first fences stop nothing */
+    write_hook("fence", "true"); /* the first fences stop nothing */
     prepare_guardian();
     start_guardian();
     arm(7, 0);
@@ -82,13 +82,13 @@ static void test_stop_is_reported_for_newest_epoch(void **state)
     assert_int_equal(unlink(in_dir("runs")), 0);
     wait_until("stopped", is_stopped);
     assert_true(page_stopped(page, &epoch) && epoch == 8);
-    assert_non_null(strstr(contents("log"), "fence epoch=7 reason=deadline\n"));
-    assert_non_null(strstr(contents("log"), "fence epoch=8 reason=ordered\n"));
+    assert_non_null(strstr(file_text("log"), "fence epoch=7 reason=deadline\n"));
+    assert_non_null(strstr(file_text("log"), "fence epoch=8 reason=ordered\n"));
 }
 
-static bool two_fences(void)
+static bool has_two_fence_attempts(void)
 {
-    const char *second = strchr(contents("times"), '\n');
+    const char *second = strchr(file_text("times"), '\n');
 
     return second && strchr(second + 1, '\n');
 }
@@ -100,21 +100,21 @@ static void test_fence_and_check_fit_in_kill_budget(void **state)
     long fence_ms, check_ms;
 
     (void)state;
-    script("fence", "echo $GALERA_LEASE_BUDGET_MS >>$D/fence-ms; cut -d' ' -f1 /proc/uptime >>$D/times; "
-                    "exec sleep 5");
-    script("check", "echo $GALERA_LEASE_BUDGET_MS >>$D/check-ms; exec sleep 5");
+    write_hook("fence", "echo $GALERA_LEASE_BUDGET_MS >>$D/fence-ms; cut -d' ' -f1 /proc/uptime >>$D/times; "
+                        "exec sleep 5");
+    write_hook("check", "echo $GALERA_LEASE_BUDGET_MS >>$D/check-ms; exec sleep 5");
     prepare_guardian();
     start_guardian();
     arm(7, 0);
-    wait_until("a second attempt", two_fences);
-    assert_int_equal(sscanf(contents("times"), "%lf %lf", &first, &second), 2);
+    wait_until("a second attempt", has_two_fence_attempts);
+    assert_int_equal(sscanf(file_text("times"), "%lf %lf", &first, &second), 2);
     /* K, the pause of 0.2 s, and room for starting processes; less than M. */
     assert_true(second - first < 1.0 + 0.2 + 0.45);
-    fence_ms = atol(contents("fence-ms"));
-    check_ms = atol(contents("check-ms"));
+    fence_ms = atol(file_text("fence-ms"));
+    check_ms = atol(file_text("check-ms"));
     assert_true(fence_ms >= 400 && check_ms >= 100 && fence_ms + check_ms <= 1000);
     /* After the deadline each hook gets more than its budget. Else a slow host would never finish. */
-    fence_ms = atol(strchr(contents("fence-ms"), '\n') + 1);
+    fence_ms = atol(strchr(file_text("fence-ms"), '\n') + 1);
     assert_int_equal(fence_ms, 2000);
 }
 
@@ -124,7 +124,7 @@ static void test_new_guardian_continues_fence(void **state)
     uint64_t count;
 
     (void)state;
-    script("fence", "[ -e $D/may ] && rm -f $D/runs; true");
+    write_hook("fence", "[ -e $D/may ] && rm -f $D/runs; true");
     prepare_guardian();
     start_guardian();
     arm(7, 0);

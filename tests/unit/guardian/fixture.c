@@ -31,7 +31,7 @@ char *in_dir(const char *name)
     return p;
 }
 
-void script(const char *name, const char *body)
+void write_hook(const char *name, const char *body)
 {
     char text[2048];
     int n =
@@ -50,7 +50,7 @@ void touch(const char *name)
     assert_int_equal(fsio_replace(in_dir(name), "", 0, 0644, false), 0);
 }
 
-const char *contents(const char *name)
+const char *file_text(const char *name)
 {
     static char text[65536];
 
@@ -75,8 +75,8 @@ int set_up(void **state)
     snprintf(config.launcher, sizeof config.launcher, "%s", getenv("LAUNCHER"));
     snprintf(config.run_dir, sizeof config.run_dir, "%s", dir);
     snprintf(config.state_dir, sizeof config.state_dir, "%s", dir);
-    script("fence", FENCE_STOPS);
-    script("check", CHECK_PROBES);
+    write_hook("fence", DEFAULT_FENCE_BODY);
+    write_hook("check", DEFAULT_CHECK_BODY);
     touch("runs");
     clocks_init(&sidecar_clock);
     sidecar_clock.fast_ns += 30000000 * S;
@@ -118,7 +118,7 @@ void wait_until(const char *what, bool (*done)(void))
     while (!done()) {
         if (clocks_boot_ns() > end)
             fail_msg("not within %llu s: %s; log:\n%s", (unsigned long long)(TIMEOUT_NS / S), what,
-                     contents("log"));
+                     file_text("log"));
         poll(&(struct pollfd){.fd = guardian_process.notify_fd, .events = POLLIN}, 1, 5);
     }
 }
@@ -137,7 +137,7 @@ bool is_fencing(void)
 
 bool fence_tried(void)
 {
-    return contents("log")[0] != '\0';
+    return file_text("log")[0] != '\0';
 }
 
 bool guardian_has_exited(void)

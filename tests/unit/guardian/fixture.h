@@ -21,8 +21,8 @@
 #define S          UINT64_C(1000000000)
 #define TIMEOUT_NS (10 * S)
 
-#define FENCE_STOPS  "rm -f $D/runs"
-#define CHECK_PROBES "[ -e $D/runs ] && exit 0; exit 3"
+#define DEFAULT_FENCE_BODY "rm -f $D/runs"
+#define DEFAULT_CHECK_BODY "[ -e $D/runs ] && exit 0; exit 3"
 
 #define FIXTURE_TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
@@ -42,9 +42,9 @@ int tear_down(void **state);
 /* The path of @name in the test's directory; valid during the next three calls. */
 char *in_dir(const char *name);
 /* Writes a hook. $D is the directory. Each call is logged in "log", except for checks. */
-void script(const char *name, const char *body);
+void write_hook(const char *name, const char *body);
 void touch(const char *name);
-const char *contents(const char *name);
+const char *file_text(const char *name);
 bool exists(const char *name);
 
 /* Does all setup that comes before the first guardian starts. */

@@ -52,7 +52,7 @@ static void fence_now(uint64_t promote)
     page_clear_supervisors(page);
 }
 
-static void assert_ends(pid_t pid)
+static void assert_process_exits(pid_t pid)
 {
     uint64_t end = clocks_boot_ns() + TIMEOUT_NS;
 
@@ -77,22 +77,22 @@ static void test_reused_pid_is_not_killed(void **state)
     fence_now(pidref_from_pid(unrelated) - (UINT64_C(1) << 22)); /* the same number, started a tick earlier */
     assert_true(is_alive(unrelated));
     fence_now(pidref_from_pid(promote));
-    assert_ends(promote);
+    assert_process_exits(promote);
     assert_true(is_alive(unrelated));
     kill(unrelated, SIGKILL);
     waitpid(unrelated, NULL, 0);
 }
 
 /* Starts an orphan that only its marks identify. Returns its pid once it runs. */
-static pid_t orphan_of(const char *lease, const char *program)
+static pid_t start_marked_orphan(const char *lease, const char *program)
 {
     static const char body[] = "$1 & echo $! >\"$0\"; read x";
     char *argv[] = {(char *)"/bin/sh", (char *)"-c", (char *)body, in_dir("orphan"), (char *)program, NULL};
     char name[64], run_dir[256];
-    int hold[2];
+    int stdin_pipe[2];
 
     unlink(in_dir("orphan"));
-    assert_int_equal(pipe2(hold, O_CLOEXEC), 0);
+    assert_int_equal(pipe2(stdin_pipe, O_CLOEXEC), 0);
     snprintf(name, sizeof name, "GALERA_LEASE_NAME=%s", lease);
     snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", dir);
     pid_t leader = fork();
@@ -106,28 +106,28 @@ static pid_t orphan_of(const char *lease, const char *program)
                         NULL};
 
         setsid();
-        dup2(hold[0], 0);
+        dup2(stdin_pipe[0], 0);
         execve(argv[0], argv, envp);
         _exit(127);
     }
-    for (int i = 0; i < 1000 && !strchr(contents("orphan"), '\n'); i++)
+    for (int i = 0; i < 1000 && !strchr(file_text("orphan"), '\n'); i++)
         poll(NULL, 0, 5);
-    close(hold[0]);
-    close(hold[1]);
+    close(stdin_pipe[0]);
+    close(stdin_pipe[1]);
     assert_int_equal(waitpid(leader, NULL, 0), leader);
-    return (pid_t)atoi(contents("orphan"));
+    return (pid_t)atoi(file_text("orphan"));
 }
 
 /* A tree whose supervisors were both killed: its record still shows "running". */
-static void lose_tree(void)
+static void record_lost_tree(void)
 {
-    pid_t gone = fork();
+    pid_t dead_pid = fork();
     char record[256];
 
-    if (gone == 0)
+    if (dead_pid == 0)
         for (;;)
             pause();
-    uint64_t pidref = pidref_from_pid(gone);
+    uint64_t pidref = pidref_from_pid(dead_pid);
 
     snprintf(record, sizeof record, "%s", in_dir(TREE_RECORD "0"));
     int fd = tree_record_open(record);
@@ -135,8 +135,8 @@ static void lose_tree(void)
     assert_int_equal(tree_record_commit(fd, record, &(struct tree){.supervisor = pidref, .standby = pidref}),
                      0);
     close(fd);
-    kill(gone, SIGKILL);
-    waitpid(gone, NULL, 0);
+    kill(dead_pid, SIGKILL);
+    waitpid(dead_pid, NULL, 0);
     assert_int_equal(tree_probe_all(dir), TREE_LOST);
 }
 
@@ -147,12 +147,13 @@ static void test_lost_tree_is_killed_by_marks(void **state)
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
     prepare_guardian();
     start_guardian();
-    lose_tree();
-    pid_t foreign = orphan_of("cmon2", "sleep 600"), ours = orphan_of("cmon", "sleep 600");
+    record_lost_tree();
+    pid_t foreign = start_marked_orphan("cmon2", "sleep 600"),
+          ours = start_marked_orphan("cmon", "sleep 600");
 
     assert_true(is_alive(foreign) && is_alive(ours));
     fence_now(0);
-    assert_ends(ours);
+    assert_process_exits(ours);
     assert_true(is_alive(foreign));
     kill(foreign, SIGKILL);
     waitpid(foreign, NULL, 0);
@@ -161,36 +162,36 @@ static void test_lost_tree_is_killed_by_marks(void **state)
 /* During an exec, a process has no environment that could identify it. */
 static void test_process_is_killed_during_exec(void **state)
 {
-    static const char again[] = "#!/bin/sh\nexec $0\n";
+    static const char exec_loop[] = "#!/bin/sh\nexec $0\n";
     char run_dir[256];
     const char *const marks[] = {"GALERA_LEASE_NAME=cmon", run_dir, NULL};
 
     (void)state;
     snprintf(run_dir, sizeof run_dir, "GALERA_LEASE_RUNDIR=%s", dir);
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
-    assert_int_equal(fsio_replace(in_dir("again"), again, sizeof again - 1, 0755, false), 0);
+    assert_int_equal(fsio_replace(in_dir("again"), exec_loop, sizeof exec_loop - 1, 0755, false), 0);
     for (int round = 0; round < 200; round++) {
-        pid_t ours = orphan_of("cmon", in_dir("again"));
+        pid_t ours = start_marked_orphan("cmon", in_dir("again"));
 
         scan_kill(&(struct scan){.marks = marks});
-        assert_ends(ours);
+        assert_process_exits(ours);
     }
 }
 
 /* Processes left by an earlier script in the promote directory could also start the controller. */
 static void test_earlier_promote_parts_are_killed(void **state)
 {
-    static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
+    static const char *const sleep_argv[] = {"/bin/sleep", "600", NULL};
 
     (void)state;
     prepare_guardian();
     start_guardian();
-    pid_t first = start_session(sleeps), second = start_session(sleeps);
+    pid_t first = start_session(sleep_argv), second = start_session(sleep_argv);
 
     atomic_store(&page->supervisors[1], pidref_from_pid(second));
     fence_now(pidref_from_pid(first));
-    assert_ends(first);
-    assert_ends(second);
+    assert_process_exits(first);
+    assert_process_exits(second);
     assert_true(atomic_load(&page->supervisors[1]) == 0);
 }
 
@@ -211,8 +212,8 @@ static void test_running_promote_is_killed(void **state)
     char path[256];
 
     (void)state;
-    script("promote", "echo $$ >$D/promote-pid; touch $D/promoting; sleep 600");
-    script("fence", "[ ! -e /proc/$(cat $D/promote-pid) ] || echo promote-lives >>$D/log; rm -f $D/runs");
+    write_hook("promote", "echo $$ >$D/promote-pid; touch $D/promoting; sleep 600");
+    write_hook("fence", "[ ! -e /proc/$(cat $D/promote-pid) ] || echo promote-lives >>$D/log; rm -f $D/runs");
     prepare_guardian();
     start_guardian();
     arm(7, 3600 * S);
@@ -227,7 +228,7 @@ static void test_running_promote_is_killed(void **state)
     page_order_fence(page, 7);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
-    bool survived = strstr(contents("log"), "promote-lives") != NULL;
+    bool survived = strstr(file_text("log"), "promote-lives") != NULL;
 
     if (survived)
         hook_deinit(&run); /* it would outlive us */
@@ -262,8 +263,8 @@ static void test_missing_cgroup_blocks_promote_but_not_fence(void **state)
     (void)state;
     snprintf(nowhere, sizeof nowhere, "%s", in_dir("no-cgroup"));
     snprintf(config.guardian_cgroup, sizeof config.guardian_cgroup, "%s", nowhere);
-    script("promote", "touch $D/promoted");
-    script("fence", "touch $D/fenced; rm -f $D/runs");
+    write_hook("promote", "touch $D/promoted");
+    write_hook("fence", "touch $D/fenced; rm -f $D/runs");
     prepare_guardian();
     start_guardian();
     arm(7, 3600 * S);
@@ -285,18 +286,18 @@ static void test_missing_cgroup_blocks_promote_but_not_fence(void **state)
  * sub-cgroup. The kernel lists a process of another pid namespace as 0, which kill() would take for our
  * group.
  */
-static void kill_without_hook(const char *launcher, const char *fence)
+static void assert_guardian_kills_cgroup(const char *launcher, const char *fence)
 {
-    static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
+    static const char *const sleep_argv[] = {"/bin/sleep", "600", NULL};
     char list[32];
 
     snprintf(config.launcher, sizeof config.launcher, "%s", launcher);
-    script("fence", fence);
+    write_hook("fence", fence);
     assert_int_equal(mkdir(in_dir("controller"), 0755), 0);
     snprintf(config.promote_cgroup, sizeof config.promote_cgroup, "%s", in_dir("controller"));
     prepare_guardian();
     start_guardian();
-    pid_t controller = start_session(sleeps);
+    pid_t controller = start_session(sleep_argv);
     int length = snprintf(list, sizeof list, "%d\n", (int)controller);
 
     assert_int_equal(mkdir(in_dir("controller/sub"), 0755), 0);
@@ -305,13 +306,13 @@ static void kill_without_hook(const char *launcher, const char *fence)
                      0);
     assert_true(is_alive(controller));
     arm(7, 0);
-    assert_ends(controller);
+    assert_process_exits(controller);
 }
 
 static void test_controller_is_killed_without_launcher(void **state)
 {
     (void)state;
-    kill_without_hook("/nonexistent", FENCE_STOPS);
+    assert_guardian_kills_cgroup("/nonexistent", DEFAULT_FENCE_BODY);
     assert_true(page_fencing(page));
     assert_false(is_stopped()); /* no check has confirmed the stop */
 }
@@ -319,7 +320,7 @@ static void test_controller_is_killed_without_launcher(void **state)
 static void test_controller_is_killed_if_fence_hook_fails(void **state)
 {
     (void)state;
-    kill_without_hook(getenv("LAUNCHER"), FENCE_STOPS "; exit 1");
+    assert_guardian_kills_cgroup(getenv("LAUNCHER"), DEFAULT_FENCE_BODY "; exit 1");
     wait_until("stopped", is_stopped);
 }
 
@@ -331,7 +332,7 @@ static void test_controller_is_killed_if_fence_hook_misses_it(void **state)
 {
     (void)state;
     config.kill_budget_ns = 60 * S;
-    kill_without_hook(getenv("LAUNCHER"), "true");
+    assert_guardian_kills_cgroup(getenv("LAUNCHER"), "true");
     assert_false(is_stopped()); /* the check hook only tests for the file */
     unlink(in_dir("runs"));
     wait_until("stopped", is_stopped);
@@ -341,7 +342,7 @@ static void test_controller_is_killed_if_fence_hook_misses_it(void **state)
 static void test_controller_is_killed_before_guardian_hangs(void **state)
 {
     (void)state;
-    kill_without_hook(getenv("LAUNCHER"), "kill -STOP $PPID; exec sleep 600");
+    assert_guardian_kills_cgroup(getenv("LAUNCHER"), "kill -STOP $PPID; exec sleep 600");
     assert_true(guardian_runs());
     assert_false(is_stopped());
 }
@@ -354,9 +355,9 @@ static void set_unit_events(const char *events)
 /* A controller that systemd has started. Its cgroup is a directory that looks like one. */
 static pid_t start_unit(void)
 {
-    static const char *const sleeps[] = {"/bin/sleep", "600", NULL};
+    static const char *const sleep_argv[] = {"/bin/sleep", "600", NULL};
     char text[256];
-    pid_t controller = start_session(sleeps);
+    pid_t controller = start_session(sleep_argv);
     int length = snprintf(text, sizeof text, "%d\n", (int)controller);
 
     assert_int_equal(mkdir(in_dir("unit"), 0755), 0);
@@ -370,7 +371,7 @@ static pid_t start_unit(void)
 
 static bool fenced_twice(void)
 {
-    const char *first = strstr(contents("log"), "fence epoch");
+    const char *first = strstr(file_text("log"), "fence epoch");
 
     return first && strstr(first + 1, "fence epoch");
 }
@@ -386,7 +387,7 @@ static void test_unit_is_killed(void **state)
     pid_t controller = start_unit();
 
     arm(7, 0);
-    assert_ends(controller);
+    assert_process_exits(controller);
     wait_until("another try: the check hook says that it is stopped, and its cgroup does not", fenced_twice);
     assert_false(exists(UNIT_GATE));
     assert_false(is_stopped());
@@ -397,21 +398,21 @@ static void test_unit_is_killed(void **state)
 /* Sidecar and guardian were both killed, and no sidecar starts again. */
 static void test_orphan_kills_unit_once_lock_is_free(void **state)
 {
-    const char *const order[] = {getenv("GUARDIAN"), "--orphan", "cmon", dir, dir, NULL};
+    const char *const orphan_argv[] = {getenv("GUARDIAN"), "--orphan", "cmon", dir, dir, NULL};
     (void)state;
 
     pid_t controller = start_unit();
     _cleanup_(closep) int lock = open(in_dir("lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
     assert_int_equal(flock(lock, LOCK_EX), 0);
-    assert_ends(start_session(order));
+    assert_process_exits(start_session(orphan_argv));
     assert_true(is_alive(controller)); /* the lock is still held */
     assert_int_equal(flock(lock, LOCK_UN), 0);
-    pid_t orphan = start_session(order);
+    pid_t orphan = start_session(orphan_argv);
 
-    assert_ends(controller);
+    assert_process_exits(controller);
     set_unit_events("populated 0\n");
-    assert_ends(orphan);
+    assert_process_exits(orphan);
 }
 
 int kill_tests(void)

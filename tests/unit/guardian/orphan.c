@@ -14,7 +14,7 @@
 
 static bool has_started(void)
 {
-    return strchr(contents("pid"), '\n') != NULL;
+    return strchr(file_text("pid"), '\n') != NULL;
 }
 
 static bool is_lost(void)
@@ -22,7 +22,7 @@ static bool is_lost(void)
     return tree_any_lost(dir);
 }
 
-static uint64_t start_and_lose(const char *cgroup)
+static uint64_t start_and_kill_supervisors(const char *cgroup)
 {
     struct hook_facts facts = {.lease = "cmon", .member = "node1", .run_dir = dir, .state_dir = dir};
     struct hook_spec spec = {.kind = HOOK_PROMOTE,
@@ -32,7 +32,7 @@ static uint64_t start_and_lose(const char *cgroup)
                              .budget_ns = TIMEOUT_NS};
     struct tree tree;
 
-    script("promote", "env -i setsid sh -c 'echo $$; exec sleep 60' >$D/pid 2>&1 &");
+    write_hook("promote", "env -i setsid sh -c 'echo $$; exec sleep 60' >$D/pid 2>&1 &");
     spec.path = in_dir("promote");
     assert_int_equal(hook_run_blocking(&spec, &facts, NULL, NULL), HOOK_OK);
     wait_until("the controller runs", has_started);
@@ -41,7 +41,7 @@ static uint64_t start_and_lose(const char *cgroup)
     pidref_kill(tree.supervisor, SIGKILL);
     pidref_kill(tree.standby, SIGKILL);
     wait_until("the tree is lost", is_lost);
-    uint64_t controller = pidref_from_pid(atoi(contents("pid")));
+    uint64_t controller = pidref_from_pid(atoi(file_text("pid")));
 
     assert_true(pidref_alive(controller));
     return controller;
@@ -65,7 +65,7 @@ static void test_orphan_kills_recorded_cgroup_as_root(void **state)
     prepare_guardian();
     snprintf(name, sizeof name, "orphan-%d", (int)getpid());
     assert_int_equal(cgroup_create_base(name, cgroup), 0);
-    uint64_t controller = start_and_lose(cgroup);
+    uint64_t controller = start_and_kill_supervisors(cgroup);
     int code = run_orphan();
     bool survived = cgroup_populated(cgroup);
 
@@ -80,7 +80,7 @@ static void test_orphan_fails_without_proof(void **state)
 {
     (void)state;
     prepare_guardian();
-    uint64_t controller = start_and_lose(NULL);
+    uint64_t controller = start_and_kill_supervisors(NULL);
     int code = run_orphan();
 
     pidref_kill(controller, SIGKILL);

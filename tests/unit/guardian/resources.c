@@ -64,13 +64,13 @@ static void test_hooks_start_with_default_signals(void **state)
 
     (void)state;
     /* Do not read the shell's masks: the shell blocks signals itself while it waits. */
-    script("fence", "rm $D/runs; exec sed -n 's/^ShdPnd:.//p; s/^SigBlk:.//p; s/^SigIgn:.//p' "
-                    "/proc/self/status >$D/signals");
+    write_hook("fence", "rm $D/runs; exec sed -n 's/^ShdPnd:.//p; s/^SigBlk:.//p; s/^SigIgn:.//p' "
+                        "/proc/self/status >$D/signals");
     prepare_guardian();
     start_guardian();
     arm(7, 0);
     wait_until("stopped", is_stopped);
-    assert_int_equal(sscanf(contents("signals"), "%llx %llx %llx", &pending, &blocked, &ignored), 3);
+    assert_int_equal(sscanf(file_text("signals"), "%llx %llx %llx", &pending, &blocked, &ignored), 3);
     assert_int_equal(pending, 0);
     assert_int_equal(blocked, 0);
     assert_int_equal(ignored, 0);

@@ -41,7 +41,7 @@ static void test_sidecar_death_triggers_fence(void **state)
     int other;
 
     (void)state;
-    script("fence", "[ -e $D/may ] && rm -f $D/runs; true");
+    write_hook("fence", "[ -e $D/may ] && rm -f $D/runs; true");
     snprintf(base, sizeof base, "%s/hook", in_dir("cgroup"));
     assert_int_equal(fsio_mkdir_p(base, 0755), 0);
     snprintf(base, sizeof base, "%s/controller", in_dir("cgroup"));
@@ -55,7 +55,7 @@ static void test_sidecar_death_triggers_fence(void **state)
     lock_fd = -1;
     kill_fake_sidecar();
     wait_until("a fence", fence_tried);
-    assert_non_null(strstr(contents("log"), "reason=sidecar-died"));
+    assert_non_null(strstr(file_text("log"), "reason=sidecar-died"));
     other = open(in_dir("lock"), O_RDWR | O_CLOEXEC);
     assert_int_equal(flock(other, LOCK_EX | LOCK_NB), -1);
     assert_true(exists("cgroup"));
@@ -75,7 +75,7 @@ static void test_sidecar_death_does_not_fence_while_disarmed(void **state)
     start_guardian();
     kill_fake_sidecar();
     wait_until("its end", guardian_has_exited);
-    assert_string_equal(contents("log"), "");
+    assert_string_equal(file_text("log"), "");
     assert_true(exists("runs"));
 }
 
@@ -130,7 +130,7 @@ static void test_early_sigterm_triggers_fence(void **state)
         kill(guardian_process.pid, SIGKILL);
         guardian_process_reap(&guardian_process);
     }
-    assert_non_null(strstr(contents("log"), "fence epoch=0 reason=sigterm\nfence epoch=1 reason=sigterm\n"));
+    assert_non_null(strstr(file_text("log"), "fence epoch=0 reason=sigterm\nfence epoch=1 reason=sigterm\n"));
 }
 
 /* The guardian ignores SIGHUP. The sidecar handles a closed terminal or a reload. */
@@ -146,7 +146,7 @@ static void test_sighup_is_ignored(void **state)
     kill(guardian_process.pid, SIGHUP); /* ... and surely afterwards */
     poll(NULL, 0, 200);
     assert_true(guardian_runs());
-    assert_string_equal(contents("log"), "");
+    assert_string_equal(file_text("log"), "");
     assert_true(exists("runs"));
     assert_int_equal(page_disarm(page), PAGE_OK);
 }

@@ -149,14 +149,14 @@ static void test_each_part_runs_once_despite_backups(void **state)
     char name[64];
 
     (void)state;
-    script("edited/10-a", "echo a");
-    script("edited/10-a.dpkg-old", "echo old; exit 3");
+    write_hook("edited/10-a", "echo a");
+    write_hook("edited/10-a.dpkg-old", "echo old; exit 3");
     for (int i = 0; i < HOOK_STEPS_MAX; i++) {
         snprintf(name, sizeof name, "edited/10-a.~%d~", i);
-        script(name, "echo copy; exit 3");
+        write_hook(name, "echo copy; exit 3");
     }
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        assert_int_equal(run(kinds[i], "edited", 5 * S), HOOK_OK);
+        assert_int_equal(run_hook(kinds[i], "edited", 5 * S), HOOK_OK);
         assert_string_equal(output, "a|");
     }
 }
@@ -168,19 +168,19 @@ static void test_each_part_runs_once_despite_backups(void **state)
 static void test_backup_without_original_blocks_only_promote(void **state)
 {
     (void)state;
-    script("moved/10-a~", "echo a");
-    script("moved/20-b", "echo b");
-    assert_int_equal(run(HOOK_CHECK, "moved", 5 * S), HOOK_OK);
+    write_hook("moved/10-a~", "echo a");
+    write_hook("moved/20-b", "echo b");
+    assert_int_equal(run_hook(HOOK_CHECK, "moved", 5 * S), HOOK_OK);
     assert_string_equal(output, "a|b|");
-    assert_int_equal(run(HOOK_DEMOTE, "moved", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "moved", 5 * S), HOOK_OK);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run(HOOK_FENCE, "moved", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_FENCE, "moved", 5 * S), HOOK_OK);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run_and_keep(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
+    assert_int_equal(run_as_last_run(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
     assert_string_equal(output, "");
     assert_string_equal(last_run.backup, "10-a~");
-    script("moved/10-a", "echo a");
-    assert_int_equal(run_and_keep(HOOK_PROMOTE, "moved"), HOOK_OK);
+    write_hook("moved/10-a", "echo a");
+    assert_int_equal(run_as_last_run(HOOK_PROMOTE, "moved"), HOOK_OK);
     assert_string_equal(output, "10-a:a|20-b:b|");
     assert_string_equal(last_run.backup, "");
     hook_deinit(&last_run);

@@ -17,8 +17,8 @@ static void test_environment_follows_contract(void **state)
 {
     (void)state;
     setenv("GALERA_LEASE_SECRET", "inherited", 1);
-    script("env", "env | grep ^GALERA | sort; echo stderr too >&2; exit 0");
-    assert_int_equal(run(HOOK_PROMOTE, "env", 5 * S), HOOK_OK);
+    write_hook("env", "env | grep ^GALERA | sort; echo stderr too >&2; exit 0");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "env", 5 * S), HOOK_OK);
     assert_non_null(strstr(output, "GALERA_LEASE_BUDGET_MS=5000|"));
     assert_non_null(
         strstr(output, "GALERA_LEASE_EPOCH=42|GALERA_LEASE_HOOK=promote|GALERA_LEASE_MEMBER=node1|"));
@@ -28,7 +28,7 @@ static void test_environment_follows_contract(void **state)
     assert_non_null(strstr(output, "stderr too|"));
     assert_null(strstr(output, "SECRET"));
     assert_null(strstr(output, "GALERA_LEASE_EVENT"));
-    assert_int_equal(run(HOOK_NOTIFY, "env", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_NOTIFY, "env", 5 * S), HOOK_OK);
     assert_non_null(strstr(output, "GALERA_LEASE_ALARM=1|"));
     assert_non_null(
         strstr(output, "GALERA_LEASE_EVENT=rogue|GALERA_LEASE_FROM=follower|GALERA_LEASE_HOOK=notify|"));
@@ -41,13 +41,13 @@ static void test_environment_follows_contract(void **state)
 static void test_marks_are_scanned_only_where_rogue_is_possible(void **state)
 {
     (void)state;
-    script("marked", "echo \"marked=${GALERA_LEASE_MARKED-?}\"; exit 3");
-    assert_int_equal(run(HOOK_CHECK, "marked", 5 * S), HOOK_STOPPED);
+    write_hook("marked", "echo \"marked=${GALERA_LEASE_MARKED-?}\"; exit 3");
+    assert_int_equal(run_hook(HOOK_CHECK, "marked", 5 * S), HOOK_STOPPED);
     assert_string_equal(output, "marked=?|");
     role = "follower";
-    assert_int_equal(run(HOOK_CHECK, "marked", 5 * S), HOOK_STOPPED);
+    assert_int_equal(run_hook(HOOK_CHECK, "marked", 5 * S), HOOK_STOPPED);
     assert_string_equal(output, "marked=|");
-    run(HOOK_DEMOTE, "marked", 5 * S); /* it scans by itself, repeatedly */
+    run_hook(HOOK_DEMOTE, "marked", 5 * S); /* it scans by itself, repeatedly */
     assert_string_equal(output, "marked=?|");
     role = "leader";
 }
@@ -60,9 +60,10 @@ static void test_hook_inherits_no_descriptor_or_signal(void **state)
 
     assert_true(leaked > 2);
     signal(SIGPIPE, SIG_IGN);
-    script("fresh", "ls /proc/self/fd | wc -l; set -- $(cat /proc/$$/stat); [ $6 = $$ ] && echo own session;"
-                    "exec sed -n 's/^SigBlk:.//p; s/^SigIgn:.//p' /proc/self/status");
-    assert_int_equal(run(HOOK_PROMOTE, "fresh", 5 * S), HOOK_OK);
+    write_hook("fresh",
+               "ls /proc/self/fd | wc -l; set -- $(cat /proc/$$/stat); [ $6 = $$ ] && echo own session;"
+               "exec sed -n 's/^SigBlk:.//p; s/^SigIgn:.//p' /proc/self/status");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "fresh", 5 * S), HOOK_OK);
     signal(SIGPIPE, SIG_DFL);
     close(leaked);
     char *masks = output + strlen("4|own session|");
@@ -92,16 +93,16 @@ static void test_only_urgent_hooks_get_priority(void **state)
 
     assert_true(geteuid() != 0 || before != 0 || raised < 0);
     snprintf(body, sizeof body, "%s; sh -c '%s'", print_nice, print_nice);
-    script("nice", body);
+    write_hook("nice", body);
     snprintf(expected, sizeof expected, "%d|%d|", raised, before);
     for (unsigned i = 0; i < sizeof urgent / sizeof urgent[0]; i++) {
-        assert_int_equal(run(urgent[i], "nice", 5 * S), HOOK_OK);
+        assert_int_equal(run_hook(urgent[i], "nice", 5 * S), HOOK_OK);
         assert_string_equal(output, expected);
     }
     snprintf(expected, sizeof expected, "%d|%d|", before, before);
-    assert_int_equal(run(HOOK_PROMOTE, "nice", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_PROMOTE, "nice", 5 * S), HOOK_OK);
     assert_string_equal(output, expected);
-    assert_int_equal(run(HOOK_NOTIFY, "nice", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_NOTIFY, "nice", 5 * S), HOOK_OK);
     assert_string_equal(output, expected);
     setpriority(PRIO_PROCESS, 0, before);
 }
@@ -109,27 +110,28 @@ static void test_only_urgent_hooks_get_priority(void **state)
 static void test_output_is_bounded(void **state)
 {
     (void)state;
-    script("noise", "i=0; while [ $i -lt 1000 ]; do echo line $i; i=$((i+1)); done");
-    assert_int_equal(run(HOOK_PROMOTE, "noise", 10 * S), HOOK_OK);
-    assert_int_equal(lines, HOOK_LINES_MAX + 1);
-    script("escape", "printf 'a\\033[2Jb\\nno newline'; head -c 2000 /dev/zero | tr '\\0' x");
-    assert_int_equal(run(HOOK_PROMOTE, "escape", 5 * S), HOOK_OK);
+    write_hook("noise", "i=0; while [ $i -lt 1000 ]; do echo line $i; i=$((i+1)); done");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "noise", 10 * S), HOOK_OK);
+    assert_int_equal(output_line_count, HOOK_LINES_MAX + 1);
+    write_hook("escape", "printf 'a\\033[2Jb\\nno newline'; head -c 2000 /dev/zero | tr '\\0' x");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "escape", 5 * S), HOOK_OK);
     assert_int_equal(strncmp(output, "a?[2Jb|no newlinexxx", 20), 0);
-    assert_int_equal(lines, 5); /* 2010 bytes in pieces of 511 */
-    script("endless", "exec yes");
-    assert_int_equal(run(HOOK_PROMOTE, "endless", S / 5), HOOK_TIMED_OUT);
+    assert_int_equal(output_line_count, 5); /* 2010 bytes in pieces of 511 */
+    write_hook("endless", "exec yes");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "endless", S / 5), HOOK_TIMED_OUT);
 }
 
 static void test_missing_hook_is_not_run(void **state)
 {
     (void)state;
-    assert_int_equal(run(HOOK_DEMOTE, "missing", S), HOOK_NOT_RUN);
-    script("noexec", "exit 0");
+    assert_int_equal(run_hook(HOOK_DEMOTE, "missing", S), HOOK_NOT_RUN);
+    write_hook("noexec", "exit 0");
     char path[512];
 
     snprintf(path, sizeof path, "%s/noexec", base_dir);
     chmod(path, 0644);
-    assert_int_equal(run(HOOK_CHECK, "noexec", S), HOOK_FAILED); /* 127 of the launcher, never "stopped" */
+    assert_int_equal(run_hook(HOOK_CHECK, "noexec", S),
+                     HOOK_FAILED); /* 127 of the launcher, never "stopped" */
 }
 
 static unsigned exec_takes_ms;
@@ -149,7 +151,7 @@ static void test_start_does_not_wait_for_exec(void **state)
     struct hook_run started;
 
     (void)state;
-    script("slow", "echo here");
+    write_hook("slow", "echo here");
     exec_takes_ms = 1500;
     uint64_t start_ns = clocks_boot_ns();
 
@@ -167,7 +169,7 @@ static void test_hook_writable_by_others_is_refused(void **state)
     char path[512], dir[512], reason[512] = "";
 
     (void)state;
-    script("safe/hook", "exit 0");
+    write_hook("safe/hook", "exit 0");
     snprintf(path, sizeof path, "%s/safe/hook", base_dir);
     snprintf(dir, sizeof dir, "%s/safe", base_dir);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 0);

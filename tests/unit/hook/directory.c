@@ -7,14 +7,14 @@
 static void test_stop_parts_run_in_reverse_order(void **state)
 {
     (void)state;
-    script("order/10-a", "echo a");
-    script("order/20-b", "echo b");
-    script("order/.hidden", "echo hidden");
-    assert_int_equal(run(HOOK_PROMOTE, "order", 5 * S), HOOK_OK);
+    write_hook("order/10-a", "echo a");
+    write_hook("order/20-b", "echo b");
+    write_hook("order/.hidden", "echo hidden");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "order", 5 * S), HOOK_OK);
     assert_string_equal(output, "a|b|");
-    assert_int_equal(run(HOOK_DEMOTE, "order", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "order", 5 * S), HOOK_OK);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run(HOOK_FENCE, "order", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_FENCE, "order", 5 * S), HOOK_OK);
     assert_string_equal(output, "b|a|");
 }
 
@@ -22,17 +22,17 @@ static void test_stop_parts_run_in_reverse_order(void **state)
 static void test_failed_part_ends_promote_but_not_stop(void **state)
 {
     (void)state;
-    script("first/10-a", "echo a; exit 7");
-    script("first/20-b", "echo b");
-    script("last/10-a", "echo a");
-    script("last/20-b", "echo b; exit 7");
-    assert_int_equal(run(HOOK_PROMOTE, "first", 5 * S), HOOK_FAILED);
+    write_hook("first/10-a", "echo a; exit 7");
+    write_hook("first/20-b", "echo b");
+    write_hook("last/10-a", "echo a");
+    write_hook("last/20-b", "echo b; exit 7");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "first", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "a|");
-    assert_int_equal(run(HOOK_DEMOTE, "first", 5 * S), HOOK_FAILED);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "first", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run(HOOK_DEMOTE, "last", 5 * S), HOOK_FAILED);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "last", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "b|a|");
-    assert_int_equal(run(HOOK_FENCE, "last", 5 * S), HOOK_FAILED);
+    assert_int_equal(run_hook(HOOK_FENCE, "last", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "b|a|");
 }
 
@@ -48,16 +48,16 @@ static void test_check_combines_exit_codes(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         snprintf(body, sizeof body, "exit %d", rows[i].a);
-        script("check/a", body);
+        write_hook("check/a", body);
         snprintf(body, sizeof body, "exit %d", rows[i].b);
-        script("check/b", body);
-        assert_int_equal(run(HOOK_CHECK, "check", 5 * S), rows[i].outcome);
+        write_hook("check/b", body);
+        assert_int_equal(run_hook(HOOK_CHECK, "check", 5 * S), rows[i].outcome);
     }
-    script("three", "exit 3");
-    assert_int_equal(run(HOOK_CHECK, "three", 5 * S), HOOK_STOPPED);
-    assert_int_equal(run(HOOK_PROMOTE, "three", 5 * S), HOOK_FAILED); /* 3 means that for a check only */
-    script("killed", "kill -9 $$");
-    assert_int_equal(run(HOOK_CHECK, "killed", 5 * S), HOOK_FAILED);
+    write_hook("three", "exit 3");
+    assert_int_equal(run_hook(HOOK_CHECK, "three", 5 * S), HOOK_STOPPED);
+    assert_int_equal(run_hook(HOOK_PROMOTE, "three", 5 * S), HOOK_FAILED); /* 3 means that for a check only */
+    write_hook("killed", "kill -9 $$");
+    assert_int_equal(run_hook(HOOK_CHECK, "killed", 5 * S), HOOK_FAILED);
 }
 
 static void test_failed_part_is_named(void **state)
@@ -77,17 +77,17 @@ static void test_failed_part_is_named(void **state)
     };
 
     (void)state;
-    script("named/10-a", "echo a");
-    script("named/20-b", "echo b; exit 7");
-    script("named/30-c", "echo c");
-    script("mixed/1", "exit 0");
-    script("mixed/2", "exit 3");
-    script("turned/1", "exit 3");
-    script("turned/2", "exit 0");
-    script("unhealthy/1", "exit 1");
-    script("unhealthy/2", "exit 3");
+    write_hook("named/10-a", "echo a");
+    write_hook("named/20-b", "echo b; exit 7");
+    write_hook("named/30-c", "echo c");
+    write_hook("mixed/1", "exit 0");
+    write_hook("mixed/2", "exit 3");
+    write_hook("turned/1", "exit 3");
+    write_hook("turned/2", "exit 0");
+    write_hook("unhealthy/1", "exit 1");
+    write_hook("unhealthy/2", "exit 3");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        assert_int_equal(run_and_keep(rows[i].kind, rows[i].dir), rows[i].outcome);
+        assert_int_equal(run_as_last_run(rows[i].kind, rows[i].dir), rows[i].outcome);
         assert_string_equal(output, rows[i].output_text);
         assert_string_equal(hook_step_name(&last_run), rows[i].step);
         assert_int_equal(last_run.mixed, rows[i].mixed);
@@ -101,13 +101,13 @@ static void test_failed_part_is_named(void **state)
 static void test_failed_part_ends_precheck_but_not_notify(void **state)
 {
     (void)state;
-    script("n/1", "echo one; exit 3");
-    script("n/2", "echo two");
-    assert_int_equal(run(HOOK_NOTIFY, "n", 5 * S), HOOK_FAILED);
+    write_hook("n/1", "echo one; exit 3");
+    write_hook("n/2", "echo two");
+    assert_int_equal(run_hook(HOOK_NOTIFY, "n", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "one|two|");
-    assert_int_equal(run(HOOK_PRECHECK, "n", 5 * S), HOOK_FAILED);
+    assert_int_equal(run_hook(HOOK_PRECHECK, "n", 5 * S), HOOK_FAILED);
     assert_string_equal(output, "one|");
-    assert_int_equal(run(HOOK_PRECHECK, "n/2", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_PRECHECK, "n/2", 5 * S), HOOK_OK);
 }
 
 /* More parts than the limit: refused, because the part left out could be the one that runs. */
@@ -118,13 +118,13 @@ static void test_too_many_parts_are_refused(void **state)
     (void)state;
     for (int i = 0; i < HOOK_STEPS_MAX; i++) {
         snprintf(name, sizeof name, "many/%02d", i);
-        script(name, "exit 3");
+        write_hook(name, "exit 3");
     }
-    assert_int_equal(run(HOOK_CHECK, "many", 20 * S), HOOK_STOPPED);
+    assert_int_equal(run_hook(HOOK_CHECK, "many", 20 * S), HOOK_STOPPED);
     snprintf(path, sizeof path, "%s/many", base_dir);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 0);
-    script("many/99", "exit 0");
-    assert_int_equal(run(HOOK_CHECK, "many", 20 * S), HOOK_NOT_RUN);
+    write_hook("many/99", "exit 0");
+    assert_int_equal(run_hook(HOOK_CHECK, "many", 20 * S), HOOK_NOT_RUN);
     assert_int_equal(hook_verify(path, reason, sizeof reason), 1);
     assert_non_null(strstr(reason, "too many"));
 }

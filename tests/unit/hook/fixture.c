@@ -10,13 +10,13 @@
 static char root[] = "/root/galera-lease-hook-XXXXXX";
 char base_dir[256], output[8192];
 const char *role = "leader";
-unsigned lines;
+unsigned output_line_count;
 struct hook_run last_run;
 
 void append_output(void *userdata, const char *line)
 {
     (void)userdata;
-    lines++;
+    output_line_count++;
     if (strlen(output) + strlen(line) + 2 < sizeof output)
         strcat(strcat(output, line), "|");
 }
@@ -33,7 +33,7 @@ static void append_step_output(void *userdata, const char *line)
     append_output(userdata, text);
 }
 
-void script(const char *name, const char *body)
+void write_hook(const char *name, const char *body)
 {
     char path[512], dir[512], text[2048];
 
@@ -69,18 +69,18 @@ enum hook_outcome start_or_run(enum hook_kind kind, const char *name, uint64_t b
 
     snprintf(path, sizeof path, "%s/%s", base_dir, name);
     output[0] = '\0';
-    lines = 0;
+    output_line_count = 0;
     if (running)
         return hook_start(running, &spec, &facts, line_fn, NULL) == 0 ? HOOK_RUNNING : HOOK_NOT_RUN;
     return hook_run_blocking(&spec, &facts, line_fn, NULL);
 }
 
-enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns)
+enum hook_outcome run_hook(enum hook_kind kind, const char *name, uint64_t budget_ns)
 {
     return start_or_run(kind, name, budget_ns, NULL, append_output);
 }
 
-enum hook_outcome run_and_keep(enum hook_kind kind, const char *name)
+enum hook_outcome run_as_last_run(enum hook_kind kind, const char *name)
 {
     enum hook_outcome outcome = start_or_run(kind, name, 5 * S, &last_run, append_step_output);
 

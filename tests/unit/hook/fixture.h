@@ -17,11 +17,11 @@
 
 #define S UINT64_C(1000000000)
 
-extern char base_dir[256];       /* the directory of the scripts; their run_dir too */
-extern const char *role;         /* of the next hook */
-extern char output[8192];        /* the last run's output, a "|" after each line */
-extern unsigned lines;           /* ... and the number of lines */
-extern struct hook_run last_run; /* of the last run_and_keep() */
+extern char base_dir[256];         /* the directory of the scripts; their run_dir too */
+extern const char *role;           /* of the next hook */
+extern char output[8192];          /* the last run's output, a "|" after each line */
+extern unsigned output_line_count; /* ... and the number of lines */
+extern struct hook_run last_run;   /* of the last run_as_last_run() */
 
 /* Once for all tests. */
 int set_up(void **state);
@@ -31,12 +31,12 @@ int tear_down(void **state);
 enum tree_state kill_trees(void);
 
 /* Makes base_dir/NAME (its directory too) an executable shell script. */
-void script(const char *name, const char *body);
+void write_hook(const char *name, const char *body);
 
 /* Runs base_dir/NAME to its end, a file or a directory of them. */
-enum hook_outcome run(enum hook_kind kind, const char *name, uint64_t budget_ns);
-/* Like run(), but prefixes each line with its script's name. The caller must call hook_deinit(). */
-enum hook_outcome run_and_keep(enum hook_kind kind, const char *name);
+enum hook_outcome run_hook(enum hook_kind kind, const char *name, uint64_t budget_ns);
+/* Like run_hook(), but prefixes each line with its script's name. The caller must call hook_deinit(). */
+enum hook_outcome run_as_last_run(enum hook_kind kind, const char *name);
 /* Runs the hook to its end. With @running, only starts it. */
 enum hook_outcome start_or_run(enum hook_kind kind, const char *name, uint64_t budget_ns,
                                struct hook_run *running, hook_line_fn line_fn);

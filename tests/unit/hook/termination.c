@@ -17,7 +17,7 @@
 #include "util/parse.h"
 #include "fixture.h"
 
-#define HELD_MAX 8 /* no hook starts once this many killed hooks have not ended */
+#define STUCK_HOOKS_MAX 8 /* no hook starts once this many killed hooks have not ended */
 
 static pid_t read_pid(const char *name)
 {
@@ -49,10 +49,11 @@ static void test_timeout_kills_all_processes(void **state)
 {
     (void)state;
     /* The child ignores TERM and has a process group of its own. */
-    script("hang", "set -m; sh -c 'trap \"\" TERM; echo $$ >$GALERA_LEASE_RUNDIR/pid; sleep 600; :' & wait");
+    write_hook("hang",
+               "set -m; sh -c 'trap \"\" TERM; echo $$ >$GALERA_LEASE_RUNDIR/pid; sleep 600; :' & wait");
     uint64_t start = clocks_boot_ns();
 
-    assert_int_equal(run(HOOK_DEMOTE, "hang", 2 * S), HOOK_TIMED_OUT);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "hang", 2 * S), HOOK_TIMED_OUT);
     uint64_t took = clocks_boot_ns() - start;
 
     assert_true(took >= 2 * S && took < 5 * S);
@@ -68,19 +69,19 @@ static void test_hanging_fence_part_uses_only_its_share(void **state)
     long second, last;
 
     (void)state;
-    script("stop/30-hangs", "exec sleep 600");
-    script("stop/20-stops", "echo $GALERA_LEASE_BUDGET_MS");
-    script("stop/10-too", "echo $GALERA_LEASE_BUDGET_MS");
+    write_hook("stop/30-hangs", "exec sleep 600");
+    write_hook("stop/20-stops", "echo $GALERA_LEASE_BUDGET_MS");
+    write_hook("stop/10-too", "echo $GALERA_LEASE_BUDGET_MS");
     uint64_t start = clocks_boot_ns();
 
-    assert_int_equal(run_and_keep(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
+    assert_int_equal(run_as_last_run(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
     assert_true(clocks_boot_ns() - start < 4 * S);
     assert_string_equal(hook_step_name(&last_run), "30-hangs");
     hook_deinit(&last_run);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);
     assert_true(second > 500 && second <= 5000 / 3); /* at most half of the remaining two thirds */
     assert_true(last > second && last <= 5000 * 2 / 3);
-    assert_int_equal(run(HOOK_DEMOTE, "stop", S / 2), HOOK_TIMED_OUT);
+    assert_int_equal(run_hook(HOOK_DEMOTE, "stop", S / 2), HOOK_TIMED_OUT);
     assert_string_equal(output, "");
 }
 
@@ -91,16 +92,16 @@ static void test_failed_promote_leaves_nothing(void **state)
         const char *last;
         enum hook_outcome outcome;
         uint64_t budget_ns;
-    } ways[] = {{"exit 1", HOOK_FAILED, 5 * S}, {"exec sleep 600", HOOK_TIMED_OUT, 2 * S}};
+    } failures[] = {{"exit 1", HOOK_FAILED, 5 * S}, {"exec sleep 600", HOOK_TIMED_OUT, 2 * S}};
 
     (void)state;
-    for (unsigned i = 0; i < sizeof ways / sizeof ways[0]; i++) {
-        script("start/10-begin",
-               "(sleep 600; echo started) >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/pid");
-        script("start/20-more",
-               "(sleep 600; echo started) >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/more");
-        script("start/30-last", ways[i].last);
-        assert_int_equal(run(HOOK_PROMOTE, "start", ways[i].budget_ns), ways[i].outcome);
+    for (unsigned i = 0; i < sizeof failures / sizeof failures[0]; i++) {
+        write_hook("start/10-begin",
+                   "(sleep 600; echo started) >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/pid");
+        write_hook("start/20-more",
+                   "(sleep 600; echo started) >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/more");
+        write_hook("start/30-last", failures[i].last);
+        assert_int_equal(run_hook(HOOK_PROMOTE, "start", failures[i].budget_ns), failures[i].outcome);
         assert_true(await_death(read_pid("pid")));
         assert_true(await_death(read_pid("more")));
     }
@@ -109,8 +110,8 @@ static void test_failed_promote_leaves_nothing(void **state)
 static void test_successful_promote_keeps_children(void **state)
 {
     (void)state;
-    script("leave", "sleep 600 >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/pid");
-    assert_int_equal(run(HOOK_PROMOTE, "leave", 5 * S), HOOK_OK);
+    write_hook("leave", "sleep 600 >/dev/null 2>&1 & echo $! >$GALERA_LEASE_RUNDIR/pid");
+    assert_int_equal(run_hook(HOOK_PROMOTE, "leave", 5 * S), HOOK_OK);
     pid_t pid = read_pid("pid");
 
     assert_int_equal(kill(pid, 0), 0);
@@ -156,12 +157,13 @@ static void test_hook_dies_with_its_parent(void **state)
 
     (void)state;
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        script("long",
-               "rm -f ${0%/*}/number; sleep 600 & echo $! >${0%/*}/started; echo $$ >${0%/*}/number; wait");
+        write_hook(
+            "long",
+            "rm -f ${0%/*}/number; sleep 600 & echo $! >${0%/*}/started; echo $$ >${0%/*}/number; wait");
         pid_t sidecar = fork();
 
         if (sidecar == 0) {
-            run(kinds[i], "long", 600 * S);
+            run_hook(kinds[i], "long", 600 * S);
             _exit(0);
         }
         pid_t hook = await_pid("number"), started = await_pid("started");
@@ -205,7 +207,7 @@ static _Noreturn void trace_without_waiting(atomic_uint *count)
 }
 
 /* Starts a hook, and kills it once the tracer has attached. */
-static void hang(const atomic_uint *count, unsigned held)
+static void start_stuck_hook(const atomic_uint *count, unsigned held)
 {
     struct hook_run hook;
 
@@ -229,18 +231,19 @@ static void test_stuck_hooks_block_new_ones(void **state)
 
     if (tracer == 0)
         trace_without_waiting(count);
-    script("hangs", "echo $$ >>${0%/*}/held; exec sleep 600");
-    script("quick", "exit 0");
+    write_hook("hangs", "echo $$ >>${0%/*}/held; exec sleep 600");
+    write_hook("quick", "exit 0");
     /* Notify hooks leave the last slots to the hooks that stop the controller. */
-    for (unsigned i = 0; i < HELD_MAX; i++) {
-        assert_int_equal(run(HOOK_NOTIFY, "quick", 5 * S), i < HELD_MAX / 2 ? HOOK_OK : HOOK_NOT_RUN);
-        hang(count, i + 1);
+    for (unsigned i = 0; i < STUCK_HOOKS_MAX; i++) {
+        assert_int_equal(run_hook(HOOK_NOTIFY, "quick", 5 * S),
+                         i < STUCK_HOOKS_MAX / 2 ? HOOK_OK : HOOK_NOT_RUN);
+        start_stuck_hook(count, i + 1);
     }
-    assert_int_equal(run(HOOK_FENCE, "quick", 5 * S), HOOK_NOT_RUN);
+    assert_int_equal(run_hook(HOOK_FENCE, "quick", 5 * S), HOOK_NOT_RUN);
     kill(tracer, SIGKILL);
     assert_int_equal(waitpid(tracer, NULL, 0), tracer);
-    assert_int_equal(run(HOOK_FENCE, "quick", 5 * S), HOOK_OK);
-    assert_int_equal(run(HOOK_NOTIFY, "quick", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_FENCE, "quick", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_NOTIFY, "quick", 5 * S), HOOK_OK);
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* all of them are reaped */
     munmap(count, sizeof *count);
 }

@@ -19,7 +19,7 @@
 /* Each script writes its pid to base_dir/escaped and keeps running. */
 static const struct {
     const char *how, *body;
-} forms[] = {
+} daemon_forms[] = {
     {"in the background", "sh -c 'echo $$; exec sleep 600' &"},
     {"in another session", "setsid sh -c 'echo $$; exec sleep 600' &"},
     {"forked twice, without its environment",
@@ -28,17 +28,17 @@ static const struct {
      "sh -c 'trap \"\" TERM INT HUP; echo $$; sleep 600 & sleep 600 & sleep 600; :' &"},
 };
 
-static pid_t start(const char *body)
+static pid_t start_controller(const char *body)
 {
     char text[1024], path[512], number[64];
     uint64_t pid = 0;
 
     snprintf(text, sizeof text, "exec >${0%%/*}/escaped 2>&1 </dev/null; %s", body);
-    script("starts", text);
+    write_hook("starts", text);
     snprintf(path, sizeof path, "%s/escaped", base_dir);
     unlink(path);
     tree_remove_records(base_dir);
-    assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_PROMOTE, "starts", 5 * S), HOOK_OK);
     for (int i = 0; i < 1000; i++, poll(NULL, 0, 5))
         if (fsio_read(path, number, sizeof number, NULL) == 0 && strchr(number, '\n')) {
             *strchr(number, '\n') = '\0';
@@ -49,7 +49,7 @@ static pid_t start(const char *body)
     return 0;
 }
 
-static void assert_stops(void)
+static void assert_tree_stops(void)
 {
     for (int i = 0; i < 1000 && tree_probe_all(base_dir) == TREE_RUNNING; i++)
         poll(NULL, 0, 5);
@@ -59,8 +59,8 @@ static void assert_stops(void)
 static void test_daemonized_processes_are_killed(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        uint64_t pidref = pidref_from_pid(start(forms[i].body));
+    for (unsigned i = 0; i < sizeof daemon_forms / sizeof daemon_forms[0]; i++) {
+        uint64_t pidref = pidref_from_pid(start_controller(daemon_forms[i].body));
 
         assert_true(pidref_alive(pidref));
         assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
@@ -73,11 +73,11 @@ static void test_daemonized_processes_are_killed(void **state)
 static void test_exit_of_tree_is_recorded(void **state)
 {
     (void)state;
-    pid_t pid = start(forms[2].body);
+    pid_t pid = start_controller(daemon_forms[2].body);
 
     assert_int_equal(tree_probe_all(base_dir), TREE_RUNNING);
     kill(pid, SIGKILL);
-    assert_stops();
+    assert_tree_stops();
 }
 
 /* If the supervisor or the standby is killed, the other kills the tree. */
@@ -87,11 +87,11 @@ static void test_tree_dies_with_either_supervisor(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        uint64_t pidref = pidref_from_pid(start(forms[2].body));
+        uint64_t pidref = pidref_from_pid(start_controller(daemon_forms[2].body));
 
         assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
         assert_true(pidref_kill(i == 0 ? tree.supervisor : tree.standby, SIGKILL));
-        assert_stops();
+        assert_tree_stops();
         assert_false(pidref_alive(pidref));
     }
 }
@@ -102,7 +102,7 @@ static void test_suspended_supervisor_still_kills(void **state)
     struct tree tree;
 
     (void)state;
-    uint64_t pidref = pidref_from_pid(start(forms[0].body));
+    uint64_t pidref = pidref_from_pid(start_controller(daemon_forms[0].body));
 
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     assert_true(pidref_kill(tree.supervisor, SIGSTOP) && pidref_kill(tree.standby, SIGSTOP));
@@ -116,7 +116,7 @@ static void test_tree_is_lost_without_both_supervisors(void **state)
     struct tree tree;
 
     (void)state;
-    pid_t pid = start(forms[2].body);
+    pid_t pid = start_controller(daemon_forms[2].body);
 
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     pidref_kill(tree.standby, SIGSTOP); /* it would see the other's end */
@@ -133,11 +133,11 @@ static void test_tree_is_lost_without_both_supervisors(void **state)
 static void test_promote_fails_while_tree_runs(void **state)
 {
     (void)state;
-    start(forms[2].body);
+    start_controller(daemon_forms[2].body);
     tree_remove_records(base_dir); /* keeps a running tree */
-    assert_int_equal(run(HOOK_PROMOTE, "starts", 5 * S), HOOK_FAILED);
+    assert_int_equal(run_hook(HOOK_PROMOTE, "starts", 5 * S), HOOK_FAILED);
     assert_non_null(strstr(output, "runs already"));
-    assert_stops(); /* a failed promote leaves no controller */
+    assert_tree_stops(); /* a failed promote leaves no controller */
 }
 
 /*
@@ -147,10 +147,11 @@ static void test_promote_fails_while_tree_runs(void **state)
 static void test_controller_survives_output_without_reader(void **state)
 {
     (void)state;
-    script("prints",
-           "seq 3 | sed 's/^/line /'; (sleep 0.2; seq 20000; echo $? >${0%/*}/printed; exec sleep 600) &");
+    write_hook(
+        "prints",
+        "seq 3 | sed 's/^/line /'; (sleep 0.2; seq 20000; echo $? >${0%/*}/printed; exec sleep 600) &");
     tree_remove_records(base_dir);
-    assert_int_equal(run(HOOK_PROMOTE, "prints", 5 * S), HOOK_OK);
+    assert_int_equal(run_hook(HOOK_PROMOTE, "prints", 5 * S), HOOK_OK);
     assert_string_equal(output, "line 1|line 2|line 3|");
     char path[512], text[16] = "";
 
@@ -175,7 +176,7 @@ static void test_output_does_not_delay_kill(void **state)
     int unread = 0;
 
     (void)state;
-    script("floods", "sleep 600 & echo $!");
+    write_hook("floods", "sleep 600 & echo $!");
     tree_remove_records(base_dir);
     assert_int_equal(start_or_run(HOOK_PROMOTE, "floods", 5 * S, &last_run, append_output), HOOK_RUNNING);
     while (hook_dispatch(&last_run) == HOOK_RUNNING)
@@ -189,7 +190,7 @@ static void test_output_does_not_delay_kill(void **state)
     assert_int_equal(fcntl(forwarded, F_SETSIG, TREE_KILL_SIGNAL), 0);
     assert_int_equal(fcntl(forwarded, F_SETFL, O_NONBLOCK | O_ASYNC), 0);
     assert_int_equal(write(pipe_fd, flood, sizeof flood), sizeof flood);
-    assert_stops();
+    assert_tree_stops();
     assert_int_equal(ioctl(pipe_fd, FIONREAD, &unread), 0);
     close(pipe_fd);
     hook_deinit(&last_run);
@@ -218,7 +219,7 @@ static void test_promote_survives_kill_at_fork_as_root(void **state)
     enum hook_outcome outcome;
 
     (void)state;
-    script("where", "grep ^0:: /proc/self/cgroup");
+    write_hook("where", "grep ^0:: /proc/self/cgroup");
     snprintf(path, sizeof path, "%s/where", base_dir);
     output[0] = '\0';
     assert_int_equal(cgroup_create_base(name, cgroup), 0);
@@ -244,7 +245,7 @@ static void test_lost_part_does_not_hide_running_part(void **state)
     struct tree tree;
 
     (void)state;
-    start(forms[2].body);
+    start_controller(daemon_forms[2].body);
     snprintf(path, sizeof path, "%s/" TREE_RECORD "1", base_dir);
     int fd = tree_record_open(path);
 

@@ -12,16 +12,16 @@
 
 static void test_saved_state_is_loaded(void **state)
 {
-    struct state_record r = now_record(20 * S);
-    struct lease_saved_state memory;
+    struct state_record r = example_saved_now(20 * S);
+    struct lease_saved_state loaded;
     struct stat st;
 
     (void)state;
     assert_int_equal(state_save(dir, &r), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_memory_equal(&memory.nonce, &r.nonce, sizeof r.nonce);
-    assert_true(memory.epoch == 42 && memory.epoch_seen == 43);
-    assert_true(memory.remaining_ns < 20 * S && memory.remaining_ns > 10 * S);
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_memory_equal(&loaded.nonce, &r.nonce, sizeof r.nonce);
+    assert_true(loaded.epoch == 42 && loaded.epoch_seen == 43);
+    assert_true(loaded.remaining_ns < 20 * S && loaded.remaining_ns > 10 * S);
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_mode & 0777, 0600);
 
@@ -29,33 +29,33 @@ static void test_saved_state_is_loaded(void **state)
     r.at.raw_ns -= 5 * S;
     r.at.mono_ns -= 5 * S;
     assert_int_equal(state_save(dir, &r), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_true(memory.remaining_ns < 15 * S && memory.remaining_ns > 5 * S);
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_true(loaded.remaining_ns < 15 * S && loaded.remaining_ns > 5 * S);
     r.remaining_ns = 5 * S;
     assert_int_equal(state_save(dir, &r), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_true(memory.remaining_ns == 0);
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_true(loaded.remaining_ns == 0);
 }
 
 /* The content is synced before the rename, and the rename before the save is confirmed. */
 static void test_content_is_synced_before_rename(void **state)
 {
-    struct state_record r = now_record(20 * S), newer = r;
-    struct lease_saved_state memory;
+    struct state_record r = example_saved_now(20 * S), newer = r;
+    struct lease_saved_state loaded;
 
     (void)state;
-    calls[0] = '\0';
+    disk_calls[0] = '\0';
     assert_int_equal(state_save(dir, &r), 0);
-    assert_string_equal(calls, "sync-file rename sync-dir ");
+    assert_string_equal(disk_calls, "sync-file rename sync-dir ");
 
     newer.epoch_seen = 99; /* a disk error is reported, and the old file stays */
-    calls[0] = '\0';
-    atomic_store(&failing, true);
+    disk_calls[0] = '\0';
+    atomic_store(&disk_failing, true);
     assert_int_equal(state_save(dir, &newer), -EIO);
-    atomic_store(&failing, false);
-    assert_string_equal(calls, "");
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_true(memory.epoch_seen == 43);
+    atomic_store(&disk_failing, false);
+    assert_string_equal(disk_calls, "");
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_true(loaded.epoch_seen == 43);
     assert_int_equal(state_save("/nonexistent", &r), -ENOENT);
 }
 
@@ -67,12 +67,12 @@ static void test_new_directories_are_synced(void **state)
     (void)state;
     snprintf(outer, sizeof outer, "%s/a", dir);
     snprintf(inner, sizeof inner, "%s/b", outer);
-    calls[0] = '\0';
+    disk_calls[0] = '\0';
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
-    assert_string_equal(calls, "sync-dir sync-dir ");
-    calls[0] = '\0';
+    assert_string_equal(disk_calls, "sync-dir sync-dir ");
+    disk_calls[0] = '\0';
     assert_int_equal(fsio_mkdir_p(inner, 0700), 0);
-    assert_string_equal(calls, "");
+    assert_string_equal(disk_calls, "");
     rmdir(inner);
     rmdir(outer);
 }
@@ -80,19 +80,19 @@ static void test_new_directories_are_synced(void **state)
 /* A file left by an interrupted save is ignored and blocks nothing. */
 static void test_stale_temporary_file_is_ignored(void **state)
 {
-    struct state_record r = now_record(20 * S);
-    struct lease_saved_state memory;
+    struct state_record r = example_saved_now(20 * S);
+    struct lease_saved_state loaded;
     char tmp[80];
 
     (void)state;
     snprintf(tmp, sizeof tmp, "%s.tmp", path);
     assert_int_equal(state_save(dir, &r), 0);
     assert_int_equal(fsio_replace(tmp, "galera-lease sta", 16, 0600, false), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
     r.epoch_seen = 44;
     assert_int_equal(state_save(dir, &r), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_true(memory.epoch_seen == 44);
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_true(loaded.epoch_seen == 44);
     assert_int_equal(access(tmp, F_OK), -1);
 }
 

@@ -9,9 +9,9 @@
 
 char dir[] = "/tmp/galera-lease-state-XXXXXX";
 char path[64];
-char calls[256];
-atomic_bool slow, failing;
-sem_t arrived, proceed;
+char disk_calls[256];
+atomic_bool disk_slow, disk_failing;
+sem_t fsync_entered, fsync_may_continue;
 
 const struct state_record example = {
     .epoch_seen = 43,
@@ -28,8 +28,8 @@ int __wrap_rename(const char *from, const char *to);
 
 static void record_call(const char *what)
 {
-    if (strlen(calls) + strlen(what) + 2 < sizeof calls)
-        strcat(strcat(calls, what), " ");
+    if (strlen(disk_calls) + strlen(what) + 2 < sizeof disk_calls)
+        strcat(strcat(disk_calls, what), " ");
 }
 
 int __wrap_fsync(int fd)
@@ -37,11 +37,11 @@ int __wrap_fsync(int fd)
     struct stat st;
 
     assert_int_equal(fstat(fd, &st), 0);
-    if (atomic_load(&slow) && !S_ISDIR(st.st_mode)) {
-        sem_post(&arrived);
-        sem_wait(&proceed);
+    if (atomic_load(&disk_slow) && !S_ISDIR(st.st_mode)) {
+        sem_post(&fsync_entered);
+        sem_wait(&fsync_may_continue);
     }
-    if (atomic_load(&failing)) {
+    if (atomic_load(&disk_failing)) {
         errno = EIO;
         return -1;
     }
@@ -55,7 +55,7 @@ int __wrap_rename(const char *from, const char *to)
     return __real_rename(from, to);
 }
 
-struct state_record now_record(uint64_t remaining_ns)
+struct state_record example_saved_now(uint64_t remaining_ns)
 {
     struct state_record r = example;
 
@@ -67,7 +67,7 @@ struct state_record now_record(uint64_t remaining_ns)
 int group_set_up(void **state)
 {
     (void)state;
-    if (!mkdtemp(dir) || sem_init(&arrived, 0, 0) < 0 || sem_init(&proceed, 0, 0) < 0)
+    if (!mkdtemp(dir) || sem_init(&fsync_entered, 0, 0) < 0 || sem_init(&fsync_may_continue, 0, 0) < 0)
         return -1;
     snprintf(path, sizeof path, "%s/state", dir);
     return 0;

@@ -21,15 +21,15 @@
 extern char dir[], path[]; /* the state_dir of all tests, and the state file in it */
 
 /* What reached the disk since a test last emptied it: "sync-file rename sync-dir ". */
-extern char calls[256];
-extern atomic_bool failing; /* every fsync */
-/* While the disk is @slow, the fsync of a file posts @arrived and waits for @proceed. */
-extern atomic_bool slow;
-extern sem_t arrived, proceed;
+extern char disk_calls[256];
+extern atomic_bool disk_failing; /* every fsync */
+/* While @disk_slow is set, the fsync of a file posts @fsync_entered and waits for @fsync_may_continue. */
+extern atomic_bool disk_slow;
+extern sem_t fsync_entered, fsync_may_continue;
 
 extern const struct state_record example;
 /* The example, saved now. */
-struct state_record now_record(uint64_t remaining_ns);
+struct state_record example_saved_now(uint64_t remaining_ns);
 
 /* Once for all tests. */
 int group_set_up(void **state);

@@ -27,7 +27,7 @@ static void write_sys_file(const char *file, const char *text)
     assert_int_equal(fsio_replace(full, text, strlen(text), 0600, false), 0);
 }
 
-static int begin(void **state)
+static int set_up_fake_sys(void **state)
 {
     (void)state;
     snprintf(sys, sizeof sys, "%s/sys", dir);
@@ -95,21 +95,21 @@ static void test_nonce_of_other_boot_counts_only_on_this_machine(void **state)
     struct machine_mark mark = machine_read_mark(MACHINE_SYS, dir);
     struct state_record record = example;
     char text[STATE_TEXT_MAX];
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
 
     (void)state;
     machine_sign(&mark, record.nonce.bytes);
     size_t length = state_encode(&record, "01234567-89ab-cdef-0123-456789abcdef", text);
 
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
-    assert_int_equal(memory.rebooted, mark.known);
-    assert_int_equal(memcmp(&memory.nonce, &record.nonce, sizeof record.nonce) == 0, mark.known);
-    assert_true(memory.epoch == 0 && memory.remaining_ns == 0);
+    assert_int_equal(state_load(dir, &loaded), STATE_OTHER_BOOT);
+    assert_int_equal(loaded.rebooted, mark.known);
+    assert_int_equal(memcmp(&loaded.nonce, &record.nonce, sizeof record.nonce) == 0, mark.known);
+    assert_true(loaded.epoch == 0 && loaded.remaining_ns == 0);
     length = state_encode(&example, "01234567-89ab-cdef-0123-456789abcdef", text);
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
-    assert_false(memory.rebooted);
+    assert_int_equal(state_load(dir, &loaded), STATE_OTHER_BOOT);
+    assert_false(loaded.rebooted);
 }
 
 int machine_tests(void)
@@ -120,5 +120,5 @@ int machine_tests(void)
         cmocka_unit_test(test_nonce_of_other_boot_counts_only_on_this_machine),
     };
 
-    return cmocka_run_group_tests_name("machine", tests, begin, NULL);
+    return cmocka_run_group_tests_name("machine", tests, set_up_fake_sys, NULL);
 }

@@ -5,7 +5,7 @@
 
 #include "fixture.h"
 
-static void next_result(struct saver *saver, uint32_t id, int error)
+static void assert_next_result(struct saver *saver, uint32_t id, int error)
 {
     struct pollfd event = {.fd = saver_fd(saver), .events = POLLIN};
     uint32_t got = 0;
@@ -19,15 +19,15 @@ static void next_result(struct saver *saver, uint32_t id, int error)
 
 static uint64_t epoch_on_disk(void)
 {
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
 
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    return memory.epoch_seen;
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    return loaded.epoch_seen;
 }
 
 static void submit(struct saver *saver, uint32_t id, bool awaited, int result)
 {
-    struct state_record r = now_record(20 * S);
+    struct state_record r = example_saved_now(20 * S);
 
     r.epoch_seen = 1000 + id;
     assert_int_equal(saver_submit(saver, id, &r, awaited), result);
@@ -45,28 +45,28 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
 
     (void)state;
     assert_int_equal(saver_new(dir, &saver), 0);
-    atomic_store(&slow, true);
+    atomic_store(&disk_slow, true);
     submit(saver, 1, true, 0);
-    sem_wait(&arrived); /* 1 is being synced, and stays there */
+    sem_wait(&fsync_entered); /* 1 is being synced, and stays there */
     assert_int_equal(saver_take(saver, &id, &error), 0);
     submit(saver, 2, false, 0); /* replaced by 3, and 3 by 4 */
     submit(saver, 3, false, 0);
     submit(saver, 4, true, 0);
     submit(saver, 5, false, 0); /* behind one that is awaited: both are written */
-    sem_post(&proceed);
-    sem_wait(&arrived);
-    next_result(saver, 1, 0);
+    sem_post(&fsync_may_continue);
+    sem_wait(&fsync_entered);
+    assert_next_result(saver, 1, 0);
     assert_true(epoch_on_disk() == 1001);
     assert_int_equal(saver_take(saver, &id, &error), 0);
-    sem_post(&proceed);
-    sem_wait(&arrived);
-    next_result(saver, 4, 0);
+    sem_post(&fsync_may_continue);
+    sem_wait(&fsync_entered);
+    assert_next_result(saver, 4, 0);
     assert_true(epoch_on_disk() == 1004);
-    atomic_store(&slow, false);
-    sem_post(&proceed);
+    atomic_store(&disk_slow, false);
+    sem_post(&fsync_may_continue);
     assert_null(saver_free(saver)); /* finishes what is queued */
     assert_true(epoch_on_disk() == 1005);
-    assert_int_equal(sem_trywait(&arrived), -1);
+    assert_int_equal(sem_trywait(&fsync_entered), -1);
     assert_null(saver_free(NULL));
 }
 
@@ -76,61 +76,61 @@ static void test_saver_syncs_save_that_is_not_awaited(void **state)
     struct saver *saver;
 
     (void)state;
-    calls[0] = '\0';
+    disk_calls[0] = '\0';
     assert_int_equal(saver_new(dir, &saver), 0);
     submit(saver, 1, false, 0);
     saver_free(saver);
-    assert_string_equal(calls, "sync-file rename sync-dir ");
+    assert_string_equal(disk_calls, "sync-file rename sync-dir ");
 }
 
 /* The remaining lease time changes constantly and is useless after a power cut, so it is not synced. */
 static void test_saver_does_not_sync_if_only_time_left_changes(void **state)
 {
-    struct state_record r = now_record(10 * S);
-    struct lease_saved_state memory;
+    struct state_record r = example_saved_now(10 * S);
+    struct lease_saved_state loaded;
     struct saver *saver;
 
     (void)state;
-    calls[0] = '\0';
+    disk_calls[0] = '\0';
     assert_int_equal(saver_new(dir, &saver), 0);
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
-    next_result(saver, 1, 0);
-    assert_string_equal(calls, "sync-file rename sync-dir ");
+    assert_next_result(saver, 1, 0);
+    assert_string_equal(disk_calls, "sync-file rename sync-dir ");
     r.remaining_ns = 20 * S;
     assert_int_equal(saver_submit(saver, 2, &r, false), 0);
     saver_free(saver);
-    assert_string_equal(calls, "sync-file rename sync-dir ");
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
-    assert_true(memory.remaining_ns > 10 * S);
+    assert_string_equal(disk_calls, "sync-file rename sync-dir ");
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
+    assert_true(loaded.remaining_ns > 10 * S);
 }
 
 /* What must be known after a power cut: epochs (R8), and whose lease this host held (R7). */
 static void test_saver_syncs_epochs_and_nonces(void **state)
 {
-    struct state_record r = now_record(10 * S);
+    struct state_record r = example_saved_now(10 * S);
     struct saver *saver;
 
     (void)state;
     for (unsigned changed = 0; changed < 5; changed++) {
         assert_int_equal(saver_new(dir, &saver), 0);
         assert_int_equal(saver_submit(saver, 1, &r, true), 0);
-        next_result(saver, 1, 0);
+        assert_next_result(saver, 1, 0);
         r.epoch_seen += changed == 0;
         r.epoch += changed == 1;
         r.nonce.bytes[0] += changed == 2;
         r.next.bytes[0] += changed == 3;
-        calls[0] = '\0';
+        disk_calls[0] = '\0';
         /* The last save changes nothing, but it is awaited: it may hold a shorter time (R1). */
         assert_int_equal(saver_submit(saver, 2, &r, changed == 4), 0);
         saver_free(saver);
-        assert_string_equal(calls, "sync-file rename sync-dir ");
+        assert_string_equal(disk_calls, "sync-file rename sync-dir ");
     }
 }
 
 /* No result is lost: the saver refuses a save if it has no room for the result. */
 static void test_full_saver_refuses_save(void **state)
 {
-    struct state_record r = now_record(20 * S);
+    struct state_record r = example_saved_now(20 * S);
     struct saver *saver;
     uint32_t taken = 0, id = 0;
     int error;
@@ -146,10 +146,10 @@ static void test_full_saver_refuses_save(void **state)
     }
     assert_true(taken >= 4 && taken < 100);
     for (uint32_t i = 1; i <= taken; i++)
-        next_result(saver, i, 0);
+        assert_next_result(saver, i, 0);
     assert_int_equal(saver_take(saver, &id, &error), 0);
     submit(saver, 200, true, 0);
-    next_result(saver, 200, 0);
+    assert_next_result(saver, 200, 0);
     saver_free(saver);
 }
 
@@ -160,14 +160,14 @@ static void test_saver_reports_failures(void **state)
 
     (void)state;
     assert_int_equal(saver_new(dir, &saver), 0);
-    atomic_store(&failing, true);
+    atomic_store(&disk_failing, true);
     submit(saver, 1, true, 0);
-    next_result(saver, 1, -EIO);
+    assert_next_result(saver, 1, -EIO);
     submit(saver, 2, false, 0);
-    next_result(saver, 2, -EIO);
-    atomic_store(&failing, false);
+    assert_next_result(saver, 2, -EIO);
+    atomic_store(&disk_failing, false);
     submit(saver, 3, true, 0);
-    next_result(saver, 3, 0);
+    assert_next_result(saver, 3, 0);
     saver_free(saver);
 }
 

@@ -12,21 +12,21 @@ static const struct lease_nonce example_next = {
     .bytes = {0xbe, 0xef, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 0xfe}};
 static const char other_boot[] = "01234567-89ab-cdef-0123-456789abcdef";
 
-static void put(const char *text, size_t length)
+static void write_state_file(const char *text, size_t length)
 {
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);
 }
 
 /* Loading @text must give @result, and an empty state. */
-static void assert_nothing_known(const char *text, size_t length, int result)
+static void assert_file_is_ignored(const char *text, size_t length, int result)
 {
     static const struct lease_saved_state nothing;
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
 
-    put(text, length);
-    memset(&memory, 0x55, sizeof memory);
-    assert_int_equal(state_load(dir, &memory), result);
-    assert_memory_equal(&memory, &nothing, sizeof memory);
+    write_state_file(text, length);
+    memset(&loaded, 0x55, sizeof loaded);
+    assert_int_equal(state_load(dir, &loaded), result);
+    assert_memory_equal(&loaded, &nothing, sizeof loaded);
 }
 
 static size_t encode_for_this_boot(char text[STATE_TEXT_MAX])
@@ -48,8 +48,8 @@ static size_t encode_with_next(char text[STATE_TEXT_MAX])
 
 static void test_encoded_record_decodes_unchanged(void **state)
 {
-    struct state_record extremes[4] = {example, {0}, {0}, example}, back;
-    char text[STATE_TEXT_MAX], again[STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE];
+    struct state_record extremes[4] = {example, {0}, {0}, example}, decoded;
+    char text[STATE_TEXT_MAX], reencoded[STATE_TEXT_MAX], boot[CLOCKS_BOOT_ID_SIZE];
 
     (void)state;
     memset(&extremes[2], 0xff, sizeof extremes[2]);
@@ -58,12 +58,12 @@ static void test_encoded_record_decodes_unchanged(void **state)
         size_t length = state_encode(&extremes[i], other_boot, text);
 
         assert_true(length < STATE_TEXT_MAX && length == strlen(text));
-        memset(&back, 0x55, sizeof back);
-        assert_int_equal(state_decode(text, length, &back, boot), STATE_OK);
+        memset(&decoded, 0x55, sizeof decoded);
+        assert_int_equal(state_decode(text, length, &decoded, boot), STATE_OK);
         assert_string_equal(boot, other_boot);
-        assert_memory_equal(&back, &extremes[i], sizeof back);
-        assert_int_equal(state_encode(&back, boot, again), length);
-        assert_memory_equal(again, text, length);
+        assert_memory_equal(&decoded, &extremes[i], sizeof decoded);
+        assert_int_equal(state_encode(&decoded, boot, reencoded), length);
+        assert_memory_equal(reencoded, text, length);
     }
 }
 
@@ -74,10 +74,10 @@ static void test_truncated_file_is_damaged(void **state)
 
     (void)state;
     for (size_t n = 0; n < length; n++)
-        assert_nothing_known(text, n, STATE_DAMAGED);
+        assert_file_is_ignored(text, n, STATE_DAMAGED);
     length = encode_with_next(text);
     for (size_t n = 0; n < length; n++)
-        assert_nothing_known(text, n, STATE_DAMAGED);
+        assert_file_is_ignored(text, n, STATE_DAMAGED);
 }
 
 static void flip_every_byte(char text[STATE_TEXT_MAX], size_t length)
@@ -87,21 +87,21 @@ static void flip_every_byte(char text[STATE_TEXT_MAX], size_t length)
     char boot[CLOCKS_BOOT_ID_SIZE];
 
     for (size_t i = 0; i < length; i++) {
-        char was = text[i];
+        char original = text[i];
         bool version = i == digit || i == digit + 1;
 
         for (unsigned value = 0; value < 256; value++) {
             text[i] = (char)value;
-            if (text[i] == was)
+            if (text[i] == original)
                 continue;
             bool other = version && !(i == digit && (value == '1' || value == '2'));
 
             assert_int_equal(state_decode(text, length, &record, boot),
                              other ? STATE_OTHER_VERSION : STATE_DAMAGED);
         }
-        text[i] = (char)(was ^ 8);
-        assert_nothing_known(text, length, version ? STATE_OTHER_VERSION : STATE_DAMAGED);
-        text[i] = was;
+        text[i] = (char)(original ^ 8);
+        assert_file_is_ignored(text, length, version ? STATE_OTHER_VERSION : STATE_DAMAGED);
+        text[i] = original;
     }
 }
 
@@ -150,56 +150,56 @@ static void test_noncanonical_text_is_damaged(void **state)
                          (int)(sum - at - (ptrdiff_t)strlen(changes[i][0])), at + strlen(changes[i][0]));
 
         n += sprintf(changed + n, "sum %016llx\n", (unsigned long long)fnv(changed, (size_t)n));
-        assert_nothing_known(changed, (size_t)n, STATE_DAMAGED);
+        assert_file_is_ignored(changed, (size_t)n, STATE_DAMAGED);
     }
     /* The control: the same way of making a file, nothing changed. */
     size_t body = (size_t)(strstr(text, "sum ") - text);
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
 
     sprintf(text + body, "sum %016llx\n", (unsigned long long)fnv(text, body));
-    put(text, strlen(text));
-    assert_int_equal(state_load(dir, &memory), STATE_OK);
+    write_state_file(text, strlen(text));
+    assert_int_equal(state_load(dir, &loaded), STATE_OK);
 }
 
 static void test_foreign_contents_are_ignored(void **state)
 {
     static char big[5000];
     char text[STATE_TEXT_MAX], twice[2 * STATE_TEXT_MAX];
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
     size_t length = encode_for_this_boot(text);
 
     (void)state;
     memset(big, 'x', sizeof big);
-    assert_nothing_known(big, sizeof big, STATE_DAMAGED);
-    assert_nothing_known(big, 600, STATE_DAMAGED);
+    assert_file_is_ignored(big, sizeof big, STATE_DAMAGED);
+    assert_file_is_ignored(big, 600, STATE_DAMAGED);
     memcpy(twice, text, length);
     memcpy(twice + length, text, length);
-    assert_nothing_known(twice, 2 * length, STATE_DAMAGED);
-    assert_nothing_known(twice, length + 1, STATE_DAMAGED);
+    assert_file_is_ignored(twice, 2 * length, STATE_DAMAGED);
+    assert_file_is_ignored(twice, length + 1, STATE_DAMAGED);
     twice[length] = '\0';
-    assert_nothing_known(twice, length + 1, STATE_DAMAGED);
-    assert_nothing_known("galera-lease state 3\nother\n", 27, STATE_OTHER_VERSION);
+    assert_file_is_ignored(twice, length + 1, STATE_DAMAGED);
+    assert_file_is_ignored("galera-lease state 3\nother\n", 27, STATE_OTHER_VERSION);
     memcpy(big, "galera-lease state 12\n", 22);
-    assert_nothing_known(big, 900, STATE_OTHER_VERSION);
+    assert_file_is_ignored(big, 900, STATE_OTHER_VERSION);
     assert_int_equal(unlink(path), 0);
-    assert_int_equal(state_load(dir, &memory), STATE_ABSENT);
+    assert_int_equal(state_load(dir, &loaded), STATE_ABSENT);
     assert_int_equal(mkdir(path, 0700), 0);
-    assert_int_equal(state_load(dir, &memory), -EISDIR);
+    assert_int_equal(state_load(dir, &loaded), -EISDIR);
     assert_int_equal(rmdir(path), 0);
 }
 
 static void test_other_boot_keeps_only_epoch_seen(void **state)
 {
     char text[STATE_TEXT_MAX];
-    struct lease_saved_state memory;
+    struct lease_saved_state loaded;
 
     (void)state;
-    put(text, state_encode(&example, other_boot, text));
-    assert_int_equal(state_load(dir, &memory), STATE_OTHER_BOOT);
-    assert_true(memory.epoch_seen == 43);
-    assert_true(memory.epoch == 0 && memory.remaining_ns == 0 && !memory.rebooted);
+    write_state_file(text, state_encode(&example, other_boot, text));
+    assert_int_equal(state_load(dir, &loaded), STATE_OTHER_BOOT);
+    assert_true(loaded.epoch_seen == 43);
+    assert_true(loaded.epoch == 0 && loaded.remaining_ns == 0 && !loaded.rebooted);
     for (unsigned i = 0; i < LEASE_NONCE_SIZE; i++)
-        assert_int_equal(memory.nonce.bytes[i], 0);
+        assert_int_equal(loaded.nonce.bytes[i], 0);
 }
 
 static void test_each_result_has_its_own_text(void **state)

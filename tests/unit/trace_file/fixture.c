@@ -56,38 +56,38 @@ size_t step(struct member *m)
 
 struct trace_writer *open_writer(uint64_t max_size)
 {
-    struct trace_writer *r = NULL;
+    struct trace_writer *writer = NULL;
 
-    assert_int_equal(trace_writer_new(path, max_size, "cmon", &member.lease, &r), 0);
-    return r;
+    assert_int_equal(trace_writer_new(path, max_size, "cmon", &member.lease, &writer), 0);
+    return writer;
 }
 
-void put_steps(struct trace_writer *r, unsigned steps)
+void put_steps(struct trace_writer *writer, unsigned steps)
 {
     for (unsigned i = 0; i < steps; i++) {
         size_t length = step(&member);
 
-        trace_writer_put(r, text, length, &member.lease);
+        trace_writer_put(writer, text, length, &member.lease);
     }
 }
 
 char *read_file(const char *from)
 {
     FILE *f = fopen(from, "re");
-    char *all = NULL;
+    char *contents = NULL;
     size_t size = 0;
 
-    if (!f || getdelim(&all, &size, '\0', f) < 0)
+    if (!f || getdelim(&contents, &size, '\0', f) < 0)
         fail_msg("%s: %s", from, strerror(errno));
     fclose(f);
-    return all;
+    return contents;
 }
 
-enum replay_result replay_lines(char *all)
+enum replay_result replay_lines(char *contents)
 {
     enum replay_result result = REPLAY_OK;
 
-    for (char *line = all, *next; result == REPLAY_OK && *line; line = next) {
+    for (char *line = contents, *next; result == REPLAY_OK && *line; line = next) {
         next = strchr(line, '\n');
         if (!next)
             return REPLAY_DAMAGED;
@@ -108,15 +108,15 @@ static enum replay_result replay_files(void)
     for (unsigned i = 0; i < 2 && result == REPLAY_OK; i++) {
         if (i == 0 && access(old_path, F_OK) < 0)
             continue;
-        char *all = read_file(files[i]);
+        char *contents = read_file(files[i]);
 
-        result = replay_lines(all);
-        free(all);
+        result = replay_lines(contents);
+        free(contents);
     }
     return result == REPLAY_OK ? replay_end(&replay, &error) : result;
 }
 
-void assert_as_recorded(void)
+void assert_replay_matches(void)
 {
     if (replay_files() != REPLAY_OK)
         fail_msg("line %u: %s\nrecorded: %s\nnow:      %s", line_number, error.what, error.recorded,

@@ -33,14 +33,14 @@ extern struct member member;
 extern char text[TRACE_STEP_MAX]; /* of the last step */
 size_t step(struct member *m);    /* the length of its text */
 struct trace_writer *open_writer(uint64_t max_size);
-void put_steps(struct trace_writer *r, unsigned steps);
+void put_steps(struct trace_writer *writer, unsigned steps);
 
 /* The replay. */
 extern struct replay replay;
 extern struct replay_error error;
-char *read_file(const char *from);          /* a whole file; free() it */
-enum replay_result replay_lines(char *all); /* after replay_init(); cuts @all into lines */
-void assert_as_recorded(void);              /* both files, from beginning to end */
+char *read_file(const char *from);               /* a whole file; free() it */
+enum replay_result replay_lines(char *contents); /* after replay_init(); cuts @contents into lines */
+void assert_replay_matches(void);                /* both files, from beginning to end */
 
 /* One function per test file. Each returns the number of failed tests. */
 int trace_file_ring(void);

@@ -25,19 +25,19 @@ static void test_edited_trace_is_reported(void **state)
         {"start at=1s", "  READ op=1\nstart at=1s", REPLAY_DAMAGED, "a command without an event"},
         {"result=stopped", "result=failed", REPLAY_DIFFERS, NULL},
     };
-    struct trace_writer *r = open_writer(LARGE_SIZE);
+    struct trace_writer *writer = open_writer(LARGE_SIZE);
 
     (void)state;
-    put_steps(r, 200);
-    trace_writer_end(r, END_TIMEOUT_NS);
-    char *all = read_file(path);
+    put_steps(writer, 200);
+    trace_writer_end(writer, END_TIMEOUT_NS);
+    char *contents = read_file(path);
 
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
-        char *at = strstr(all, changes[i].from), *changed;
+        char *at = strstr(contents, changes[i].from), *changed;
 
         if (!at)
-            fail_msg("%s is not in %.1500s", changes[i].from, strstr(all, "start "));
-        assert_true(asprintf(&changed, "%.*s%s%s", (int)(at - all), all, changes[i].to,
+            fail_msg("%s is not in %.1500s", changes[i].from, strstr(contents, "start "));
+        assert_true(asprintf(&changed, "%.*s%s%s", (int)(at - contents), contents, changes[i].to,
                              at + strlen(changes[i].from)) > 0);
         replay_init(&replay);
         enum replay_result result = replay_lines(changed);
@@ -50,49 +50,49 @@ static void test_edited_trace_is_reported(void **state)
             assert_string_equal(error.what, changes[i].what);
         free(changed);
     }
-    free(all);
+    free(contents);
 }
 
 /* Removes each command in turn, and adds an extra command after each. */
 static void test_missing_or_extra_command_differs(void **state)
 {
-    struct trace_writer *r = open_writer(LARGE_SIZE);
+    struct trace_writer *writer = open_writer(LARGE_SIZE);
     unsigned found = 0;
 
     (void)state;
-    put_steps(r, 60);
-    trace_writer_end(r, END_TIMEOUT_NS);
-    char *all = read_file(path);
+    put_steps(writer, 60);
+    trace_writer_end(writer, END_TIMEOUT_NS);
+    char *contents = read_file(path);
 
-    for (char *at = all; (at = strstr(at, "\n  ")); at++) {
+    for (char *at = contents; (at = strstr(at, "\n  ")); at++) {
         char *next = strchr(at + 1, '\n'), *changed;
 
-        assert_true(asprintf(&changed, "%.*s%s", (int)(at - all), all, next) > 0);
+        assert_true(asprintf(&changed, "%.*s%s", (int)(at - contents), contents, next) > 0);
         replay_init(&replay);
         assert_int_equal(replay_lines(changed), REPLAY_DIFFERS);
         free(changed);
-        assert_true(asprintf(&changed, "%.*s\n  EXIT%s", (int)(next - all), all, next) > 0);
+        assert_true(asprintf(&changed, "%.*s\n  EXIT%s", (int)(next - contents), contents, next) > 0);
         replay_init(&replay);
         assert_int_equal(replay_lines(changed), REPLAY_DIFFERS);
         free(changed);
         found++;
     }
     assert_true(found > 20);
-    free(all);
+    free(contents);
 }
 
 /* A trace that is cut after any byte may count as damaged, but never as different. */
 static void test_truncated_trace_never_differs(void **state)
 {
-    struct trace_writer *r = open_writer(LARGE_SIZE);
+    struct trace_writer *writer = open_writer(LARGE_SIZE);
 
     (void)state;
-    put_steps(r, 25);
-    trace_writer_end(r, END_TIMEOUT_NS);
-    char *all = read_file(path);
+    put_steps(writer, 25);
+    trace_writer_end(writer, END_TIMEOUT_NS);
+    char *contents = read_file(path);
 
-    for (size_t length = 0; length < strlen(all); length++) {
-        char *part = strndup(all, length);
+    for (size_t length = 0; length < strlen(contents); length++) {
+        char *part = strndup(contents, length);
 
         replay_init(&replay);
         enum replay_result result = replay_lines(part);
@@ -103,28 +103,28 @@ static void test_truncated_trace_never_differs(void **state)
             fail_msg("cut at %zu: %s: %s", length, error.what, error.now);
         free(part);
     }
-    free(all);
+    free(contents);
 }
 
 static void test_segment_of_other_core_is_skipped(void **state)
 {
-    struct trace_writer *r = open_writer(LARGE_SIZE);
+    struct trace_writer *writer = open_writer(LARGE_SIZE);
 
     (void)state;
-    put_steps(r, 25);
-    trace_writer_end(r, END_TIMEOUT_NS);
-    char *all = read_file(path), *core = strstr(all, "core=");
+    put_steps(writer, 25);
+    trace_writer_end(writer, END_TIMEOUT_NS);
+    char *contents = read_file(path), *core = strstr(contents, "core=");
 
     core[5] = core[5] == '0' ? '1' : '0';
-    char *read = strstr(all, "READ op=1");
+    char *read = strstr(contents, "READ op=1");
 
     read[8] = '9'; /* the steps of another core are not compared */
     replay_init(&replay);
-    assert_int_equal(replay_lines(all), REPLAY_OK);
+    assert_int_equal(replay_lines(contents), REPLAY_OK);
     assert_int_equal(replay_end(&replay, &error), REPLAY_OK);
     assert_int_equal(replay.other_core, 1);
     assert_int_equal(replay.steps, 0);
-    free(all);
+    free(contents);
 }
 
 int trace_file_replay(void)

@@ -46,7 +46,7 @@ static void test_full_ring_replays(void **state)
         assert_int_equal(lines[11].length, strlen(last));
         assert_memory_equal(lines[11].text, last, strlen(last));
         assert_int_equal(ring_save(&ring, &a, path), 0);
-        assert_as_recorded();
+        assert_replay_matches();
         assert_int_equal(replay.segments, 2);
         assert_int_equal(replay.gaps, 0);
         assert_true(replay.steps > (pass == 1 ? 10 : 100));
@@ -66,7 +66,7 @@ static void test_short_ring_with_gap_replays(void **state)
     ring_put_gap(&ring, &member.lease); /* as if it had been too long */
     ring_put(&ring, text, step(&member), &member.lease);
     assert_int_equal(ring_save(&ring, &a, path), 0);
-    assert_as_recorded();
+    assert_replay_matches();
     assert_int_equal(replay.steps, 2);
     assert_int_equal(replay.gaps, 1);
     assert_int_equal(replay.dropped, 1);
@@ -90,19 +90,19 @@ static void test_failed_assertion_replays(void **state)
     }
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 42);
-    assert_as_recorded();
+    assert_replay_matches();
     assert_int_equal(replay.steps, 1);
-    char *all = read_file(path), *last = strstr(all, "\nassert in_step file=invariant.c line=");
+    char *contents = read_file(path), *last = strstr(contents, "\nassert in_step file=invariant.c line=");
 
     assert_non_null(last);
     /* simulate a core that no longer fails on this assertion */
-    char *armed = strstr(all, "expression=");
+    char *armed = strstr(contents, "expression=");
 
     armed[11] = 'X';
     replay_init(&replay);
-    assert_int_equal(replay_lines(all), REPLAY_DIFFERS);
+    assert_int_equal(replay_lines(contents), REPLAY_DIFFERS);
     assert_string_equal(error.what, "the core stops on another assertion");
-    free(all);
+    free(contents);
 }
 
 int trace_file_ring(void)
