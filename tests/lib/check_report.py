@@ -1,6 +1,13 @@
-"""The result of `galera-lease check --json`."""
+"""The result of `galera-lease check --json`, and a group that passes the check."""
 
 import json
+import time
+
+import pytest
+
+from sidecars import wait_for
+
+OK, WARN, FAIL, UNKNOWN = range(4)  # exit codes
 
 
 class CheckReport:
@@ -25,3 +32,34 @@ class CheckReport:
 
     def problems(self):
         return [f for f in self.findings if f["level"] in ("WARN", "FAIL")]
+
+
+def use_sockets(member):
+    """Uses the sockets of all three nodes, so that no connection is unencrypted TCP."""
+    nodes = [member.node] + [n for n in member.group.lab.nodes if n is not member.node]
+    member.endpoints = [f"unix:{n.socket}" for n in nodes]
+    member.write_config()
+
+
+@pytest.fixture
+def healthy(group):
+    """Three running sidecars, configured so that check finds no problem."""
+    for index in (1, 2, 3):
+        use_sockets(group.add(index))
+    group.init().start()
+    group.wait_leader(10)
+    wait_for(
+        "two followers",
+        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
+        10,
+    )
+    return group
+
+
+def settled_report(member, *args):
+    """check shows members as of their last heartbeat. A new lease may have no heartbeat yet."""
+    end = time.monotonic() + 10
+    report = CheckReport(member, *args)
+    while report.problems() and time.monotonic() < end:
+        report = CheckReport(member, *args)
+    return report

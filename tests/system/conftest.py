@@ -33,6 +33,7 @@ from sidecars import Group, closest_wait, wait_for
 
 # Fixtures that several test files use. pytest finds them by their names.
 from adoption import adoptable_controller  # noqa: F401
+from check_report import healthy  # noqa: F401
 from disks import small_disk  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
 from mixed_versions import current_tree, mixed_pair, release, released_tree  # noqa: F401
