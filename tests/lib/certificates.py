@@ -3,7 +3,7 @@
 import datetime
 import subprocess
 
-SIGNING = """[ca]
+SIGNING_CONFIG = """[ca]
 default_ca = this
 [this]
 database = {0}/index
@@ -69,7 +69,7 @@ class Authority:
         extensions.write_text(f"subjectAltName=IP:{address}\n" if address else "basicConstraints=CA:FALSE\n")
         # Only this openssl command can make an expired certificate in every version.
         signing = self.dir / "signing"
-        signing.write_text(SIGNING.format(self.dir))
+        signing.write_text(SIGNING_CONFIG.format(self.dir))
         (self.dir / "index").touch()
         now = datetime.datetime.now(datetime.timezone.utc)
         begins, ends = (

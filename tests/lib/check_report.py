@@ -42,7 +42,7 @@ def use_sockets(member):
 
 
 @pytest.fixture
-def healthy(group):
+def healthy_group(group):
     """Three running sidecars, configured so that check finds no problem."""
     for index in (1, 2, 3):
         use_sockets(group.add(index))

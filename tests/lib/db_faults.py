@@ -9,9 +9,9 @@ import pymysql
 from sidecars import wait_for
 from sql_session import Session
 
-CREATE_BRAKE = (
+CREATE_LOCK_TARGET = (
     "CREATE DATABASE IF NOT EXISTS app",
-    "CREATE TABLE IF NOT EXISTS app.brake (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB",
+    "CREATE TABLE IF NOT EXISTS app.lock_target (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB",
 )
 DDL_COMMANDS = (
     "create_db",
@@ -35,7 +35,7 @@ DDL_COUNT = (
 
 def create_brake(node):
     """Creates the table that applier_held() locks."""
-    for sql in CREATE_BRAKE:
+    for sql in CREATE_LOCK_TARGET:
         node.query(sql)
 
 
@@ -43,41 +43,41 @@ def create_brake(node):
 def applier_held(lab, index):
     """Blocks the node's only applier with a table lock. Commits of other nodes are ordered, but not applied
     there."""
-    node, other, brake = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
+    node, other, locker = lab.nodes[index - 1], lab.nodes[index % 3], Session(lab.nodes[index - 1])
     waiting = (
         "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
-        "info LIKE 'INSERT INTO app.brake%%' AND state LIKE 'Waiting%%'"
+        "info LIKE 'INSERT INTO app.lock_target%%' AND state LIKE 'Waiting%%'"
     )
     # Apply the pending write sets first: DDL in the applier would break the lock.
     assert (
-        brake(
+        locker(
             "SET wsrep_sync_wait = 1",
-            "SELECT COUNT(*) FROM app.brake",
+            "SELECT COUNT(*) FROM app.lock_target",
             "SET wsrep_sync_wait = 0",
-            "LOCK TABLES app.brake WRITE",
+            "LOCK TABLES app.lock_target WRITE",
         )
         == ()
     )
     try:
-        other.query("INSERT INTO app.brake VALUES ()")
+        other.query("INSERT INTO app.lock_target VALUES ()")
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
         assert node.query(waiting, ())[0][0] == 1, (
             "the applier was not held all the time: this test has shown nothing"
         )
     finally:
-        brake.connection.close()
+        locker.connection.close()
 
 
 @contextlib.contextmanager
-def global_variable(node, name, bad):
-    good = node.query(f"SELECT @@{name}")[0][0]
-    node.query(f"SET GLOBAL {name} = %s", (bad,))
+def global_variable(node, name, value):
+    original = node.query(f"SELECT @@{name}")[0][0]
+    node.query(f"SET GLOBAL {name} = %s", (value,))
     try:
         yield
     finally:
         # at max_connections, closed connections may still count
-        node.query_retry(f"SET GLOBAL {name} = %s", (good,))
+        node.query_retry(f"SET GLOBAL {name} = %s", (original,))
 
 
 def kill_sessions(nodes):
@@ -91,13 +91,13 @@ def kill_sessions(nodes):
 def update_trigger(group, table, condition, action):
     """Adds a trigger that runs before each change of a matching row of this lease, on every node."""
     group.lab.nodes[0].query(
-        f"CREATE TRIGGER galera_lease.trouble BEFORE UPDATE ON galera_lease.{table} "
+        f"CREATE TRIGGER galera_lease.injected_fault BEFORE UPDATE ON galera_lease.{table} "
         f"FOR EACH ROW IF {condition} THEN {action}; END IF"
     )
     try:
         yield
     finally:
-        group.lab.nodes[0].query("DROP TRIGGER galera_lease.trouble")
+        group.lab.nodes[0].query("DROP TRIGGER galera_lease.injected_fault")
 
 
 class LatencyProbe(threading.Thread):

@@ -8,7 +8,7 @@ import pytest
 
 
 @pytest.fixture
-def small_disk(group):
+def small_disk_member(group):
     """The first member, with its state directory on a small file system."""
     m = group.add(1)
     m.state.mkdir()

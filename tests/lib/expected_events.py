@@ -29,10 +29,10 @@ FINDS_TWIN = LEADS + "; L lost twin 1; L fenced twin *; L fence ordered 1; L sto
 THEN_EXPIRES = "; O acquired expired 2; O promoting expired 2"
 THEN_HANDS_OVER = "; O acquired free 2; O promoting free 2"
 THEN_RESUMES = "; L acquired resume 1; L promoting resume 2"
-FORCED = "; L unstopped step-down 1; L fence ordered 1"
+FORCED_STOP = "; L unstopped step-down 1; L fence ordered 1"
 
 
-def stops(reason, started=LEADS, then=THEN_HANDS_OVER, forced=""):
+def stop_sequences(reason, started=LEADS, then=THEN_HANDS_OVER, forced=""):
     """Two sequences: L stops for that reason and releases the lease, and O takes over."""
     stop = f"L demoting {reason} 1{forced}; L stopped {reason} 1"
     return f"{started}; {stop}{then}", f"{stop}; L released {reason} 1"

@@ -12,7 +12,7 @@ import pytest
 from lab import sh
 from sidecars import wait_for
 
-GALERA = (
+GALERA_OPTIONS = (
     "--wsrep-on=ON",
     "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
     "--wsrep-new-cluster",
@@ -106,7 +106,7 @@ def start_cluster(lab):
     server = SingleNodeCluster(lab, directory / "server")
 
     def start(*options):
-        server.start(*GALERA, *(o for o in options if o.startswith("--")))
+        server.start(*GALERA_OPTIONS, *(o for o in options if o.startswith("--")))
         wait_for("its quorum", server.ready, 20)
         for statement in (o for o in options if not o.startswith("--")):
             server.query(statement)
@@ -128,9 +128,9 @@ def add_member_on(group, server, password=PASSWORD):
 
 
 def run_ok(member, *args):
-    answer = member.cli(*args)
-    assert answer.returncode == 0, f"{args}: {answer.returncode}: {answer.stdout}{answer.stderr}"
-    return answer.stdout
+    done = member.cli(*args)
+    assert done.returncode == 0, f"{args}: {done.returncode}: {done.stdout}{done.stderr}"
+    return done.stdout
 
 
 @pytest.fixture

@@ -24,7 +24,7 @@ BUILD = pathlib.Path(
     os.environ.get("GALERA_LEASE_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build")
 )
 NO_UUID = "00000000-0000-0000-0000-000000000000"
-TRUSTED_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
+MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
 START_NICE = 10  # nice value of a node until it is synced
 TUNED_TIMEOUTS = (
     "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
@@ -184,11 +184,11 @@ class Node:
         (MariaDB 11.8), each option is a typed variable, and times are in seconds."""
         if not self.query_retry("SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_pc_weight'"):
             return [f"SET GLOBAL wsrep_provider_options = '{options}'"]
-        words = {"true": "1", "yes": "1", "false": "0", "no": "0"}
+        booleans = {"true": "1", "yes": "1", "false": "0", "no": "0"}
         pairs = [option.replace(" ", "").split("=") for option in options.split(";")]
         return [
             f"SET GLOBAL wsrep_provider_{name.replace('.', '_')} "
-            f"= {words.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
+            f"= {booleans.get(value.lower(), value.removeprefix('PT').removesuffix('S'))}"
             for name, value in pairs
         ]
 
@@ -236,7 +236,7 @@ class Node:
     def position(self):
         """A stopped node's position: (seqno, "uuid:seqno"). After a crash, this runs --wsrep-recover."""
         state = (self.dir / "data" / "grastate.dat").read_text()
-        uuid, seqno = (re.search(rf"^{word}:\s*(\S+)", state, re.M).group(1) for word in ("uuid", "seqno"))
+        uuid, seqno = (re.search(rf"^{key}:\s*(\S+)", state, re.M).group(1) for key in ("uuid", "seqno"))
         if int(seqno) < 0:
             output = sh(
                 *self._server(),
@@ -294,7 +294,7 @@ class Lab:
         sh("ip", "link", "set", self.bridge, "up")
         self.authority = Authority(self.dir / "tls")
         for node in self.nodes:
-            self._plug(node)
+            self._connect_to_bridge(node)
             node.dir.mkdir()
             node.binlog.mkdir()
             node.issue_certificate()
@@ -310,7 +310,7 @@ class Lab:
             sh("chown", "-R", "mysql:mysql", str(node.dir))
             node.start()
         self.wait_complete()
-        self.wait_trusted()
+        self.wait_min_uptime()
         return self
 
     def _make_template(self, template):
@@ -353,7 +353,7 @@ class Lab:
             staging.rename(template)
         shutil.rmtree(staging, ignore_errors=True)
 
-    def _plug(self, node):
+    def _connect_to_bridge(self, node):
         outer = f"gl{node.index}v{self.tag}"
         sh("ip", "netns", "add", node.ns)
         sh("ip", "link", "add", outer, "type", "veth", "peer", "name", "eth0", "netns", node.ns)
@@ -371,13 +371,13 @@ class Lab:
         alive = [n for n in self.nodes if n.process and n.process.poll() is None]
         if not alive:
             self.start_cluster()
-            self.wait_trusted()
+            self.wait_min_uptime()
             return
         for node in self.nodes:
             if node not in alive:
                 node.start()
         self.wait_complete()
-        self.wait_trusted()
+        self.wait_min_uptime()
 
     @contextlib.contextmanager
     def galera_timeouts(self, values):
@@ -412,11 +412,11 @@ class Lab:
         for node in self.nodes:
             node.restore_priority()
 
-    def wait_trusted(self):
+    def wait_min_uptime(self):
         """Waits until the servers are old enough. On a freshly started server, even a free lease is watched
         for one ttl (R4)."""
         for node in self.nodes:
-            while node.age_s() < TRUSTED_S:
+            while node.age_s() < MIN_UPTIME_S:
                 time.sleep(0.1)
 
     def start_cluster(self):

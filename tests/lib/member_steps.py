@@ -21,17 +21,17 @@ def hook_script(member, name, text):
 def reload(member, **options):
     member.options |= options
     member.write_config()
-    known = len(member.log_text())
+    log_offset = len(member.log_text())
     member.signal(signal.SIGHUP)
     wait_for(
         "the reload",
-        lambda: "taken=" in member.log_text()[known:] or "mistakes=" in member.log_text()[known:],
+        lambda: "taken=" in member.log_text()[log_offset:] or "mistakes=" in member.log_text()[log_offset:],
         5,
     )
     file = member.run / "status.json"
     # A status written after that log line includes the reload. The next heartbeat writes one.
-    seen = file.stat().st_mtime_ns
-    wait_for("the status", lambda: file.stat().st_mtime_ns > seen, 5)
+    mtime = file.stat().st_mtime_ns
+    wait_for("the status", lambda: file.stat().st_mtime_ns > mtime, 5)
 
 
 def assert_exits_within(member, limit):

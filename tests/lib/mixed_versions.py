@@ -96,7 +96,7 @@ def drop_schema(node):
 
 
 @pytest.fixture
-def mixed_pair(group, lab, release, released_tree, current_tree):
+def mixed_members(group, lab, release, released_tree, current_tree):
     """A released member and a new one. Neither runs, and there is no schema."""
     drop_schema(lab.nodes[0])
     return add_released(group, 1, release, released_tree), add_released(group, 2, release, current_tree)

@@ -23,7 +23,7 @@ import threading
 import time
 
 lock = threading.Lock()
-seen = {}
+request_counts = {}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -37,7 +37,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def drip(self):
+    def send_endless_body(self):
         self.send_response(200)
         self.end_headers()
         try:
@@ -58,8 +58,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def handle_any(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         with lock:
-            seen[self.path] = seen.get(self.path, 0) + 1
-            nth = seen[self.path]
+            request_counts[self.path] = request_counts.get(self.path, 0) + 1
+            nth = request_counts[self.path]
             with open(sys.argv[1], "a", encoding="ascii") as log:
                 log.write(
                     json.dumps(
@@ -83,7 +83,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif what == "hang":
             time.sleep(3600)
         elif what == "drip":
-            self.drip()
+            self.send_endless_body()
         elif what == "redirect":
             self.answer(302, Location="/ok")
         elif what == "file":

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-COMMIT = "d2c9214"  # the first release; a clone with it has the later ones, too
+FIRST_COMMIT = "d2c9214"  # the first release; a clone with it has the later ones, too
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
 
@@ -67,4 +67,4 @@ class Release:
         return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-FIRST, LATEST = ALL = Release(COMMIT), Release("d48e6b8")
+FIRST, LATEST = ALL = Release(FIRST_COMMIT), Release("d48e6b8")

@@ -8,26 +8,26 @@ import subprocess
 from member_steps import hook_script
 from sidecars import LIBEXEC
 
-QUIET_GUARDIAN = "exec sleep 60\n"
+IDLE_GUARDIAN = "exec sleep 60\n"
 
 
 def start_outside_supervisors(member):
     """Another daemon starts the controller. So it has no supervisors, and only hooks can stop it."""
-    orders = member.dir / "orders"
-    if not orders.exists():
-        os.mkfifo(orders)
+    fifo = member.dir / "start-requests"
+    if not fifo.exists():
+        os.mkfifo(fifo)
         subprocess.Popen(
             [
                 "/bin/sh",
                 "-c",
-                f"while read -r epoch <{orders}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done",
+                f"while read -r epoch <{fifo}; do GALERA_LEASE_EPOCH=$epoch {member.command} & done",
             ],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             start_new_session=True,
         )
-    member.hook["promote"] = hook_script(member, "order", f'echo "$GALERA_LEASE_EPOCH" >{orders}\n')
+    member.hook["promote"] = hook_script(member, "request-start", f'echo "$GALERA_LEASE_EPOCH" >{fifo}\n')
 
 
 def stop_does_nothing(member):
@@ -41,7 +41,7 @@ def fence_does_nothing(member):
     start_outside_supervisors(member)
     member.hook["fence"] = "/bin/true"
     member.hook["check"] = hook_script(
-        member, "lie", "case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n"
+        member, "fake-check", "case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; *) exit 3 ;; esac\n"
     )
 
 
@@ -51,7 +51,7 @@ def guardian_never_fences(member):
         libexec.mkdir()
         shutil.copy(LIBEXEC / "galera-lease-launch", libexec)
         shutil.copy(LIBEXEC / "galera-lease-process", libexec)
-        hook_script(member, "libexec/galera-lease-guardian", QUIET_GUARDIAN)
+        hook_script(member, "libexec/galera-lease-guardian", IDLE_GUARDIAN)
     member.options["libexec_dir"] = str(libexec)
 
 
@@ -70,11 +70,11 @@ def guardian_starts_once(member):
     member.options["libexec_dir"] = str(libexec)
 
 
-def check_always_agrees(member):
+def check_reports_expected_state(member):
     """The check always reports the expected state, whatever really runs."""
     member.hook["check"] = hook_script(
         member,
-        "lie",
+        "fake-check",
         "case $GALERA_LEASE_ROLE in leader | promoting) exit 0 ;; "
         "follower) exit 3 ;; esac\n"
         'exec %s "$@"\n' % member.hook["check"],
@@ -158,4 +158,4 @@ def separate_state_dir(member):
 
 def sidecar_hangs(member):
     """The sidecar hangs instead of reporting the error."""
-    member.binary = hook_script(member, "waits", "exec sleep 60\n")
+    member.binary = hook_script(member, "hung-sidecar", "exec sleep 60\n")

@@ -260,7 +260,7 @@ class Group:
             m.start()
         return self
 
-    def stalls(self):
+    def loop_stalls(self):
         """Name -> the longest time that a callback blocked the loop, in seconds, without waits for a CPU.
         Skips sidecars that were frozen, or that run with preloaded code or a sanitizer."""
         if "SANITIZED" in os.environ:

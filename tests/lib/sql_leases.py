@@ -2,18 +2,18 @@
 
 import pytest
 
-from db_faults import CREATE_BRAKE
+from db_faults import CREATE_LOCK_TARGET
 from sidecars import wait_for
 from sql_session import Session, execute
 
 ROLES = ("reader", "operator", "sidecar", "controller")
 APP_SCHEMA = (
-    *CREATE_BRAKE,
+    *CREATE_LOCK_TARGET,
     "CREATE TABLE IF NOT EXISTS app.work (id BIGINT AUTO_INCREMENT PRIMARY KEY, lease VARCHAR(63), "
     "epoch BIGINT, what VARCHAR(63)) ENGINE=InnoDB",
     "CREATE TABLE IF NOT EXISTS app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB",
-    "CREATE USER IF NOT EXISTS cmon_m1@'%', cmon_m2@'%', stranger@'%', visitor@'%'",
-    "GRANT ALL ON app.* TO cmon_m1@'%', cmon_m2@'%', stranger@'%', visitor@'%'",
+    "CREATE USER IF NOT EXISTS cmon_m1@'%', cmon_m2@'%', unlisted@'%', exempted@'%'",
+    "GRANT ALL ON app.* TO cmon_m1@'%', cmon_m2@'%', unlisted@'%', exempted@'%'",
 )
 
 
@@ -24,19 +24,19 @@ class GuardedLease:
         self.epoch = 0
         self.root = [Session(n) for n in lab.nodes]
 
-    def statement(self, epoch, holder, expected=None):
+    def claim_sql(self, epoch, holder, expected=None):
         """The statement of a claim. With EXPECTED, it applies only at that epoch."""
-        was = "" if expected is None else f" AND epoch = {expected}"
+        condition = "" if expected is None else f" AND epoch = {expected}"
         return (
             f"UPDATE galera_lease.lease SET epoch = {epoch}, counter = counter + 1, "
             f"nonce = UNHEX(MD5(UUID())), holder = '{holder}', state = 'held' "
-            f"WHERE name = '{self.name}'{was}"
+            f"WHERE name = '{self.name}'{condition}"
         )
 
-    def take(self, node, holder):
+    def claim(self, node, holder):
         """Takes the lease through this node. Like the sidecar, it retries after a deadlock error."""
         self.epoch += 1
-        wait_for("a takeover", lambda: self.root[node - 1](self.statement(self.epoch, holder)) == (), 10)
+        wait_for("a takeover", lambda: self.root[node - 1](self.claim_sql(self.epoch, holder)) == (), 10)
         return self.epoch
 
     def wait_applied(self):
@@ -48,23 +48,23 @@ class GuardedLease:
         """Reads the table after that node has applied all commits."""
         return self.root[node - 1]("SET wsrep_sync_wait = 1", f"SELECT * FROM {table}")
 
-    def guard(self, epoch):
+    def guard_sql(self, epoch):
         return f"CALL galera_lease.guard('{self.name}', {epoch})"
 
-    def work(self, epoch, what):
+    def work_sql(self, epoch, what):
         return f"INSERT INTO app.work (lease, epoch, what) VALUES ('{self.name}', {epoch}, '{what}')"
 
     def committed_work(self):
         """The committed rows of app.work. All nodes must agree."""
-        seen = [
+        by_node = [
             self.root[n](
                 "SET wsrep_sync_wait = 1",
                 f"SELECT epoch, what FROM app.work WHERE lease = '{self.name}' ORDER BY what",
             )
             for n in range(3)
         ]
-        assert seen[0] == seen[1] == seen[2]
-        return list(seen[0])
+        assert by_node[0] == by_node[1] == by_node[2]
+        return list(by_node[0])
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ def lease(group, lab):
         lab.nodes[0].query(sql.replace("%", "%%"), ())
     lab.nodes[0].query("CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT) ENGINE=InnoDB")
     lease = GuardedLease(group, lab)
-    lease.take(1, "m2")
+    lease.claim(1, "m2")
     lease.wait_applied()
     yield lease
     for root in lease.root:
@@ -83,7 +83,7 @@ def lease(group, lab):
 
 
 @pytest.fixture
-def protected(lease, lab):
+def protected_lease(lease, lab):
     """Protects app.job. The controllers of m1 and m2 may write to it without knowing an epoch; m2 leads."""
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         assert lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')") == ()

@@ -2,10 +2,10 @@
  * A stand-in controller: every 10 ms it appends "BOOTTIME_NS PID EPOCH" to its file. An observer outside the
  * sidecars reads who acted when.
  *
- *     ticker FILE [--late MS] [--stubborn] [--exit-after MS] [--ends-after MS]
+ *     ticker FILE [--late MS] [--daemonize] [--exit-after MS] [--ends-after MS]
  *
  * --late: waits MS before its first tick.
- * --stubborn: forks twice, calls setsid and ignores TERM. Only killing all remaining processes ends it.
+ * --daemonize: forks twice, calls setsid and ignores TERM. Only killing all remaining processes ends it.
  * --ends-after: keeps acting for MS after TERM, then exits.
  */
 #include <fcntl.h>
@@ -62,7 +62,7 @@ int main(int argc, char *argv[])
     if (argc < 2 || !epoch)
         return 2;
     for (int i = 2; i < argc; i++) {
-        if (strcmp(argv[i], "--stubborn") == 0)
+        if (strcmp(argv[i], "--daemonize") == 0)
             daemonize();
         else if (strcmp(argv[i], "--exit-after") == 0 && i + 1 < argc)
             end = now_ns() + strtoull(argv[++i], NULL, 10) * 1000000u;

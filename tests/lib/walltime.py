@@ -22,15 +22,15 @@ class WallTime:
             return  # preempted between the reads; the next sample will do
         self.record(before, wall - before)
 
-    def record(self, boottime_ns, ahead_ns):
+    def record(self, boottime_ns, offset_ns):
         """A change is dated to the previous sample."""
-        if not self.changes or abs(ahead_ns - self.changes[-1][1]) > MIN_STEP_NS:
-            self.changes.append((self.sampled_ns, ahead_ns))
+        if not self.changes or abs(offset_ns - self.changes[-1][1]) > MIN_STEP_NS:
+            self.changes.append((self.sampled_ns, offset_ns))
         self.sampled_ns = boottime_ns
 
     def boottime_ns(self, wall_ns):
         """If the clock was set back, the wall time occurred twice. Returns the later moment."""
-        for since_ns, ahead_ns in reversed(self.changes):
-            if wall_ns - ahead_ns >= since_ns:
-                return wall_ns - ahead_ns
+        for since_ns, offset_ns in reversed(self.changes):
+            if wall_ns - offset_ns >= since_ns:
+                return wall_ns - offset_ns
         return wall_ns - self.changes[0][1]

@@ -11,7 +11,7 @@ class WebhookSink:
     """Listens on the loopback interface of a node's host, where its sidecar can reach it."""
 
     def __init__(self, directory, node, certificate=None, key=None):
-        self.log = directory / f"far-end-{node.index}{'-tls' if certificate else ''}"
+        self.log = directory / f"webhook-sink-{node.index}{'-tls' if certificate else ''}"
         tls_files = [str(certificate), str(key)] if certificate else []
         self.process = subprocess.Popen(
             [*node.inside(), "/usr/bin/python3", str(RECEIVER), str(self.log), *tls_files],

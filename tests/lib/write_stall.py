@@ -18,7 +18,7 @@ from sidecars import wait_for
 
 HANGING_S = 0.3  # a commit that has waited this long counts as stalled
 EARLY_S = 0.2  # the server's timers may end this much before ours
-LOST = (OSError, pymysql.MySQLError)  # a test may cut or kill a node during a stall
+CONNECTION_ERRORS = (OSError, pymysql.MySQLError)  # a test may cut or kill a node during a stall
 
 
 def connect(node):
@@ -26,18 +26,18 @@ def connect(node):
     return pymysql.connect(unix_socket=str(node.socket), user="root", autocommit=True, connect_timeout=5)
 
 
-def running(lab):
+def running_nodes(lab):
     return [node for node in lab.nodes if node.process]
 
 
 def prepare(lab):
     """Creates the tables, once for each cluster."""
-    first = running(lab)[0]
+    first = running_nodes(lab)[0]
     if not first.causal(
         "SELECT 1 FROM information_schema.tables WHERE table_schema = 'stall' AND table_name = 'witness'"
     ):
         first.query_retry("CREATE DATABASE IF NOT EXISTS stall")
-        for table in ("brake", "huge", "witness"):
+        for table in ("lock_target", "huge", "witness"):
             first.query_retry(
                 f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)"
             )
@@ -45,8 +45,8 @@ def prepare(lab):
 
 
 def catch_up(lab):
-    for node in running(lab):
-        node.causal("SELECT 1 FROM stall.brake LIMIT 1")
+    for node in running_nodes(lab):
+        node.causal("SELECT 1 FROM stall.lock_target LIMIT 1")
 
 
 def seconds_until(wall_time):
@@ -63,14 +63,14 @@ def sleeping_ddl(seconds, name="sleep"):
     )
 
 
-def migration(here, there, seconds):
-    """Shell lines that stall all nodes, and return when the stall ends. HERE and THERE are client commands
-    for two nodes. The lines fail unless their second statement had to wait for the first."""
+def migration(first_client, second_client, seconds):
+    """Shell lines that stall all nodes, and return when the stall ends. The clients are commands for
+    two nodes. The lines fail unless their second statement had to wait for the first."""
     return f"""end=$(($(date +%s) + {seconds + 1}))
-{here} <<END || exit 1
+{first_client} <<END || exit 1
 {sleeping_ddl(seconds_until("$end.1"))}
 END
-{there} <<END || exit 1
+{second_client} <<END || exit 1
 {sleeping_ddl(seconds_until("$end.1"), "reply")}
 END
 [ "$(date +%s)" -ge $end ] || exit 1
@@ -89,7 +89,7 @@ class Witness(threading.Thread):
         self.stopping = False
 
     def run(self):
-        with contextlib.suppress(*LOST), self.connection:
+        with contextlib.suppress(*CONNECTION_ERRORS), self.connection:
             while not self.stopping:
                 self.sent = time.monotonic()
                 self.connection.query("INSERT INTO stall.witness VALUES ()")
@@ -110,7 +110,7 @@ class Stall:
     """What all kinds share. The constructor prepares the stall; all running nodes must be synced."""
 
     def __init__(self, lab, seconds, node=None):
-        self.nodes = running(lab)
+        self.nodes = running_nodes(lab)
         self.seconds = seconds
         self.node = node or self.nodes[-1]
         self.others = [n for n in self.nodes if n is not self.node]
@@ -123,11 +123,13 @@ class Stall:
 
     def start(self):
         self.witnesses = [Witness(node) for node in self.stalled_nodes]
-        self._cause()
+        self._inject()
         for witness in self.witnesses:
             witness.start()
         try:
-            self._await("hanging commits", lambda: self._blocked() and all(w.hangs() for w in self.witnesses))
+            self._await(
+                "hanging commits", lambda: self._is_blocked() and all(w.hangs() for w in self.witnesses)
+            )
         finally:
             self._spawn(self._stop_witnesses)
         self.began = time.monotonic()
@@ -160,10 +162,10 @@ class Stall:
     def __exit__(self, error, *_):
         self.finish(prove=error is None)
 
-    def _cause(self):
+    def _inject(self):
         raise NotImplementedError
 
-    def _blocked(self):
+    def _is_blocked(self):
         """Whether the server names this stall's cause. A busy machine also makes commits hang."""
         raise NotImplementedError
 
@@ -191,7 +193,7 @@ class Stall:
         try:
             with connect(node) as connection:
                 connection.query(statement)
-        except LOST as error:
+        except CONNECTION_ERRORS as error:
             self.errors.append(error)
 
 
@@ -212,22 +214,22 @@ class DdlFinishedApart(Stall):
         super().__init__(lab, seconds, node)
         self.stalled_nodes = self.others
 
-    def _cause(self):
+    def _inject(self):
         self.node.query(sleeping_ddl(seconds_until(self._set_end())))
 
-    def _blocked(self):
+    def _is_blocked(self):
         return all(threads_running(node, "CREATE%EVENT") for node in self.others)
 
 
 class Ddl(Stall):
     """Every node sleeps in a DDL statement. NODE sends one for the others, and gets one in return."""
 
-    def _cause(self):
+    def _inject(self):
         seconds = seconds_until(self._set_end())
         self.node.query(sleeping_ddl(seconds))
         self._spawn(self._execute, self.others[0], sleeping_ddl(seconds, "reply"))
 
-    def _blocked(self):
+    def _is_blocked(self):
         return all(threads_running(node, "CREATE%EVENT") for node in self.nodes)
 
 
@@ -240,7 +242,7 @@ class Alter(Stall):
         self.node.query(f"INSERT INTO stall.altered SELECT seq FROM stall.seq_1_to_{int(seconds * 500)}")
         catch_up(lab)
 
-    def _cause(self):
+    def _inject(self):
         length = f"IF({seconds_until(self._set_end())} > 0, 4000000, 1)"
         self._spawn(
             self._execute,
@@ -248,13 +250,15 @@ class Alter(Stall):
             "ALTER TABLE stall.altered ADD digits INT DEFAULT "
             f"(LENGTH(SHA2(REPEAT(id % 10, {length}), 512))), ALGORITHM = COPY",
         )
-        self._await("the ALTER", self._blocked)
-        self._spawn(self._idle, [t for node in self.nodes for t in threads_running(node, "ALTER TABLE")])
+        self._await("the ALTER", self._is_blocked)
+        self._spawn(
+            self._lower_priority, [t for node in self.nodes for t in threads_running(node, "ALTER TABLE")]
+        )
 
-    def _blocked(self):
+    def _is_blocked(self):
         return all(threads_running(node, "ALTER TABLE") for node in self.nodes)
 
-    def _idle(self, threads):
+    def _lower_priority(self, threads):
         for policy in (os.SCHED_IDLE, os.SCHED_OTHER):
             for thread in threads:
                 with contextlib.suppress(ProcessLookupError):
@@ -265,19 +269,19 @@ class Alter(Stall):
 class FlowControl(Stall):
     """A table lock blocks the applier of NODE. The witnesses fill its queue, and it pauses the cluster."""
 
-    def _cause(self):
-        self._brake([self.node])
-        self.others[0].query("INSERT INTO stall.brake VALUES ()")
+    def _inject(self):
+        self._lock_table([self.node])
+        self.others[0].query("INSERT INTO stall.lock_target VALUES ()")
 
-    def _blocked(self):
+    def _is_blocked(self):
         return all(
             node.query("SHOW STATUS LIKE 'wsrep_flow_control_active'")[0][1] == "true" for node in self.nodes
         )
 
-    def _brake(self, nodes):
+    def _lock_table(self, nodes):
         connections = [connect(node) for node in nodes]
         for connection in connections:
-            connection.query("LOCK TABLES stall.brake WRITE")
+            connection.query("LOCK TABLES stall.lock_target WRITE")
         self._set_end()
         self._spawn(self._unlock, connections)
 
@@ -298,12 +302,12 @@ class HugeTransaction(FlowControl):
         self.node.query("TRUNCATE stall.huge")
         catch_up(lab)
 
-    def _cause(self):
+    def _inject(self):
         with connect(self.node) as connection:
             connection.begin()
             connection.query(f"INSERT INTO stall.huge SELECT seq FROM stall.seq_1_to_{self.ROWS}")
-            connection.query("INSERT INTO stall.brake VALUES ()")
-            self._brake(self.others)
+            connection.query("INSERT INTO stall.lock_target VALUES ()")
+            self._lock_table(self.others)
             connection.commit()
 
 

@@ -33,12 +33,12 @@ from sidecars import Group, closest_wait, wait_for
 
 # Fixtures that several test files use. pytest finds them by their names.
 from adoption import adoptable_controller  # noqa: F401
-from check_report import healthy  # noqa: F401
-from disks import small_disk  # noqa: F401
+from check_report import healthy_group  # noqa: F401
+from disks import small_disk_member  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
-from mixed_versions import current_tree, mixed_pair, release, released_tree  # noqa: F401
+from mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
 from scheduler_hook import event_schema  # noqa: F401
-from sql_leases import held_lease, lease, protected  # noqa: F401
+from sql_leases import held_lease, lease, protected_lease  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
@@ -113,7 +113,7 @@ def group(lab, tmp_path, request):
     if getattr(request.node, "failed", False):
         print("\n".join(f"---- {m.name}\n{m.log_text()}" for m in group.members))  # shown with the failure
     group.end()
-    stalls = group.stalls()
+    stalls = group.loop_stalls()
     canary_s, pressure = canary.stop(), canary.cpu_pressure()
     observer.stop()
     if group.sabotaged:
@@ -163,7 +163,7 @@ def check_events(group, node, lines):
 
 
 @pytest.fixture
-def three(group):
+def running_group(group):
     for index in (1, 2, 3):
         group.add(index)
     group.init().start()
@@ -179,7 +179,7 @@ def three(group):
 
 
 @pytest.fixture
-def two_long_ttl(group):
+def long_ttl_group(group):
     """Two members with a ttl of 20 s, so a back-off of 10 s cannot be taken for a slow machine. The servers
     are old enough that a free lease is taken at once."""
     for index in (1, 2):

@@ -11,7 +11,7 @@ from certificates import Authority
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
-LONG_PAUSE = 8  # failures; the pause is then 32 s
+FAILURES_FOR_LONG_PAUSE = 8  # failures; the pause is then 32 s
 
 
 @pytest.fixture
@@ -32,11 +32,11 @@ def member(group, server):
     return member
 
 
-def failures(node):
+def aborted_connects(node):
     return int(node.query("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")[0][1])
 
 
-def max_failures(started):
+def max_aborted_connects(started):
     """The first connections fail together. Then the pause doubles from 0.25 s."""
     return 5 + math.log2(1 + 4 * (time.monotonic() - started))
 
@@ -49,7 +49,7 @@ def has_heartbeat(member):
 def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
     authority = Authority(group.dir / "new")
     server.issue_certificate(authority=authority)
-    before, started = failures(server), time.monotonic()
+    before, started = aborted_connects(server), time.monotonic()
     for _ in range(3):
         member.start()
         time.sleep(1)
@@ -57,14 +57,14 @@ def test_handshakes_back_off_with_stale_ca(group, member, server, remedy):
             done = member.cli(verb, inside=True)
             assert "issuer" in done.stdout + done.stderr and "touch tls_ca" in done.stdout + done.stderr
         member.terminate()
-    assert 3 <= failures(server) - before <= max_failures(started)
+    assert 3 <= aborted_connects(server) - before <= max_aborted_connects(started)
 
     member.start()
     wait_for("its start", lambda: member.status().get("pid") == member.process.pid, 5)
-    for _ in range(LONG_PAUSE - 3):
-        before = failures(server)
+    for _ in range(FAILURES_FOR_LONG_PAUSE - 3):
+        before = aborted_connects(server)
         member.signal(signal.SIGHUP)
-        wait_for("one more try", lambda before=before: failures(server) > before, 3)
+        wait_for("one more try", lambda before=before: aborted_connects(server) > before, 3)
         time.sleep(0.2)  # the sidecar records the failure
     if remedy == "reload":
         server.issue_certificate()
@@ -80,10 +80,10 @@ def test_logins_back_off_with_wrong_password(group, member, server):
     file = group.dir / "password"
     correct = file.read_text()
     file.write_text("Another-password-1\n")
-    before, started = failures(server), time.monotonic()
+    before, started = aborted_connects(server), time.monotonic()
     member.start()
     time.sleep(9)  # the next try is after 16 s
-    assert 3 <= failures(server) - before <= max_failures(started)
+    assert 3 <= aborted_connects(server) - before <= max_aborted_connects(started)
     assert "Access denied" in member.status()["why_not_leader"]
     file.write_text(correct)
     wait_for("a heartbeat", lambda: has_heartbeat(member), 4)
@@ -95,7 +95,7 @@ def test_refused_connection_does_not_back_off(group, member, server):
     server.stop()
     member.start()
     wait_for("a refusal", lambda: "error=2002" in member.log_text(), 5)
-    for _ in range(LONG_PAUSE):  # each try would double a pause
+    for _ in range(FAILURES_FOR_LONG_PAUSE):  # each try would double a pause
         (group.dir / "trusted.pem").touch()
         assert member.cli("list", inside=True).returncode != 0
     server.start()

@@ -14,8 +14,8 @@ import pytest
 
 from sidecars import wait_for
 
-FOREIGN = 2000  # processes of another lease's controller, with a similar environment
-LOAD = 30
+FOREIGN_PROCESSES = 2000  # processes of another lease's controller, with a similar environment
+BUSY_LOOPS = 30
 
 
 @contextlib.contextmanager
@@ -29,7 +29,11 @@ def busy_host():
     }
     # They exit at the end of their input, so also if this process is killed.
     idle = subprocess.Popen(
-        ["bash", "-c", f"for ((i = 0; i < {FOREIGN}; i++)); do {{ echo; read -r; }} <&0 & done; wait"],
+        [
+            "bash",
+            "-c",
+            f"for ((i = 0; i < {FOREIGN_PROCESSES}; i++)); do {{ echo; read -r; }} <&0 & done; wait",
+        ],
         env=environment,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
@@ -37,11 +41,11 @@ def busy_host():
     )
     started = [idle]
     try:
-        for _ in range(FOREIGN):
+        for _ in range(FOREIGN_PROCESSES):
             assert idle.stdout.readline()
         started += [
             subprocess.Popen(["timeout", "120", "sh", "-c", "while :; do :; done"], start_new_session=True)
-            for _ in range(LOAD)
+            for _ in range(BUSY_LOOPS)
         ]
         yield
     finally:
@@ -76,13 +80,13 @@ def test_stop_stays_fast_on_busy_host(tmpfs_dir, group, request):
     wait_for("a controller", m.starts, 5)
     with busy_host():
         assert m.terminate(60) == 0
-        planned = last_log_time(m, "event=stopped") - last_log_time(m, "to=demoting")
+        planned_s = last_log_time(m, "event=stopped") - last_log_time(m, "to=demoting")
         m.start()
         wait_for("the next controller", lambda: m.role() == "leader" and len(m.starts()) == 2, 30)
         killed = time.time()
         m.kill()
         wait_for("the fence", lambda: last_log_time(m, "event=stopped") > killed, 20)
-        forced = last_log_time(m, "event=stopped") - killed
-    request.node.user_properties.append(("stops_s", (planned, forced)))
-    print(f"confirmed after {planned:.3f} s, by force {forced:.3f} s")
-    assert planned < 1 and forced < 1  # alone on two cores: 0.15 to 0.4
+        forced_s = last_log_time(m, "event=stopped") - killed
+    request.node.user_properties.append(("stops_s", (planned_s, forced_s)))
+    print(f"confirmed after {planned_s:.3f} s, by force {forced_s:.3f} s")
+    assert planned_s < 1 and forced_s < 1  # alone on two cores: 0.15 to 0.4

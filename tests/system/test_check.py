@@ -14,9 +14,9 @@ from member_steps import hook_script
 from sidecars import wait_for
 
 
-def test_check_passes_on_healthy_lease(healthy):
-    leader = healthy.leader()
-    follower, other = (m for m in healthy.members if m is not leader)
+def test_check_passes_on_healthy_lease(healthy_group):
+    leader = healthy_group.leader()
+    follower, other = (m for m in healthy_group.members if m is not leader)
     for member, what in ((leader, "the controller runs"), (follower, "nothing runs")):
         report = settled_report(member, "--hooks")
         assert (report.code, report.problems()) == (OK, []), report.text
@@ -25,23 +25,23 @@ def test_check_passes_on_healthy_lease(healthy):
     done = other.cli("check")
     lines = done.stdout.splitlines()
     assert done.returncode == OK
-    assert lines[0].startswith(f"LEASE OK - {healthy.lease}: 0 failed, 0 warning(s), ")
+    assert lines[0].startswith(f"LEASE OK - {healthy_group.lease}: 0 failed, 0 warning(s), ")
     assert re.search(r", \d+ passed, 1 skipped$", lines[0])
     assert all(line[:6] in ("OK    ", "SKIP  ") for line in lines[1:])
 
 
 @pytest.mark.deep
-def test_check_reports_wrong_check_hook_result(healthy):
-    leader = healthy.leader()
-    follower = next(m for m in healthy.members if m is not leader)
-    for member, answer, text in (
+def test_check_reports_wrong_check_hook_result(healthy_group):
+    leader = healthy_group.leader()
+    follower = next(m for m in healthy_group.members if m is not leader)
+    for member, script, text in (
         (follower, "exit 0", "the controller runs, but this member is follower"),
         (leader, "exit 3", "nothing runs, but this member leads"),
         (leader, "echo odd; exit 9", "odd"),
         (follower, "sleep 60", "no answer within check_budget"),
     ):
         # this changes only what check reads; the sidecar does not reload
-        member.hook["check"] = hook_script(member, "hook", answer + "\n")
+        member.hook["check"] = hook_script(member, "hook", script + "\n")
         member.write_config()
         use_sockets(member)
         report = CheckReport(member, "--hooks")
@@ -92,8 +92,8 @@ def test_check_shows_output_of_exited_controller(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_check_reports_hung_or_missing_sidecar(healthy):
-    member = next(m for m in healthy.members if m is not healthy.leader())
+def test_check_reports_hung_or_missing_sidecar(healthy_group):
+    member = next(m for m in healthy_group.members if m is not healthy_group.leader())
     member.signal(19)  # SIGSTOP
     wait_for(
         "the doctor to notice",
@@ -108,11 +108,11 @@ def test_check_reports_hung_or_missing_sidecar(healthy):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_check_reports_duplicate_member_name(healthy):
-    one, other = healthy.members[:2]
-    one.options["member"] = other.name
-    use_sockets(one)
-    report = CheckReport(one)
+def test_check_reports_duplicate_member_name(healthy_group):
+    first, other = healthy_group.members[:2]
+    first.options["member"] = other.name
+    use_sockets(first)
+    report = CheckReport(first)
     assert report.has_finding("FAIL", "members", "uses this member's name", where=other.name)
 
 
@@ -121,22 +121,22 @@ def test_check_reports_unit_that_starts_at_boot(group):
     """The test only writes unit files. It does not reload systemd, and the unit would do nothing."""
     name = f"galera-lease-test-{os.getpid()}.service"
     directory = pathlib.Path("/etc/systemd/system")
-    unit, wanted = directory / name, directory / "multi-user.target.wants" / name
+    unit, boot_link = directory / name, directory / "multi-user.target.wants" / name
     member = group.add(1, controller_unit=name)
     group.init()
     use_sockets(member)
     assert CheckReport(member).has_finding("WARN", "unit", "there is no such unit", where=name)
-    wanted.parent.mkdir(parents=True, exist_ok=True)
+    boot_link.parent.mkdir(parents=True, exist_ok=True)
     try:
         unit.write_text("[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n")
         assert CheckReport(member).has_finding("OK", "unit", "is disabled", where=name)
-        wanted.symlink_to(unit)
+        boot_link.symlink_to(unit)
         report = CheckReport(member)
         assert report.code == FAIL and report.has_finding(
             "FAIL", "unit", "it starts at boot", fix=f"systemctl disable {name}"
         )
     finally:
-        wanted.unlink(missing_ok=True)
+        boot_link.unlink(missing_ok=True)
         unit.unlink(missing_ok=True)
 
 
@@ -158,12 +158,12 @@ def test_check_reports_blocked_http_port(group):
         use_sockets(member)
     group.init().start()
     group.wait_leader(10)
-    one, other = group.members
+    first, other = group.members
     where = other.node.inside()
 
-    def found():
+    def http_findings():
         # The endpoints are sockets. check probes the port from the first host's network.
-        done = one.cli("check", "--json", timeout=15, inside=True)
+        done = first.cli("check", "--json", timeout=15, inside=True)
         return [f for f in json.loads(done.stdout)["findings"] if f["topic"] == "http"]
 
     wait_for(
@@ -178,7 +178,7 @@ def test_check_reports_blocked_http_port(group):
         ),
         10,
     )
-    assert found() == []
+    assert http_findings() == []
     subprocess.run(
         [
             *where,
@@ -190,7 +190,7 @@ def test_check_reports_blocked_http_port(group):
         check=True,
     )
     try:
-        (finding,) = found()
+        (finding,) = http_findings()
     finally:
         subprocess.run([*where, "nft", "delete table inet doctor"], check=True)
     assert (

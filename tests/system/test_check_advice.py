@@ -10,7 +10,7 @@ from sidecars import wait_for
 pytestmark = pytest.mark.deep
 
 
-class OnOwnHost:
+class MemberOnOwnHost:
     """A member whose verbs run on its own host."""
 
     def __init__(self, member):
@@ -18,7 +18,7 @@ class OnOwnHost:
 
 
 def check(member):
-    return CheckReport(OnOwnHost(member))
+    return CheckReport(MemberOnOwnHost(member))
 
 
 def wait_healthy(member):
@@ -27,9 +27,9 @@ def wait_healthy(member):
 
 def only_warning(member):
     """Returns the only warning of check."""
-    checked = check(member)
-    assert checked.code == 1 and len(checked.problems()) == 1, checked.problems()
-    return checked.problems()[0]
+    report = check(member)
+    assert report.code == 1 and len(report.problems()) == 1, report.problems()
+    return report.problems()[0]
 
 
 def start_with_tls(group, **options):
@@ -46,9 +46,11 @@ def test_check_warns_of_expiring_server_certificate(tls_lab, group):
     server.issue_certificate(days=15)
     wait_healthy(member)
     server.issue_certificate(days=13)
-    found = only_warning(member)
-    assert found["where"] == f"{server.address}:3306" and "the server's certificate expires" in found["text"]
-    assert "ssl_cert and ssl_key" in found["fix"] and "FLUSH LOCAL SSL" in found["fix"]
+    warning = only_warning(member)
+    assert (
+        warning["where"] == f"{server.address}:3306" and "the server's certificate expires" in warning["text"]
+    )
+    assert "ssl_cert and ssl_key" in warning["fix"] and "FLUSH LOCAL SSL" in warning["fix"]
     server.issue_certificate()
     wait_healthy(member)
 
@@ -62,13 +64,13 @@ def test_check_warns_of_expiring_ca_certificate(tls_lab, group):
         node.issue_certificate(authority=old)
     member = start_with_tls(group, tls_ca=str(bundle))
     wait_for("two members", lambda: len(check(member).problems()) == 1, 10)
-    found = only_warning(member)
-    assert found["where"] == str(bundle) and "/CN=galera-lease test old expires" in found["text"]
-    assert found["fix"].startswith("add the new CA certificate to this file")
+    warning = only_warning(member)
+    assert warning["where"] == str(bundle) and "/CN=galera-lease test old expires" in warning["text"]
+    assert warning["fix"].startswith("add the new CA certificate to this file")
     bundle.write_text(old.certificate.read_text() + new.certificate.read_text())
     for node in tls_lab.nodes:
         node.issue_certificate()
-    assert only_warning(member) == found
+    assert only_warning(member) == warning
     bundle.write_text(new.certificate.read_text())
     wait_healthy(member)
     assert len(group.observer.spans()) == 1
@@ -83,9 +85,9 @@ def test_check_warns_of_expiring_own_certificate(tls_lab, group, kind, option):
     extra = {"http_listen": "0.0.0.0:8008"} if kind == "HTTP" else {}
     member = start_with_tls(group, **{f"{option}_cert": str(cert), f"{option}_key": str(key)}, **extra)
     wait_for("two members", lambda: len(check(member).problems()) == 1, 10)
-    found = only_warning(member)
-    assert found["where"] == str(cert) and f"the {kind} certificate /CN=own expires" in found["text"]
-    assert found["fix"].startswith(f"replace this file and {option}_key")
+    warning = only_warning(member)
+    assert warning["where"] == str(cert) and f"the {kind} certificate /CN=own expires" in warning["text"]
+    assert warning["fix"].startswith(f"replace this file and {option}_key")
     issuer = Authority(group.dir / "new") if kind == "HTTP" else tls_lab.authority
     issuer.issue(cert, key, "own", host)
     wait_healthy(member)
@@ -101,8 +103,8 @@ def test_check_advises_on_unreachable_host(tls_lab, group):
     unreachable.cut()
     try:
         wait_for("the cluster of two", lambda: member.node.cluster_size() == 2, 20)
-        (found,) = [f for f in check(member).problems() if f["where"].startswith(unreachable.address)]
-        assert "host is up" in found["fix"] and "disk" not in found["fix"] and "DDL" not in found["fix"]
+        (warning,) = [f for f in check(member).problems() if f["where"].startswith(unreachable.address)]
+        assert "host is up" in warning["fix"] and "disk" not in warning["fix"] and "DDL" not in warning["fix"]
     finally:
         unreachable.heal()
     tls_lab.wait_complete()

@@ -95,26 +95,26 @@ WRONG_SETTINGS = [
 ]
 
 
-def test_check_reports_wrong_server_settings(healthy):
+def test_check_reports_wrong_server_settings(healthy_group):
     """check names each wrong value with its node and its fix. The finding disappears when the value is
     reset."""
-    member = healthy.members[0]
+    member = healthy_group.members[0]
     with member.node.connect() as admin, admin.cursor() as cursor:
 
-        def apply(what):
-            for statement in [what] if " " in what else member.node.provider_statements(what):
+        def apply(setting):
+            for statement in [setting] if " " in setting else member.node.provider_statements(setting):
                 cursor.execute(statement)
 
-        for group in WRONG_SETTINGS:
-            for wrong, *_ in group:
+        for settings in WRONG_SETTINGS:
+            for wrong, *_ in settings:
                 apply(wrong)
             try:
                 report = CheckReport(member)
             finally:
-                for _, undo, *_ in group:
+                for _, undo, *_ in settings:
                     apply(undo)
             assert report.code == FAIL
-            for wrong, _, level, topic, text, fix in group:
+            for wrong, _, level, topic, text, fix in settings:
                 assert report.has_finding(level, topic, text, fix=fix), (wrong, report.text)
             # The other two nodes are unchanged. Their only finding is that the timeouts differ.
             assert all(
@@ -140,18 +140,20 @@ def test_check_fails_quickly_without_database(group):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_silent_endpoint_does_not_delay_check(healthy):
+def test_silent_endpoint_does_not_delay_check(healthy_group):
     """One server is frozen. check still examines the others within its time limit."""
-    member = healthy.members[0]
+    member = healthy_group.members[0]
     assert settled_report(member).code == OK
-    healthy.lab.nodes[2].signal(19)
+    healthy_group.lab.nodes[2].signal(19)
     try:
         started = time.monotonic()
         report = CheckReport(member, "--timeout", "4s")
         assert time.monotonic() - started < 6
     finally:
-        healthy.lab.nodes[2].signal(18)
-    assert report.has_finding("WARN", "endpoint", "no answer in time", where=str(healthy.lab.nodes[2].socket))
+        healthy_group.lab.nodes[2].signal(18)
+    assert report.has_finding(
+        "WARN", "endpoint", "no answer in time", where=str(healthy_group.lab.nodes[2].socket)
+    )
     assert report.has_finding("OK", "endpoint", "is Primary", where=member.endpoints[0])
 
 
@@ -177,18 +179,18 @@ def test_check_reports_wrong_or_exposed_password(group):
     password.chmod(0o600)
 
 
-def test_check_fails_without_quorum(healthy):
-    member = healthy.members[0]
+def test_check_fails_without_quorum(healthy_group):
+    member = healthy_group.members[0]
     assert settled_report(member).code == OK
-    for node in healthy.lab.nodes:
+    for node in healthy_group.lab.nodes:
         node.cut()
     try:
-        wait_for("the loss of quorum", lambda: not any(n.synced() for n in healthy.lab.nodes), 30)
+        wait_for("the loss of quorum", lambda: not any(n.synced() for n in healthy_group.lab.nodes), 30)
         started = time.monotonic()
         report = CheckReport(member)
         assert time.monotonic() - started < 5
     finally:
-        for node in healthy.lab.nodes:
+        for node in healthy_group.lab.nodes:
             node.heal()
     assert report.code == FAIL
     assert all(
@@ -230,7 +232,7 @@ def test_check_reports_two_primary_components(group, lab):
         (isolated.dir / "data/grastate.dat").unlink()  # it then copies all data from the others
         isolated.start()
         lab.wait_complete()
-        lab.wait_trusted()
+        lab.wait_min_uptime()
     assert report.code == FAIL, report.text
     for other in member.endpoints[1:]:
         assert report.has_finding(

@@ -13,39 +13,41 @@ TTL = 6.0
 
 
 @expect_events(UNDISTURBED)
-def test_leader_stays_when_its_node_is_killed(three, lab):
-    leader = three.leader()
+def test_leader_stays_when_its_node_is_killed(running_group, lab):
+    leader = running_group.leader()
     leader.node.kill()
     time.sleep(TTL)
-    assert three.leader() is leader
-    assert len(three.observer.spans()) == 1  # the controller was not restarted
+    assert running_group.leader() is leader
+    assert len(running_group.observer.spans()) == 1  # the controller was not restarted
 
 
 @pytest.mark.deep
 @pytest.mark.full
 @expect_events(LEADS + "; L demoting shutdown 1")
-def test_leader_stays_when_another_node_is_killed(three, lab):
-    leader = three.leader()
+def test_leader_stays_when_another_node_is_killed(running_group, lab):
+    leader = running_group.leader()
     next(n for n in lab.nodes if n is not leader.node).kill()
     time.sleep(TTL)
-    assert three.leader() is leader
-    assert len(three.observer.spans()) == 1
+    assert running_group.leader() is leader
+    assert len(running_group.observer.spans()) == 1
 
 
 @expect_events(LEADS + "; L demoting deadline 1" + THEN_EXPIRES)
-def test_lease_fails_over_when_leader_is_cut_off(three, lab):
-    leader = three.leader()
+def test_lease_fails_over_when_leader_is_cut_off(running_group, lab):
+    leader = running_group.leader()
     cut = boottime_ns()
     leader.node.cut()
-    other = three.wait_leader(20, other_than=leader)
+    other = running_group.wait_leader(20, other_than=leader)
     spans = wait_for(
-        "the next controller", lambda: len(three.observer.spans()) > 1 and three.observer.spans(), 5
+        "the next controller",
+        lambda: len(running_group.observer.spans()) > 1 and running_group.observer.spans(),
+        5,
     )
     # ttl * (1 + epsilon) + poll + 0.3 s after the last renewal, plus a margin for a busy machine.
     assert (spans[1][3] - cut) / 1e9 < TTL * 1.01 + 0.15 + 0.3 + 2.0
     leader.node.heal()
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 30)
-    assert three.leader() is other
+    assert running_group.leader() is other
     # Events from the time without a database reach the history later, with their original times.
 
     def late_events():
@@ -68,11 +70,11 @@ def test_lease_fails_over_when_leader_is_cut_off(three, lab):
 
 @pytest.mark.deep
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * leading * *")
-def test_lease_recovers_after_cluster_restart(three, lab):
-    wait_for("the watch on its controller", lambda: three.observer.watched, 5)
+def test_lease_recovers_after_cluster_restart(running_group, lab):
+    wait_for("the watch on its controller", lambda: running_group.observer.watched, 5)
     for node in lab.nodes:
         node.kill()
-    wait_for("the controller's end", lambda: not three.observer.watched, TTL + 1, strict=True)
+    wait_for("the controller's end", lambda: not running_group.observer.watched, TTL + 1, strict=True)
     lab.start_cluster()
-    three.wait_leader(40)
-    wait_for("the next controller", lambda: len(three.observer.spans()) >= 2, 15)
+    running_group.wait_leader(40)
+    wait_for("the next controller", lambda: len(running_group.observer.spans()) >= 2, 15)

@@ -10,14 +10,14 @@ from member_http import add_http_member, metrics
 from member_steps import hook_script
 from sidecars import wait_for
 
-LOOP = "galera_lease_crash_loop"
+CRASH_LOOP_METRIC = "galera_lease_crash_loop"
 
 
-def listed_loop(member):
+def listed_crash_loop(member):
     return json.loads(member.cli("list", "--json").stdout)["crash_loop"]
 
 
-def warnings(member, verb):
+def crash_loop_warnings(member, verb):
     lines = member.cli(verb, inside=True).stdout.splitlines()
     return "\n".join(line for line in lines if line.startswith("WARN") and "is in a crash loop" in line)
 
@@ -56,17 +56,17 @@ def test_crash_loop_across_hosts_is_reported_and_clears(group):
     hosts = []
     for epoch in (1, 2, 3):
         leader, pid = wait_controller(group, epoch)
-        assert listed_loop(leader) is None and metrics(leader)[LOOP] == 0
+        assert listed_crash_loop(leader) is None and metrics(leader)[CRASH_LOOP_METRIC] == 0
         hosts.append(leader.name)
         os.kill(pid, signal.SIGKILL)
     assert len(set(hosts)) == 2
     wait_controller(group, 4)
     reason = "unhealthy: killed by signal 9"
     for member in members:
-        wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
+        wait_for("the metric", lambda: metrics(member)[CRASH_LOOP_METRIC] == 1, 10)
         assert metrics(member)[f'galera_lease_last_crash_info{{member="{hosts[-1]}",reason="{reason}"}}'] == 1
         for verb in ("list", "check"):
-            assert f"on {hosts[-1]} with epoch 3 ({reason})" in warnings(member, verb)
+            assert f"on {hosts[-1]} with epoch 3 ({reason})" in crash_loop_warnings(member, verb)
         assert member.cli("list").returncode == 0
 
     for member in members:  # instead of waiting for ten minutes
@@ -74,8 +74,8 @@ def test_crash_loop_across_hosts_is_reported_and_clears(group):
         member.write_config()
         member.signal(signal.SIGHUP)
     for member in members:
-        wait_for("the end of the warning", lambda: metrics(member)[LOOP] == 0, 10)
-        assert warnings(member, "list") == warnings(member, "check") == ""
+        wait_for("the end of the warning", lambda: metrics(member)[CRASH_LOOP_METRIC] == 0, 10)
+        assert crash_loop_warnings(member, "list") == crash_loop_warnings(member, "check") == ""
 
 
 @pytest.mark.deep
@@ -87,14 +87,14 @@ def test_failed_starts_count_as_crash_loop(group):
             member, "promote", r'printf "2 status \"7\"\033\n" >$GALERA_LEASE_RUNDIR/controller.exit; exit 1'
         )
     group.init().start()
-    wait_for("the warning", lambda: listed_loop(member), 20)
+    wait_for("the warning", lambda: listed_crash_loop(member), 20)
     assert crashes(group)[:3] == [
         (1, "promote-failed"),
         (2, 'promote-failed: status "7"?'),
         (3, "promote-failed"),
     ]
-    assert "(promote-failed)" in warnings(member, "check")
-    wait_for("the metric", lambda: metrics(member)[LOOP] == 1, 10)
+    assert "(promote-failed)" in crash_loop_warnings(member, "check")
+    wait_for("the metric", lambda: metrics(member)[CRASH_LOOP_METRIC] == 1, 10)
 
 
 @pytest.mark.deep
@@ -103,7 +103,7 @@ def test_immediate_exit_is_recorded_with_status(group):
         member = group.add(index)
         member.command = hook_script(member, "controller", "exit 7")
     group.init().start()
-    wait_for("the warning", lambda: listed_loop(member), 20)
+    wait_for("the warning", lambda: listed_crash_loop(member), 20)
     assert {reason.partition(": ")[2] for _, reason in crashes(group)} == {"exit status 7"}
 
 
@@ -148,4 +148,4 @@ def test_crash_loop_is_detected_from_history(group):
                 "VALUES (%s, 1, 'm1', 'crashed', %s, UTC_TIMESTAMP(3) - INTERVAL %s SECOND)",
                 (group.lease, reason, age_s),
             )
-        assert (listed_loop(member) or {}).get("crashes") == count, (reason, ages_s)
+        assert (listed_crash_loop(member) or {}).get("crashes") == count, (reason, ages_s)

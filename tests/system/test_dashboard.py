@@ -53,7 +53,7 @@ def test_all_members_show_the_same_state(group):
         wait_value(
             "the new leader",
             lambda m=m: read_dashboard(m),
-            lambda s: (s["state"], s["holder"]) == ("leads", other.name),
+            lambda data: (data["state"], data["holder"]) == ("leads", other.name),
             5,
         )
         wait_for(
@@ -61,23 +61,25 @@ def test_all_members_show_the_same_state(group):
             lambda m=m: sorted(states(read_dashboard(m)["members"]).values()) == ["f", "f", "l"],
             5,
         )
-        s = wait_value(
+        data = wait_value(
             "the answer",
             lambda m=m: wait_dashboard(m),
-            lambda s: any(e["what"] == "answered: switchover" for e in s["events"]),
+            lambda data: any(e["what"] == "answered: switchover" for e in data["events"]),
             5,
         )
-        assert (s["lease"], s["member"], s["epoch"], s["unwell"]) == (group.lease, m.name, 2, "")
-        assert s["since"] and s["hold"] is None and s["alarms"] == [] and s["redirect"]
-        (request_event,) = (e for e in s["events"] if e["what"] == "asked: switchover")
+        assert (data["lease"], data["member"], data["epoch"], data["unwell"]) == (group.lease, m.name, 2, "")
+        assert data["since"] and data["hold"] is None and data["alarms"] == [] and data["redirect"]
+        (request_event,) = (e for e in data["events"] if e["what"] == "asked: switchover")
         assert (
             request_event["reason"] == HOSTILE_HTML
             and request_event["who"]
             and request_event["member"] == other.name
         )
-        assert [e["at"] for e in s["events"]] == sorted((e["at"] for e in s["events"]), reverse=True)
-        assert {e["member"] for e in s["events"] if e["what"] == "leading"} == {leader.name, other.name}
-        assert {p["page"] for p in s["members"]} == {f"http://{p.node.address}:8008/" for p in group.members}
+        assert [e["at"] for e in data["events"]] == sorted((e["at"] for e in data["events"]), reverse=True)
+        assert {e["member"] for e in data["events"] if e["what"] == "leading"} == {leader.name, other.name}
+        assert {p["page"] for p in data["members"]} == {
+            f"http://{p.node.address}:8008/" for p in group.members
+        }
     assert other.cli("hold", "--for", "10m", "--reason", "new disks").returncode == 0
     wait_for(
         "the hold", lambda: "new disks" in (read_dashboard(third)["hold"] or {"reason": ""})["reason"], 5
@@ -96,11 +98,14 @@ def test_all_members_show_the_same_state(group):
         "%s, 'x/?<b>', 80, UTC_TIMESTAMP(3))",
         (group.lease, HOSTILE_HTML),
     )
-    s = wait_value(
-        "the alarm", lambda: read_dashboard(third), lambda s: s["alarms"] and "m9" in states(s["members"]), 5
+    data = wait_value(
+        "the alarm",
+        lambda: read_dashboard(third),
+        lambda data: data["alarms"] and "m9" in states(data["members"]),
+        5,
     )
-    assert [(a["what"], a["member"], a["reason"]) for a in s["alarms"]] == [("rogue", "m9", HOSTILE_HTML)]
-    assert [m["page"] for m in s["members"] if m["name"] == "m9"] == [""]
+    assert [(a["what"], a["member"], a["reason"]) for a in data["alarms"]] == [("rogue", "m9", HOSTILE_HTML)]
+    assert [m["page"] for m in data["members"] if m["name"] == "m9"] == [""]
 
 
 @pytest.mark.deep
@@ -130,22 +135,22 @@ def test_last_known_state_is_shown_without_database(group):
     leader.ignore_stalls = True
     leader.node.cut()
     try:
-        s = wait_value(
-            "the report", lambda: read_dashboard(leader), lambda s: s["state"] == "unknown", 3 * TTL
+        data = wait_value(
+            "the report", lambda: read_dashboard(leader), lambda data: data["state"] == "unknown", 3 * TTL
         )
-        assert s["unwell"] == "the database does not answer"
-        s = wait_value(
+        assert data["unwell"] == "the database does not answer"
+        data = wait_value(
             "its own stop",
             lambda: read_dashboard(leader),
-            lambda s: any(e["what"] == "stopped" and not e["stored"] for e in s["events"]),
+            lambda data: any(e["what"] == "stopped" and not e["stored"] for e in data["events"]),
             3 * TTL,
         )
-        assert s["database_heard_s"] >= TTL / 2 and s["members_read_s"] >= TTL / 2
+        assert data["database_heard_s"] >= TTL / 2 and data["members_read_s"] >= TTL / 2
         assert (
-            states(s["members"]).keys() == states(before["members"]).keys()
-            and states(s["members"])[leader.name] != "l"
+            states(data["members"]).keys() == states(before["members"]).keys()
+            and states(data["members"])[leader.name] != "l"
         )
-        assert all(e in s["events"] for e in before["events"])
+        assert all(e in data["events"] for e in before["events"])
     finally:
         leader.node.heal()
     wait_for(
@@ -163,7 +168,7 @@ def test_history_is_read_only_while_viewed(group):
     m = start_three_with_http(group).members[0]
     node = m.node
 
-    def reads(seconds, viewing):
+    def count_history_reads(seconds, viewing):
         node.query("TRUNCATE mysql.general_log")
         end = time.monotonic() + seconds
         while time.monotonic() < end:
@@ -177,9 +182,9 @@ def test_history_is_read_only_while_viewed(group):
 
     node.query("SET GLOBAL log_output = 'TABLE', general_log = 1")
     try:
-        quiet, busy = reads(4, False), reads(6, True)
+        unviewed, viewed = count_history_reads(4, False), count_history_reads(6, True)
     finally:
         node.query("SET GLOBAL general_log = 0, GLOBAL log_output = DEFAULT")
         node.query("TRUNCATE mysql.general_log")
     # At most one read every 2 s, however many requests arrive.
-    assert quiet == 0 and 1 <= busy <= 4
+    assert unviewed == 0 and 1 <= viewed <= 4

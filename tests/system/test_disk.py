@@ -7,7 +7,14 @@ import time
 import pytest
 
 from disks import change_boot_id, fill_disk
-from expected_events import LEADS, SIDECAR_DIES, UNDISTURBED, expect_events, expect_events_by_case, stops
+from expected_events import (
+    LEADS,
+    SIDECAR_DIES,
+    UNDISTURBED,
+    expect_events,
+    expect_events_by_case,
+    stop_sequences,
+)
 from observer import spans, wait_stopped, wait_watched
 from sidecars import wait_for
 
@@ -15,7 +22,7 @@ TTL = 6.0
 
 
 @pytest.fixture
-def frozen_log(group):
+def member_with_log_disk(group):
     """The first member, with its log on a file system that the test can freeze, like a snapshot or a failing
     array."""
     m = group.add(1)
@@ -47,50 +54,50 @@ def repair_disk(directory):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("damage", [fill_disk, make_read_only])
-@expect_events(*stops("step-down"))
-def test_release_waits_for_writable_state_dir(group, small_disk, damage):
+@expect_events(*stop_sequences("step-down"))
+def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
     """Renewals continue. The lease is not released until the stored deadline can be erased."""
     group.add(2, priority=50)
     group.init()
-    small_disk.start()
+    small_disk_member.start()
     group.wait_leader(10)
     group.members[1].start()
     wait_watched(group)
-    damage(small_disk.state)
+    damage(small_disk_member.state)
     time.sleep(TTL)
-    assert group.leader() is small_disk and len(spans(group)) == 1
-    checked = small_disk.cli("check")
-    log_offset = len(small_disk.log_text())
-    small_disk.cli("step-down", "--no-wait")
-    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)
+    assert group.leader() is small_disk_member and len(spans(group)) == 1
+    checked = small_disk_member.cli("check")
+    log_offset = len(small_disk_member.log_text())
+    small_disk_member.cli("step-down", "--no-wait")
+    wait_for("the stop", lambda: "event=stopped" in small_disk_member.log_text()[log_offset:], 10)
     time.sleep(TTL / 2)  # the lease does not run out by itself meanwhile
     assert len(spans(group)) == 1 and group.leader() is None
-    assert "it can be written" in small_disk.log_text()
+    assert "it can be written" in small_disk_member.log_text()
     problem = "full" if damage is fill_disk else "read-only"
     assert re.search(f"^FAIL  sidecar .*: state_dir is {problem}: ", checked.stdout, re.MULTILINE)
-    repair_disk(small_disk.state)
+    repair_disk(small_disk_member.state)
     assert group.wait_leader(10) is group.members[1]
 
 
 @pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1; L demoting step-down 1; L stopped step-down 1")
-def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
+def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk_member):
     """The shorter lease must be saved first, and that save fails."""
     group.init()
-    small_disk.start()
+    small_disk_member.start()
     group.wait_leader(10)
     wait_watched(group)
-    assert small_disk.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
-    fill_disk(small_disk.state)
-    refused = small_disk.cli("unhold", "--timeout", "30s")
+    assert small_disk_member.cli("hold", "--for", "100s", "--reason", "new disks").returncode == 0
+    fill_disk(small_disk_member.state)
+    refused = small_disk_member.cli("unhold", "--timeout", "30s")
     assert refused.returncode == 1 and "refused: not confirmed in time" in refused.stdout, (
         refused.stdout,
         refused.stderr,
     )
-    log_offset = len(small_disk.log_text())
-    small_disk.cli("step-down", "--no-wait")
-    wait_for("the stop", lambda: "event=stopped" in small_disk.log_text()[log_offset:], 10)
-    repair_disk(small_disk.state)
+    log_offset = len(small_disk_member.log_text())
+    small_disk_member.cli("step-down", "--no-wait")
+    wait_for("the stop", lambda: "event=stopped" in small_disk_member.log_text()[log_offset:], 10)
+    repair_disk(small_disk_member.state)
 
 
 # Two sequences, because sidecar and guardian wait for the same disk.
@@ -99,9 +106,9 @@ def test_unhold_on_full_disk_blocks_no_later_request(group, small_disk):
     LEADS + "; L lost twin 1; L fenced twin *; L stopped twin *; * acquired expired 2; * promoting expired 2",
     "L lost twin 1; L fence ordered 1; L stopped twin *",
 )
-def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
+def test_fence_does_not_wait_for_hung_log_disk(group, member_with_log_disk):
     """The guardian is notified first. Logging comes after, and may wait for the disk."""
-    leader, disk = frozen_log
+    leader, disk = member_with_log_disk
     group.init().start()
     group.wait_leader(10)
     wait_watched(group)
@@ -117,39 +124,41 @@ def test_fence_does_not_wait_for_hung_log_disk(group, frozen_log):
 
 
 @expect_events(UNDISTURBED)
-def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk):
+def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk_member):
     """Without the lock, another sidecar may be running here. So the sidecar exits and says why."""
     group.init()
-    small_disk.write_config()
-    (small_disk.state / "lock").touch()
-    make_read_only(small_disk.state)
-    small_disk.write_config = lambda: None
-    small_disk.start()
-    assert small_disk.process.wait(10) == 1
-    (line,) = re.findall("level=error .*", small_disk.log_text())
+    small_disk_member.write_config()
+    (small_disk_member.state / "lock").touch()
+    make_read_only(small_disk_member.state)
+    small_disk_member.write_config = lambda: None
+    small_disk_member.start()
+    assert small_disk_member.process.wait(10) == 1
+    (line,) = re.findall("level=error .*", small_disk_member.log_text())
     assert (
-        f"path={small_disk.state} " in line
+        f"path={small_disk_member.state} " in line
         and 'error="Read-only file system"' in line
         and "The sidecar cannot start" in line
     )
-    repair_disk(small_disk.state)
-    small_disk.start()
-    assert group.wait_leader(15) is small_disk
+    repair_disk(small_disk_member.state)
+    small_disk_member.start()
+    assert group.wait_leader(15) is small_disk_member
 
 
 @expect_events(UNDISTURBED)
-def test_promotion_waits_for_space_in_state_dir(group, small_disk):
+def test_promotion_waits_for_space_in_state_dir(group, small_disk_member):
     group.init()
-    small_disk.write_config()
-    fill_disk(small_disk.state)
-    small_disk.process = None
-    small_disk.write_config = lambda: None
-    small_disk.start()
+    small_disk_member.write_config()
+    fill_disk(small_disk_member.state)
+    small_disk_member.process = None
+    small_disk_member.write_config = lambda: None
+    small_disk_member.start()
     time.sleep(TTL / 2)
-    assert spans(group) == [] and small_disk.process.poll() is None  # no start unless its epoch is saved
-    assert f'why="state_dir {small_disk.state} is full"' in small_disk.log_text()
-    repair_disk(small_disk.state)
-    assert group.wait_leader(15) is small_disk
+    assert (
+        spans(group) == [] and small_disk_member.process.poll() is None
+    )  # no start unless its epoch is saved
+    assert f'why="state_dir {small_disk_member.state} is full"' in small_disk_member.log_text()
+    repair_disk(small_disk_member.state)
+    assert group.wait_leader(15) is small_disk_member
 
 
 @pytest.mark.deep
@@ -184,15 +193,15 @@ def truncate(file):
         "another_boot": SIDECAR_DIES + "; L stopped start *; * acquired * 2; * promoting * 2",
     }
 )
-def test_invalid_state_file_is_not_resumed(three, damage, message):
+def test_invalid_state_file_is_not_resumed(running_group, damage, message):
     """The sidecar does not resume from such a state file."""
-    leader = three.leader()
-    wait_watched(three)
+    leader = running_group.leader()
+    wait_watched(running_group)
     leader.kill()
     damage(leader.state / "state")
     leader.start()
-    wait_stopped(three, 3)
+    wait_stopped(running_group, 3)
     wait_for("a follower", lambda: leader.role() == "follower", 10)
     assert message in leader.log_text() and "reason=resume" not in leader.log_text()
-    three.wait_leader(15)
-    wait_for("the next controller", lambda: len(spans(three)) == 2, 5)
+    running_group.wait_leader(15)
+    wait_for("the next controller", lambda: len(spans(running_group)) == 2, 5)

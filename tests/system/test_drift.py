@@ -7,14 +7,14 @@ import pytest
 
 from sidecars import Raw, wait_for
 
-TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
+CONFIG_TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
 
 
 def add_member(group, index, **options):
     m = group.add(index, **options)
     m.file = m.dir.parent / f"etc-{index}" / "cmon.cnf"
     m.file.parent.mkdir()
-    m.file.write_text(TEXT.format(m.name))
+    m.file.write_text(CONFIG_TEXT.format(m.name))
     # All members need the same path. Here it resolves to each sidecar's own working directory.
     m.cwd = m.file.parent
     m.options |= {"files": Raw('("/proc/self/cwd/cmon.cnf")'), "ignore_lines": Raw('("^#", "^hostname *=")')}
@@ -59,7 +59,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     assert second.status()["drift"] == ""
     # A new member does not compete until it has checked that its name is unique.
     wait_for("the third member", lambda: list_comment(first, third).endswith("Accepting heartbeats."), 10)
-    second.file.write_text(TEXT.format("m2").replace("4", "5"))
+    second.file.write_text(CONFIG_TEXT.format("m2").replace("4", "5"))
     expected = "Accepting heartbeats. cmon.cnf differs from the leader's."
     wait_for("the list", lambda: list_comment(third, second).endswith(expected), 10)
     assert (
@@ -83,7 +83,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
         "missing", lambda: list_comment(third, second).endswith("cmon.cnf is missing; the leader has it."), 10
     )
     wait_for("its own report", lambda: "is missing" in second.status()["drift"], 10)
-    second.file.write_text(TEXT.format("elsewhere"))
+    second.file.write_text(CONFIG_TEXT.format("elsewhere"))
     wait_for("a match", lambda: list_comment(third, second).endswith("Accepting heartbeats."), 10)
     wait_for("its own report", lambda: "files match the leader's" in second.log_text(), 10)
     assert second.log_text().count("event=drift") == 3
@@ -95,7 +95,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
 @pytest.mark.deep
 def test_drifted_member_does_not_lead_with_require_match(group):
     first, second = (add_member(group, i) for i in (1, 2))
-    second.file.write_text(TEXT.format("m2") + "more = 1\n")
+    second.file.write_text(CONFIG_TEXT.format("m2") + "more = 1\n")
     first.options["require_match"] = second.options["require_match"] = True
     group.init()
     first.start()
@@ -116,5 +116,5 @@ def test_drifted_member_does_not_lead_with_require_match(group):
     except TimeoutError:
         pass
     assert group.leader() is None and second.starts() == []
-    second.file.write_text(TEXT.format("m2"))
+    second.file.write_text(CONFIG_TEXT.format("m2"))
     assert group.wait_leader(15) is second

@@ -6,7 +6,7 @@ import time
 
 import pytest
 from db_faults import applier_held, create_brake, global_variable
-from expected_events import LEADS, UNDISTURBED, expect_events, stops
+from expected_events import LEADS, UNDISTURBED, expect_events, stop_sequences
 from member_steps import hook_script
 from sidecars import wait_for
 
@@ -75,10 +75,10 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     assert member.process.poll() is None and member.role() == "follower", member.log_text()
 
 
-UNREACHED = "The database node that its controller uses does not answer: "
+ENDPOINT_DOWN_REASON = "The database node that its controller uses does not answer: "
 
 
-@expect_events(*stops("step-down"))
+@expect_events(*stop_sequences("step-down"))
 def test_member_is_not_elected_without_controller_endpoint(group):
     """Otherwise the member would hold the lease for a ttl and start nothing, while another member could
     act."""
@@ -93,10 +93,10 @@ def test_member_is_not_elected_without_controller_endpoint(group):
         10,
     )
     with global_variable(first.node, "wsrep_reject_queries", "ALL"):
-        wait_for("its report", lambda: UNREACHED in first.status().get("why_not_leader", ""), 5)
-        wait_for("the reason in the list", lambda: UNREACHED in leader.cli("list").stdout, 5)
+        wait_for("its report", lambda: ENDPOINT_DOWN_REASON in first.status().get("why_not_leader", ""), 5)
+        wait_for("the reason in the list", lambda: ENDPOINT_DOWN_REASON in leader.cli("list").stdout, 5)
         refused = leader.cli("switchover", "--to", first.name)
-        assert refused.returncode == 1 and UNREACHED in refused.stderr, refused.stderr
+        assert refused.returncode == 1 and ENDPOINT_DOWN_REASON in refused.stderr, refused.stderr
         assert leader.cli("step-down").returncode == 0
         assert group.wait_leader(10, other_than=leader) is not first
         wait_for("the next controller", lambda: len(group.observer.spans()) == 2, 5)
@@ -111,15 +111,19 @@ def test_election_waits_for_controller_endpoint(group):
     socket = group.dir / "own"
     member.endpoints = [f"unix:{socket}", f"unix:{member.node.socket}"]
     group.init().start()
-    wait_for("its report", lambda: UNREACHED in member.status().get("why_not_leader", ""), 10)
+    wait_for("its report", lambda: ENDPOINT_DOWN_REASON in member.status().get("why_not_leader", ""), 10)
     time.sleep(1)
     assert member.role() == "follower" and member.node.causal(
         "SELECT epoch FROM galera_lease.lease WHERE name = %s", (group.lease,)
     ) == ((0,),)
-    assert UNREACHED in member.cli("list").stdout and UNREACHED in member.cli("status").stdout
+    assert (
+        ENDPOINT_DOWN_REASON in member.cli("list").stdout
+        and ENDPOINT_DOWN_REASON in member.cli("status").stdout
+    )
     output = member.cli("check").stdout
     assert (
-        f"this one says: {UNREACHED}" in output and "until it answers, this member is not elected" in output
+        f"this one says: {ENDPOINT_DOWN_REASON}" in output
+        and "until it answers, this member is not elected" in output
     ), output
     socket.symlink_to(member.node.socket)
     group.wait_leader(5)
@@ -127,10 +131,10 @@ def test_election_waits_for_controller_endpoint(group):
 
 @pytest.mark.deep
 @expect_events(UNDISTURBED)
-def test_switchover_to_dead_member_is_refused(three):
+def test_switchover_to_dead_member_is_refused(running_group):
     """Otherwise the leader would stop its controller for a target that cannot start one."""
-    leader = three.leader()
-    dead, other = (m for m in three.members if m is not leader)
+    leader = running_group.leader()
+    dead, other = (m for m in running_group.members if m is not leader)
     dead.kill()
     wait_for("its silence", lambda: "Not seen since" in leader.cli("list").stdout, 15)
     time.sleep(TTL)  # the leader uses its own clock, and waits longer
@@ -139,10 +143,10 @@ def test_switchover_to_dead_member_is_refused(three):
         refused.returncode == 1 and f"refused: {dead.name} is not alive: last seen at 20" in refused.stdout
     ), refused.stdout + refused.stderr
     assert f"Alive and able to lead: {other.name}\n" in refused.stdout
-    assert three.leader() is leader and len(three.observer.spans()) == 1
+    assert running_group.leader() is leader and len(running_group.observer.spans()) == 1
 
 
-def start_both(group):
+def start_leader_and_follower(group):
     first, second = group.members
     first.start()
     group.wait_leader(10)
@@ -161,32 +165,32 @@ def start_both(group):
     LEADS + "; L demoting step-down 1; O acquired free 2; L acquired free 3; "
     "O acquired free 4; L acquired free 5"
 )
-def test_two_members_hand_over_without_delay(two_long_ttl):
+def test_two_members_hand_over_without_delay(long_ttl_group):
     """Each member takes the lease at once, even the one that has just released it."""
-    start_both(two_long_ttl)
+    start_leader_and_follower(long_ttl_group)
     for count in range(2, 6):
-        leader = two_long_ttl.wait_leader(10)
+        leader = long_ttl_group.wait_leader(10)
         assert leader.cli("step-down").returncode == 0
-        wait_for("the next controller", lambda count=count: len(two_long_ttl.observer.spans()) == count, 20)
-        two_long_ttl.wait_leader(10, other_than=leader)
-    assert two_long_ttl.observer.longest_gap_s() < 4  # 0.2 s on an idle machine
+        wait_for("the next controller", lambda count=count: len(long_ttl_group.observer.spans()) == count, 20)
+        long_ttl_group.wait_leader(10, other_than=leader)
+    assert long_ttl_group.observer.longest_gap_s() < 4  # 0.2 s on an idle machine
 
 
 @pytest.mark.deep
 @expect_events(
     LEADS + "; L demoting step-down 1; O acquired free 2; O demoting promote-failed 2; L acquired free 3"
 )
-def test_old_leader_returns_when_successor_fails(two_long_ttl):
+def test_old_leader_returns_when_successor_fails(long_ttl_group):
     """The successor takes and releases the lease between two reads of the old leader. The old leader need not
     wait any longer."""
-    for m in two_long_ttl.members:
+    for m in long_ttl_group.members:
         m.options["poll"] = "2s"
-    broken = two_long_ttl.members[1]
+    broken = long_ttl_group.members[1]
     broken.hook["promote"] = hook_script(broken, "promote", "exit 1\n")
-    first, _ = start_both(two_long_ttl)
+    first, _ = start_leader_and_follower(long_ttl_group)
     assert first.cli("step-down").returncode == 0
-    wait_for("its next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 20)
-    assert [span[2] for span in two_long_ttl.observer.spans()] == [
+    wait_for("its next controller", lambda: len(long_ttl_group.observer.spans()) == 2, 20)
+    assert [span[2] for span in long_ttl_group.observer.spans()] == [
         1,
         3,
-    ] and two_long_ttl.observer.longest_gap_s() < 7
+    ] and long_ttl_group.observer.longest_gap_s() < 7

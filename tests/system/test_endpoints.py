@@ -19,7 +19,7 @@ PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/faulty_proxy.py"
 
 
 @pytest.fixture
-def proxied(group):
+def proxied_member(group):
     """The first member. It reaches its own node through a faulty proxy, and the other nodes directly."""
     member = group.add(1)
     mode = group.dir / "mode"
@@ -40,16 +40,16 @@ def proxied(group):
     proxy.wait()
 
 
-def in_use(member):
+def endpoints_in_use(member):
     return [e["endpoint"] for e in member.status().get("endpoints", []) if e["in_use"]]
 
 
-def uses_other_than(member, first):
-    used = in_use(member)  # read once, because the file may change
+def uses_other_endpoint(member, first):
+    used = endpoints_in_use(member)  # read once, because the file may change
     return bool(used) and used[0] != first
 
 
-def error_of(member, endpoint):
+def endpoint_error(member, endpoint):
     """The endpoint's newest error, as `status` reports it."""
     return next((e["error"] for e in member.status().get("endpoints", []) if e["endpoint"] == endpoint), "")
 
@@ -61,89 +61,105 @@ def logged_error(member, endpoint):
 @pytest.mark.deep
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(UNDISTURBED)
-def test_leader_switches_away_from_faulty_endpoint(proxied, group, mode):
-    proxied.start()
+def test_leader_switches_away_from_faulty_endpoint(proxied_member, group, mode):
+    proxied_member.start()
     group.wait_leader(10)
-    wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 5)
-    proxied.set_mode(mode)
-    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
+    wait_for(
+        "the first endpoint", lambda: endpoints_in_use(proxied_member) == proxied_member.endpoints[:1], 5
+    )
+    proxied_member.set_mode(mode)
+    wait_for("another endpoint", lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]), 5)
     time.sleep(TTL / 2)  # past the deadline that it had before the fault
-    assert proxied.role() == "leader"
+    assert proxied_member.role() == "leader"
     assert [span[2] for span in group.observer.spans()] == [1]
-    assert logged_error(proxied, proxied.endpoints[0])
-    assert_exits_within(proxied, 4)
+    assert logged_error(proxied_member, proxied_member.endpoints[0])
+    assert_exits_within(proxied_member, 4)
 
 
 @pytest.mark.deep
 @pytest.mark.parametrize("mode", ["silent", "garbage", "reset"])
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
-def test_follower_takes_over_despite_faulty_endpoint(proxied, group, mode):
+def test_follower_takes_over_despite_faulty_endpoint(proxied_member, group, mode):
     leader = group.add(2).start()
     group.wait_leader(10)
-    proxied.set_mode(mode)
-    proxied.start()
+    proxied_member.set_mode(mode)
+    proxied_member.start()
     wait_for(
         "a follower",
-        lambda: proxied.role() == "follower" and proxied.status().get("holder") == leader.name,
+        lambda: proxied_member.role() == "follower" and proxied_member.status().get("holder") == leader.name,
         8,
     )
     killed = boottime_ns()
     leader.kill()
     group.wait_leader(TTL + 6, other_than=leader)
     start = wait_for("its controller", lambda: group.observer.spans()[1:], 5)[0]
-    assert start[0] == proxied.name
+    assert start[0] == proxied_member.name
     assert (start[3] - killed) / 1e9 < TTL * 1.01 + 3.5
-    assert_exits_within(proxied, 4)
+    assert_exits_within(proxied_member, 4)
 
 
 @expect_events(LEADS)
-def test_follower_does_not_wait_for_silent_endpoint(proxied, group):
+def test_follower_does_not_wait_for_silent_endpoint(proxied_member, group):
     """It counts the ttl from its first sight of the last renewal, so each second without a read delays a
     failover."""
     leader = group.add(2).start()
     group.wait_leader(10)
-    proxied.options |= {"ttl": "60s", "renew": "500ms", "poll": "500ms"}  # an endpoint may be silent for 24 s
-    proxied.start()
+    proxied_member.options |= {
+        "ttl": "60s",
+        "renew": "500ms",
+        "poll": "500ms",
+    }  # an endpoint may be silent for 24 s
+    proxied_member.start()
     wait_for(
         "a follower",
-        lambda: proxied.status().get("holder") == leader.name and in_use(proxied) == proxied.endpoints[:1],
+        lambda: (
+            proxied_member.status().get("holder") == leader.name
+            and endpoints_in_use(proxied_member) == proxied_member.endpoints[:1]
+        ),
         8,
     )
-    proxied.set_mode("silent")
-    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 10, strict=True)
-    proxied.set_mode("pass")
-    proxied.terminate()
+    proxied_member.set_mode("silent")
+    wait_for(
+        "another endpoint",
+        lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]),
+        10,
+        strict=True,
+    )
+    proxied_member.set_mode("pass")
+    proxied_member.terminate()
 
 
 @pytest.mark.deep
 @expect_events(LEADS)
-def test_leader_fails_back_to_first_endpoint(proxied, group):
+def test_leader_fails_back_to_first_endpoint(proxied_member, group):
     """The failback comes after about three ttl, and needs no new epoch."""
-    proxied.options["ttl"] = "5s"
-    proxied.start()
+    proxied_member.options["ttl"] = "5s"
+    proxied_member.start()
     group.wait_leader(10)
-    proxied.set_mode("reset")
-    wait_for("another endpoint", lambda: uses_other_than(proxied, proxied.endpoints[0]), 5)
+    proxied_member.set_mode("reset")
+    wait_for("another endpoint", lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]), 5)
     moved = time.monotonic()
-    proxied.set_mode("pass")
+    proxied_member.set_mode("pass")
     # a probe that meets a renewal is repeated 16 s later
-    wait_for("the first endpoint", lambda: in_use(proxied) == proxied.endpoints[:1], 60)
+    wait_for(
+        "the first endpoint", lambda: endpoints_in_use(proxied_member) == proxied_member.endpoints[:1], 60
+    )
     assert time.monotonic() - moved > 12
     time.sleep(1)
-    assert in_use(proxied) == proxied.endpoints[:1]
+    assert endpoints_in_use(proxied_member) == proxied_member.endpoints[:1]
     assert [span[2] for span in group.observer.spans()] == [1]
 
 
 @pytest.mark.parametrize("name, bad, error", [("wsrep_reject_queries", "ALL", 1047), ("read_only", 1, 1290)])
 @expect_events(LEADS + "; L demoting shutdown 1")
-def test_leader_stays_when_its_node_refuses_writes(three, name, bad, error):
-    leader = three.leader()
+def test_leader_stays_when_its_node_refuses_writes(running_group, name, bad, error):
+    leader = running_group.leader()
     with global_variable(leader.node, name, bad):
-        wait_for("another endpoint", lambda: uses_other_than(leader, f"unix:{leader.node.socket}"), 5)
+        wait_for("another endpoint", lambda: uses_other_endpoint(leader, f"unix:{leader.node.socket}"), 5)
         time.sleep(TTL / 2)
-        assert three.leader() is leader
+        assert running_group.leader() is leader
         assert f"endpoint=unix:{leader.node.socket} error={error}" in leader.log_text()
-        assert [span[2] for span in three.observer.spans()] == [1]
+        assert [span[2] for span in running_group.observer.spans()] == [1]
         assert_exits_within(leader, 4)
 
 
@@ -194,19 +210,19 @@ def test_member_leads_when_first_endpoint_is_full(group, lab):
     member.endpoints = [f"unix:{member.node.socket}"] + [f"{n.address}:3306" for n in lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
     group.init()
-    others = []
+    connections = []
     with global_variable(member.node, "max_connections", 10):
         try:
             with contextlib.suppress(pymysql.MySQLError):
                 while True:
-                    others.append(member.node.connect())
+                    connections.append(member.node.connect())
             group.start()
             group.wait_leader(10)
-            assert in_use(member)[0] in member.endpoints[1:]  # the second, unless it is slow
+            assert endpoints_in_use(member)[0] in member.endpoints[1:]  # the second, unless it is slow
             assert f"endpoint={member.endpoints[0]} error=1040" in member.log_text()
             assert_exits_within(member, 4)
         finally:
-            for connection in others:
+            for connection in connections:
                 connection.close()
 
 
@@ -219,21 +235,21 @@ def test_leader_stays_when_its_node_is_full(group):
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)
-    others = [member.node.connect() for _ in range(12)]
+    connections = [member.node.connect() for _ in range(12)]
     with global_variable(member.node, "max_connections", 10):
         try:
-            with others[0].cursor() as cursor:
+            with connections[0].cursor() as cursor:
                 cursor.execute("KILL USER sidecar@localhost")
-            wait_for("another endpoint", lambda: uses_other_than(member, f"unix:{member.node.socket}"), 5)
+            wait_for("another endpoint", lambda: uses_other_endpoint(member, f"unix:{member.node.socket}"), 5)
             wait_for(
                 "its failback attempt",
-                lambda: "Too many connections" in error_of(member, f"unix:{member.node.socket}"),
+                lambda: "Too many connections" in endpoint_error(member, f"unix:{member.node.socket}"),
                 45,
             )
             assert member.role() == "leader"
             assert [span[2] for span in group.observer.spans()] == [1]
         finally:
-            for connection in others:
+            for connection in connections:
                 connection.close()
 
 
@@ -243,33 +259,33 @@ def set_password(lab, password):
 
 
 @pytest.fixture
-def passwords(lab):
+def change_password(lab):
     yield lambda password: set_password(lab, password)
     set_password(lab, "secret")
 
 
 @pytest.mark.deep
 @expect_events(UNDISTURBED)
-def test_leader_stays_through_password_rotation(three, lab, passwords):
-    leader = three.leader()
-    (three.dir / "password").write_text("rotated\n")
-    passwords("rotated")
+def test_leader_stays_through_password_rotation(running_group, lab, change_password):
+    leader = running_group.leader()
+    (running_group.dir / "password").write_text("rotated\n")
+    change_password("rotated")
     for node in lab.nodes:
         node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # wait until the node has applied the change
     kill_sessions(lab.nodes)
     time.sleep(TTL)
-    assert three.leader() is leader
-    assert [span[2] for span in three.observer.spans()] == [1]
+    assert running_group.leader() is leader
+    assert [span[2] for span in running_group.observer.spans()] == [1]
 
 
 @pytest.mark.deep
 @expect_events(MISSES_DEADLINE + "; L acquired free 2; L promoting free 2")
-def test_leader_stops_until_password_is_fixed(group, lab, passwords):
+def test_leader_stops_until_password_is_fixed(group, lab, change_password):
     member = group.add(1)
     group.init().start()
     group.wait_leader(10)
     wait_for("the watch on its controller", lambda: group.observer.watched, 5)
-    passwords("rotated")
+    change_password("rotated")
     for node in lab.nodes:
         node.causal("SELECT COUNT(*) FROM mysql.global_priv")  # wait until the node has applied the change
     kill_sessions(lab.nodes)
@@ -280,10 +296,10 @@ def test_leader_stops_until_password_is_fixed(group, lab, passwords):
 
 
 @expect_events("L stopped start 0")
-def test_member_follows_if_password_is_wrong_at_start(group, passwords):
+def test_member_follows_if_password_is_wrong_at_start(group, change_password):
     member = group.add(1)
     group.init()
-    passwords("rotated")
+    change_password("rotated")
     group.start()
     wait_for("the logged error", lambda: "error=1045" in member.log_text(), 5)
     wait_for("a follower", lambda: member.role() == "follower", 5)

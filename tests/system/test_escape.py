@@ -37,14 +37,14 @@ def as_user(command):
 
 
 # What the controller's command does, as a shell script.
-FORMS = {
+ESCAPE_SCRIPTS = {
     "su": lambda ticker, ticks, cgroup: f"exec {as_user(without_environment(ticker, ticks))}",
-    "daemon": lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--stubborn')}",
+    "daemon": lambda ticker, ticks, cgroup: f"exec {without_environment(ticker, ticks, '--daemonize')}",
     "login": lambda ticker, ticks, cgroup: (
         f"echo 0 >{cgroup}/cgroup.procs; exec {as_user(without_environment(ticker, ticks))}"
     ),
     "all": lambda ticker, ticks, cgroup: (
-        f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--stubborn'))} &"
+        f"echo 0 >{cgroup}/cgroup.procs; {as_user(without_environment(ticker, ticks, '--daemonize'))} &"
     ),
 }
 
@@ -67,11 +67,13 @@ def ticker():
         yield shutil.copy(TICKER, directory)
 
 
-def use_escaping_controller(member, ticker, form, cgroup):
+def use_escaping_controller(member, ticker, escape, cgroup):
     member.ticks.touch()
     member.ticks.chmod(0o666)
     script = member.dir / "controller"
-    script.write_text(f"#!/bin/sh\nexec 3>>{member.ticks}\n{FORMS[form](ticker, member.ticks, cgroup)}\n")
+    script.write_text(
+        f"#!/bin/sh\nexec 3>>{member.ticks}\n{ESCAPE_SCRIPTS[escape](ticker, member.ticks, cgroup)}\n"
+    )
     script.chmod(0o755)
     member.command = str(script)
 
@@ -94,34 +96,34 @@ def step_down(group, leader):
 FAULTS = {"killed": kill_sidecar, "cut_off": cut_off, "step_down": step_down}
 
 
-def run_failover(group, ticker, form, cgroup, end, options):
+def run_failover(group, ticker, escape, cgroup, fault, options):
     for index in (1, 2):
-        use_escaping_controller(group.add(index, **options), ticker, form, cgroup)
+        use_escaping_controller(group.add(index, **options), ticker, escape, cgroup)
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("its controller", lambda: spans(group), 5)
     wait_watched(group)
-    FAULTS[end](group, leader)
+    FAULTS[fault](group, leader)
     group.wait_leader(20, other_than=leader)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 10)
     # The fixture checks that the controllers did not overlap, and that no process is left.
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("end", FAULTS)
-def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, end):
+@pytest.mark.parametrize("fault", FAULTS)
+def test_fully_detached_controller_is_stopped(session_cgroup, group, ticker, fault):
     """It runs in the background, in another session and cgroup, as another user, with a cleared environment,
     and it ignores SIGTERM."""
-    run_failover(group, ticker, "all", session_cgroup, end, {})
+    run_failover(group, ticker, "all", session_cgroup, fault, {})
 
 
 @pytest.mark.deep
 @pytest.mark.full
-@pytest.mark.parametrize("end", FAULTS)
-@pytest.mark.parametrize("form", ["su", "daemon", "login"])
-def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, ticker, form, end):
+@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("escape", ["su", "daemon", "login"])
+def test_detached_controller_is_stopped_without_cgroups(session_cgroup, group, ticker, escape, fault):
     """The sidecar cannot create cgroups, as with cgroup v1 or in an unprivileged container."""
-    run_failover(group, ticker, form, session_cgroup, end, {"cgroup": "off"})
+    run_failover(group, ticker, escape, session_cgroup, fault, {"cgroup": "off"})
 
 
 @pytest.mark.deep
@@ -132,11 +134,11 @@ def test_controller_ends_when_supervisor_is_killed(session_cgroup, group, ticker
     group.init().start()
     group.wait_leader(10)
     # The record's fields with the pids of the supervisor and the standby.
-    for which, epoch in ((2, 1), (4, 2)):
+    for field, epoch in ((2, 1), (4, 2)):
         wait_for("a controller", lambda e=epoch: len(spans(group)) == e, 10)
         wait_watched(group)
         record = (m.run / "controller.0").read_text().split()
-        subprocess.run(["kill", "-9", record[which]], check=True)
+        subprocess.run(["kill", "-9", record[field]], check=True)
         wait_stopped(group, 2)
     wait_for("the third", lambda: len(spans(group)) == 3, 10)
     assert m.role() == "leader"
@@ -204,11 +206,11 @@ def test_controller_is_stopped_at_process_limit(group, lab):
     m, other = group.add(1, cgroup="off", password_file=str(group.dir / "m1-password")), group.add(2)
     shutil.copy(group.dir / "password", group.dir / "m1-password")
     group.init()
-    hog = m.dir / "hog"
+    fork_script = m.dir / "fork-script"
     # A shell exits when it cannot fork. The main process must live on, or the sidecar stops the controller.
-    hog.write_text(f"#!/bin/sh\n(while sleep 600 & do :; done) &\nexec {TICKER} {m.ticks}\n")
-    hog.chmod(0o755)
-    m.command = str(hog)
+    fork_script.write_text(f"#!/bin/sh\n(while sleep 600 & do :; done) &\nexec {TICKER} {m.ticks}\n")
+    fork_script.chmod(0o755)
+    m.command = str(fork_script)
     m.run.mkdir()
     m.write_config()
     subprocess.run(["chown", "-R", f"{uid}:{uid}", str(m.dir), str(group.dir / "m1-password")], check=True)

@@ -81,8 +81,8 @@ def test_promote_enables_events_and_keeps_definitions(event_schema, tmp_path):
         first.query("DROP USER ev_switch@localhost, `o'd@d``user`@localhost")
 
 
-@pytest.mark.parametrize("kind, least, most", [("demote", 2.0, 4), ("fence", 0, 2)])
-def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
+@pytest.mark.parametrize("kind, min_s, max_s", [("demote", 2.0, 4), ("fence", 0, 2)])
+def test_stop_ends_running_events(event_schema, tmp_path, kind, min_s, max_s):
     node = event_schema.nodes[1]
     create_event(node, "ev.slow", "BEGIN DO SLEEP(60); INSERT INTO ev.t (node) VALUES ('late'); END")
     assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
@@ -98,7 +98,7 @@ def test_stop_ends_running_events(event_schema, tmp_path, kind, least, most):
     start = time.monotonic()
     done = run_scheduler_hook(node, kind, tmp_path)
     took = time.monotonic() - start
-    assert done.returncode == 0 and least <= took <= most, done.stdout
+    assert done.returncode == 0 and min_s <= took <= max_s, done.stdout
     assert run_scheduler_hook(node, "check", tmp_path).returncode == STOPPED
     assert not node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'DO SLEEP%'")
     assert node.query("SELECT COUNT(*) FROM ev.t") == ((0,),)
@@ -164,8 +164,8 @@ def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
         return run_scheduler_hook(node, kind, tmp_path, run_dir=tmp_path, SOCKET=socket)
 
     wrong_socket = f"{node.socket}k"
-    never = run("check", wrong_socket)
-    assert never.returncode == 1 and "no server has ever answered" in never.stdout
+    unanswered = run("check", wrong_socket)
+    assert unanswered.returncode == 1 and "no server has ever answered" in unanswered.stdout
     assert run("promote", node.socket).returncode == 0
     assert run("check", wrong_socket).returncode == RUNNING
     assert run("demote", wrong_socket).returncode == 0
@@ -177,15 +177,15 @@ def test_events_are_stopped_despite_broken_config(event_schema, tmp_path):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_events_run_on_leaders_node_only(event_schema, three):
+def test_events_run_on_leaders_node_only(event_schema, running_group):
     lab = event_schema
-    three.end()
-    for m in three.members:
+    running_group.end()
+    for m in running_group.members:
         m.hook = {kind: str(SCHEDULER_HOOK) for kind in m.hook}
         m.options["ttl"] = "12s"  # each hook starts a client, which must fit in kill_budget
         (m.state / "event-scheduler.conf").write_text(f'SOCKET="{m.node.socket}"\n')
         m.start()
-    first = three.wait_leader(20)
+    first = running_group.wait_leader(20)
     create_event(lab.nodes[0])  # the node that creates it does not matter
     create_event(first.node, "ev.tock")
     wait_for(
@@ -194,7 +194,7 @@ def test_events_run_on_leaders_node_only(event_schema, three):
 
     # The leader's host is cut off: its node is non-Primary, and its scheduler is off before another's is on.
     first.node.cut()
-    second = three.wait_leader(25, other_than=first)
+    second = running_group.wait_leader(25, other_than=first)
     assert first.node.query("SELECT @@GLOBAL.event_scheduler") == (("OFF",),)
     wait_for(
         "events of the next leader's node",
@@ -205,7 +205,7 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     first.node.wait_synced()
 
     # A scheduler that is switched on by hand on a follower is switched off again.
-    follower = next(m for m in three.members if m is not second and m is not first)
+    follower = next(m for m in running_group.members if m is not second and m is not first)
     follower.node.query("SET GLOBAL event_scheduler = ON")
     wait_for(
         "the scheduler off again",
@@ -214,7 +214,7 @@ def test_events_run_on_leaders_node_only(event_schema, three):
     )
 
     # After all sidecars have stopped, no event runs.
-    three.end()
+    running_group.end()
     assert {n.query("SELECT @@GLOBAL.event_scheduler") for n in lab.nodes} == {(("OFF",),)}
     time.sleep(2)
     assert nodes_that_ran_events(lab.nodes[0]) == set()

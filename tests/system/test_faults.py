@@ -20,42 +20,43 @@ TTL = 6.0
 
 
 @expect_events(MISSES_DEADLINE + "; * acquired * 2; * promoting * 2")
-def test_controller_stops_without_quorum(three, lab):
+def test_controller_stops_without_quorum(running_group, lab):
     """All nodes are isolated: they answer, but cannot commit. The leader stops in time. Later a member leads
     again without help."""
-    wait_watched(three)
+    wait_watched(running_group)
     for node in lab.nodes:
         node.cut()
-    wait_stopped(three, TTL + 1)
-    assert three.leader() is None
+    wait_stopped(running_group, TTL + 1)
+    assert running_group.leader() is None
     for node in lab.nodes:
         node.heal()
-    three.wait_leader(60)
-    wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
+    running_group.wait_leader(60)
+    wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
 @pytest.mark.deep
 @expect_events(UNDISTURBED)
-def test_leader_stays_when_commit_outcome_is_unknown(three, lab):
+def test_leader_stays_when_commit_outcome_is_unknown(running_group, lab):
     """The leader's node can send group traffic but not receive it, so its writes have unknown outcomes. The
     nonce resolves them."""
-    leader = three.leader()
-    wait_watched(three)
+    leader = running_group.leader()
+    wait_watched(running_group)
     rules = (
-        "add table inet deaf; add chain inet deaf incoming { type filter hook input priority 0; };"
-        "add rule inet deaf incoming tcp dport 4567 drop;"
-        "add rule inet deaf incoming tcp sport 4567 drop"
+        "add table inet drop_input; "
+        "add chain inet drop_input incoming { type filter hook input priority 0; };"
+        "add rule inet drop_input incoming tcp dport 4567 drop;"
+        "add rule inet drop_input incoming tcp sport 4567 drop"
     )
     nft = [*leader.node.inside(), "nft"]
     subprocess.run([*nft, rules], check=True)
     try:
         time.sleep(2 * TTL)
-        assert three.leader() is leader  # through another node
-        assert len(spans(three)) == 1
+        assert running_group.leader() is leader  # through another node
+        assert len(spans(running_group)) == 1
         own = f"endpoint=unix:{leader.node.socket}"
         assert re.search(f"{own} .*(answer=unknown|no answer in time)", leader.log_text())
     finally:
-        subprocess.run([*nft, "delete table inet deaf"], check=True)
+        subprocess.run([*nft, "delete table inet drop_input"], check=True)
 
 
 def disable_pulses(group):
@@ -69,11 +70,11 @@ def disable_pulses(group):
 
 
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
-def test_controller_stops_in_long_flow_control(three, lab):
+def test_controller_stops_in_long_flow_control(running_group, lab):
     """Flow control blocks writes on every endpoint. The leader steps down cleanly, and a member leads
     afterwards."""
-    leader = disable_pulses(three)
-    wait_watched(three)
+    leader = disable_pulses(running_group)
+    wait_watched(running_group)
     other = next(n for n in lab.nodes if n is not leader.node)
     create_brake(lab.nodes[0])
     with applier_held(lab, other.index):
@@ -92,11 +93,11 @@ def test_controller_stops_in_long_flow_control(three, lab):
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
         )
-        wait_stopped(three, 2 * TTL)
+        wait_stopped(running_group, 2 * TTL)
         assert "reason=deadline" in leader.log_text()
     filler.wait(60)
-    three.wait_leader(30)
-    wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
+    running_group.wait_leader(30)
+    wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
 def long_ddl(node, seconds):
@@ -126,17 +127,17 @@ def long_ddl(node, seconds):
 @pytest.mark.deep
 @pytest.mark.full
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
-def test_controller_stops_in_long_ddl(three, lab):
+def test_controller_stops_in_long_ddl(running_group, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
-    leader = disable_pulses(three)
-    wait_watched(three)
+    leader = disable_pulses(running_group)
+    wait_watched(running_group)
     ddl = long_ddl(next(n for n in lab.nodes if n is not leader.node), 1.5 * TTL)
-    wait_stopped(three, 2 * TTL)
+    wait_stopped(running_group, 2 * TTL)
     assert ddl.poll() is None  # so the DDL caused the stop
     assert "reason=deadline" in leader.log_text()
     assert ddl.wait(120) == 0
-    three.wait_leader(30)
-    wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
+    running_group.wait_leader(30)
+    wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
 @pytest.mark.deep

@@ -63,7 +63,7 @@ class Host:
             timeout=20,
         )
 
-    def has(self, address="10.9.8.100"):
+    def has_address(self, address="10.9.8.100"):
         return f" {address}/" in self.ip("-o", "-4", "addr", "show")
 
 
@@ -80,7 +80,7 @@ class Net:
         )
         for host in (self.a, self.b):
             host.configure()
-        self.arp_log = directory / "heard"
+        self.arp_log = directory / "arp.log"
         self.watcher = subprocess.Popen(
             self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
             stdout=open(self.arp_log, "wb"),
@@ -117,7 +117,7 @@ def net(tmp_path):
 def test_neighbour_learns_moved_address(net):
     assert net.a.hook("check").returncode == STOPPED
     assert net.a.hook("promote").returncode == 0
-    assert net.a.has() and net.a.hook("check").returncode == RUNNING
+    assert net.a.has_address() and net.a.hook("check").returncode == RUNNING
     assert net.b.hook("check").returncode == STOPPED  # the hook checks only its own host
     assert net.announced(net.a) == {"request", "reply"}
     sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
@@ -136,7 +136,7 @@ def test_hooks_are_idempotent(net, kind):
     assert net.a.hook("promote").returncode == 0
     assert net.a.hook("promote").returncode == 0  # as after a restart in place
     assert net.a.hook(kind).returncode == 0
-    assert not net.a.has() and net.a.has("10.9.8.1")
+    assert not net.a.has_address() and net.a.has_address("10.9.8.1")
     assert net.a.hook("check").returncode == STOPPED
     assert net.a.hook(kind).returncode == 0
 
@@ -146,18 +146,22 @@ def test_old_address_is_removed_after_config_edit(net):
     net.a.configure("10.9.8.101")
     assert net.a.hook("check").returncode == RUNNING  # the old address is still there
     refused = net.a.hook("promote")
-    assert refused.returncode == 1 and "not as configured" in refused.stdout and not net.a.has("10.9.8.101")
+    assert (
+        refused.returncode == 1
+        and "not as configured" in refused.stdout
+        and not net.a.has_address("10.9.8.101")
+    )
     assert net.a.hook("demote").returncode == 0
-    assert not net.a.has() and net.a.hook("check").returncode == STOPPED
+    assert not net.a.has_address() and net.a.hook("check").returncode == STOPPED
     assert net.a.hook("promote").returncode == 0
-    assert net.a.has("10.9.8.101") and "10.9.8.101/32" in net.a.ip("-o", "addr", "show")
+    assert net.a.has_address("10.9.8.101") and "10.9.8.101/32" in net.a.ip("-o", "addr", "show")
 
 
 def test_address_on_another_interface_is_found(net):
     net.a.ip("addr", "add", "10.9.8.100/32", "dev", "lo")
     assert net.a.hook("check").returncode == RUNNING
     assert net.a.hook("fence").returncode == 0
-    assert not net.a.has()
+    assert not net.a.has_address()
 
 
 def test_hooks_fail_when_ip_fails(net, tmp_path):
@@ -170,7 +174,7 @@ def test_hooks_fail_when_ip_fails(net, tmp_path):
     for kind in ("check", "demote", "fence", "promote"):
         done = net.a.hook(kind, path=broken_path)
         assert done.returncode == 1 and "cannot tell" in done.stdout, kind
-    assert net.a.has()
+    assert net.a.has_address()
 
 
 def test_stored_address_is_used_without_config(net):
@@ -184,9 +188,9 @@ def test_stored_address_is_used_without_config(net):
     net.a.conf.unlink()
     assert net.a.hook("check").returncode == RUNNING
     done = net.a.hook("demote")
-    assert done.returncode == 0 and "cannot be read" in done.stdout and not net.a.has()
+    assert done.returncode == 0 and "cannot be read" in done.stdout and not net.a.has_address()
     assert net.a.hook("check").returncode == STOPPED
-    assert net.a.hook("promote").returncode == 1 and not net.a.has()
+    assert net.a.hook("promote").returncode == 1 and not net.a.has_address()
 
 
 def test_leading_zero_is_refused(net):
@@ -214,14 +218,14 @@ def test_invalid_config_adds_no_address(net, address, interface, text):
     net.a.configure(address, interface)
     done = net.a.hook("promote")
     assert done.returncode == 1 and text in done.stdout
-    assert not net.a.has()
+    assert not net.a.has_address()
 
 
-def test_address_moves_with_leader(three, tmp_path):
+def test_address_moves_with_leader(running_group, tmp_path):
     """On the real cluster, with hook directories: the address moves with the controller."""
-    address = f"10.77.{three.lab.net}.200"
-    three.end()
-    for m in three.members:
+    address = f"10.77.{running_group.lab.net}.200"
+    running_group.end()
+    for m in running_group.members:
         for kind in ("promote", "demote", "fence", "check"):
             directory = m.dir / f"{kind}.d"
             directory.mkdir()
@@ -234,15 +238,15 @@ def test_address_moves_with_leader(three, tmp_path):
     def members_with_address():
         return [
             m
-            for m in three.members
+            for m in running_group.members
             if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")
         ]
 
-    first = three.wait_leader(20)
+    first = running_group.wait_leader(20)
     assert members_with_address() == [first]
     first.kill()  # its guardian fences
     wait_for("the address gone", lambda: members_with_address() == [], 10)
-    second = three.wait_leader(20, other_than=first)
+    second = running_group.wait_leader(20, other_than=first)
     assert members_with_address() == [second]
     second.terminate()
     wait_for(

@@ -11,7 +11,16 @@ import pytest
 
 from db_faults import applier_held
 from sidecars import wait_for
-from sql_session import CHANGED, DEADLOCK, LOCK_WAIT, NO_PARENT, READ_ONLY, SIGNAL, Session, assert_blocked
+from sql_session import (
+    RECORD_CHANGED,
+    DEADLOCK,
+    LOCK_WAIT,
+    NO_REFERENCED_ROW,
+    READ_ONLY,
+    SIGNAL,
+    Session,
+    assert_blocked,
+)
 
 
 @pytest.mark.parametrize("guarded", [False, True])
@@ -19,9 +28,9 @@ def test_commit_after_takeover_is_rejected(lease, lab, guarded):
     """The stale transaction is on a node that has not applied the takeover; its commit is ordered after
     it."""
     stale = Session(lab.nodes[1])
-    stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale"))
+    stale("START TRANSACTION", lease.guard_sql(1) if guarded else "DO 0", lease.work_sql(1, "stale"))
     with applier_held(lab, 2):
-        lease.take(1, "m1")
+        lease.claim(1, "m1")
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
         assert lab.nodes[1].query("SELECT epoch FROM galera_lease.lease WHERE name = %s", lease.name) == (
@@ -30,16 +39,19 @@ def test_commit_after_takeover_is_rejected(lease, lab, guarded):
     commit.join()
     assert commit.result == (DEADLOCK if guarded else ())
     assert lease.committed_work() == ([] if guarded else [(1, "stale")])
-    assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
+    assert stale("START TRANSACTION", lease.guard_sql(1)) == NO_REFERENCED_ROW
 
 
 @pytest.mark.parametrize("guarded", [False, True])
 def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
     stale = Session(lab.nodes[1])
     with applier_held(lab, 2):
-        lease.take(1, "m1")
+        lease.claim(1, "m1")
         # This node still has the old epoch, so the guard accepts it.
-        assert stale("START TRANSACTION", lease.guard(1) if guarded else "DO 0", lease.work(1, "stale")) == ()
+        assert (
+            stale("START TRANSACTION", lease.guard_sql(1) if guarded else "DO 0", lease.work_sql(1, "stale"))
+            == ()
+        )
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
     commit.join()
@@ -49,22 +61,25 @@ def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
 
 def test_guard_refuses_once_takeover_is_applied(lease, lab):
     stale = Session(lab.nodes[0])
-    lease.take(1, "m1")
-    assert stale("START TRANSACTION", lease.guard(1)) == NO_PARENT
+    lease.claim(1, "m1")
+    assert stale("START TRANSACTION", lease.guard_sql(1)) == NO_REFERENCED_ROW
     # a future epoch is refused too
-    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(3)) == NO_PARENT
-    assert stale("ROLLBACK", "START TRANSACTION", lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
-    assert lease.committed_work() == [(2, "living")]
+    assert stale("ROLLBACK", "START TRANSACTION", lease.guard_sql(3)) == NO_REFERENCED_ROW
+    assert (
+        stale("ROLLBACK", "START TRANSACTION", lease.guard_sql(2), lease.work_sql(2, "current"), "COMMIT")
+        == ()
+    )
+    assert lease.committed_work() == [(2, "current")]
 
 
 def test_open_transaction_blocks_only_local_takeover(lease, lab):
     stale = Session(lab.nodes[0])
-    stale("START TRANSACTION", lease.guard(1), lease.work(1, "stale"))
+    stale("START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, "stale"))
     lease.root[0]("SET innodb_lock_wait_timeout = 1")
-    assert lease.root[0](lease.statement(2, "m1")) == LOCK_WAIT
+    assert lease.root[0](lease.claim_sql(2, "m1")) == LOCK_WAIT
     started = time.monotonic()
     lease.epoch = 1
-    lease.take(2, "m1")
+    lease.claim(2, "m1")
     assert time.monotonic() - started < 2
     wait_for("the abort", lambda: stale("DO 0") == DEADLOCK, 5)
     stale("COMMIT")
@@ -75,14 +90,14 @@ def test_guard_survives_rollback_to_savepoint(lease, lab):
     stale = Session(lab.nodes[1])
     stale(
         "START TRANSACTION",
-        lease.work(1, "first"),
+        lease.work_sql(1, "first"),
         "SAVEPOINT s",
-        lease.guard(1),
+        lease.guard_sql(1),
         "ROLLBACK TO s",
-        lease.work(1, "second"),
+        lease.work_sql(1, "second"),
     )
     with applier_held(lab, 2):
-        lease.take(1, "m1")
+        lease.claim(1, "m1")
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
     commit.join()
@@ -95,19 +110,19 @@ def test_late_acquire_does_not_reopen_epoch(lease, lab):
     node."""
     late = Session(lab.nodes[1])
     with applier_held(lab, 2):
-        lease.take(1, "m1")
-        lease.take(1, "m1")
-        acquire = late.in_background(lease.statement(2, "m3", expected=1))
-        assert_blocked(acquire)
-    acquire.join()
+        lease.claim(1, "m1")
+        lease.claim(1, "m1")
+        claim = late.in_background(lease.claim_sql(2, "m3", expected=1))
+        assert_blocked(claim)
+    claim.join()
     # () means no change: the server retried, and no row matched
-    assert acquire.result in (DEADLOCK, ())
+    assert claim.result in (DEADLOCK, ())
     for node in (1, 2, 3):
         assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'", node) == ((lease.name, 3),)
     # Lowering the lease row by hand does not reopen the epoch either.
-    lease.root[0](lease.statement(2, "m3"))
+    lease.root[0](lease.claim_sql(2, "m3"))
     assert lease.rows(f"galera_lease.epoch WHERE name = '{lease.name}'") == ((lease.name, 3),)
-    assert Session(lab.nodes[0])("START TRANSACTION", lease.guard(2)) == NO_PARENT
+    assert Session(lab.nodes[0])("START TRANSACTION", lease.guard_sql(2)) == NO_REFERENCED_ROW
 
 
 def test_same_epoch_does_not_conflict(lease, lab):
@@ -117,9 +132,11 @@ def test_same_epoch_does_not_conflict(lease, lab):
     def write(node, name):
         session = Session(lab.nodes[node])
         for i in range(200):
-            answer = session("START TRANSACTION", lease.guard(1), lease.work(1, f"{name}-{i:03}"), "COMMIT")
-            if answer != ():
-                failures.append(answer)
+            result = session(
+                "START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, f"{name}-{i:03}"), "COMMIT"
+            )
+            if result != ():
+                failures.append(result)
 
     threads = [threading.Thread(target=write, args=(n % 2, f"w{n}")) for n in range(4)]
     for thread in threads:
@@ -133,12 +150,12 @@ def test_same_epoch_does_not_conflict(lease, lab):
 
 def test_guard_refuses_unsafe_session(lease, lab):
     session = Session(lab.nodes[0])
-    assert session(lease.guard(1)) == SIGNAL  # autocommit: it would guard only itself
-    assert session("SET autocommit = 0", lease.guard(1), "ROLLBACK", "SET autocommit = 1") == ()
+    assert session(lease.guard_sql(1)) == SIGNAL  # autocommit: it would guard only itself
+    assert session("SET autocommit = 0", lease.guard_sql(1), "ROLLBACK", "SET autocommit = 1") == ()
     for setting, value in (("foreign_key_checks", 0), ("wsrep_trx_fragment_size", 1000), ("wsrep_on", 0)):
         assert (
             session(
-                f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION", lease.guard(1)
+                f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION", lease.guard_sql(1)
             )
             == SIGNAL
         )
@@ -154,7 +171,7 @@ def test_guard_refuses_unsafe_session(lease, lab):
                 == SIGNAL
             )
             session("ROLLBACK")
-    assert session("START TRANSACTION", "CALL galera_lease.guard('nosuch', 1)") == NO_PARENT
+    assert session("START TRANSACTION", "CALL galera_lease.guard('nosuch', 1)") == NO_REFERENCED_ROW
 
 
 @pytest.mark.parametrize("autocommit", [0, 1])
@@ -169,25 +186,25 @@ def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
     )
 
     def continue_after(call, *before):
-        assert controller("START TRANSACTION", lease.work(1, "before"), *before) == ()
-        answer = controller(call)
-        assert controller(lease.work(1, "after")) == READ_ONLY, answer
+        assert controller("START TRANSACTION", lease.work_sql(1, "before"), *before) == ()
+        result = controller(call)
+        assert controller(lease.work_sql(1, "after")) == READ_ONLY, result
         assert controller("COMMIT") == () and lease.committed_work() == []
-        return answer
+        return result
 
-    assert continue_after(lease.guard(7)) == NO_PARENT
-    assert continue_after(lease.guard(1), "SET foreign_key_checks = 0") == SIGNAL
+    assert continue_after(lease.guard_sql(7)) == NO_REFERENCED_ROW
+    assert continue_after(lease.guard_sql(1), "SET foreign_key_checks = 0") == SIGNAL
     assert controller("SET foreign_key_checks = 1", "START TRANSACTION", "SELECT COUNT(*) FROM app.job") == (
         (0,),
     )
-    lease.take(2, "m1")
+    lease.claim(2, "m1")
     lease.wait_applied()
     if snapshot:
-        assert controller(lease.guard(2)) == CHANGED
-        assert controller(lease.work(2, "after")) == READ_ONLY
+        assert controller(lease.guard_sql(2)) == RECORD_CHANGED
+        assert controller(lease.work_sql(2, "after")) == READ_ONLY
         assert controller("COMMIT", "START TRANSACTION") == ()
-    assert controller(lease.guard(2), lease.work(2, "living"), "COMMIT") == ()
-    assert lease.committed_work() == [(2, "living")]
+    assert controller(lease.guard_sql(2), lease.work_sql(2, "current"), "COMMIT") == ()
+    assert lease.committed_work() == [(2, "current")]
 
 
 def test_guard_refuses_statement_in_trigger(lease, lab):
@@ -201,7 +218,7 @@ def test_guard_refuses_statement_in_trigger(lease, lab):
         )
         == ()
     )
-    assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_PARENT
+    assert session("START TRANSACTION", "INSERT INTO app.job VALUES (1, 7)") == NO_REFERENCED_ROW
     assert session("INSERT INTO app.job VALUES (1, 1)", "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1),)
 
@@ -211,18 +228,18 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
     idle(
         "SET idle_write_transaction_timeout = 600",
         "START TRANSACTION",
-        lease.guard(1),
-        lease.work(1, "stale"),
+        lease.guard_sql(1),
+        lease.work_sql(1, "stale"),
     )
     started = time.monotonic()
-    assert lease.root[0](lease.statement(2, "m1")) == ()
+    assert lease.root[0](lease.claim_sql(2, "m1")) == ()
     assert 2 < time.monotonic() - started < 12
     assert idle("COMMIT") in (2006, 2013)
     assert lease.committed_work() == []
 
 
-@pytest.mark.parametrize("how", ["unguarded", "guard", "protected"])
-def test_no_stale_commit_under_load(lease, lab, how):
+@pytest.mark.parametrize("mode", ["unguarded", "guard", "protected"])
+def test_no_stale_commit_under_load(lease, lab, mode):
     """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
     sequence numbers give the order. The unguarded case is the control: some stale work must commit there."""
     root = lease.root[0]
@@ -233,18 +250,23 @@ def test_no_stale_commit_under_load(lease, lab, how):
         assert root(sql) == ()
     for member in ("m1", "m2"):
         root(f"CALL galera_lease.allow_writer('cmon_{member}', '{lease.name}', '{member}')")
-    if how == "protected":
+    if mode == "protected":
         root(f"CALL galera_lease.protect_table('app', 'job', '{lease.name}')")
-    committed, taken = [], {}
+    committed, takeover_seqnos = [], {}
     seqno = "SELECT SUBSTRING_INDEX(WSREP_LAST_WRITTEN_GTID(), '-', -1)"
 
     def write(node, number, epoch, holder, end):
-        session = Session(lab.nodes[node], f"cmon_{holder}" if how == "protected" else "root")
+        session = Session(lab.nodes[node], f"cmon_{holder}" if mode == "protected" else "root")
         count = 0
         while time.monotonic() < end[0]:
             count += 1
             row = f"INSERT INTO app.job VALUES ({number * 1000000 + epoch * 10000 + count}, {epoch})"
-            steps = ["START TRANSACTION", lease.guard(epoch) if how == "guard" else "DO 0", row, "COMMIT"]
+            steps = [
+                "START TRANSACTION",
+                lease.guard_sql(epoch) if mode == "guard" else "DO 0",
+                row,
+                "COMMIT",
+            ]
             if session(*steps) == ():
                 committed.append((epoch, int(session(seqno)[0][0]), number * 1000000 + epoch * 10000 + count))
             else:
@@ -261,16 +283,16 @@ def test_no_stale_commit_under_load(lease, lab, how):
             thread.start()
         time.sleep(0.2)
         assert lease.root[2]("UPDATE app.lag SET v = v + 1") == ()
-        lease.take(3, members[(cycle + 1) % 2])
-        taken[lease.epoch] = int(lease.root[2](seqno)[0][0])
+        lease.claim(3, members[(cycle + 1) % 2])
+        takeover_seqnos[lease.epoch] = int(lease.root[2](seqno)[0][0])
         end[0] = time.monotonic() + 0.3
         for thread in threads:
             thread.join()
-    if how == "protected":
+    if mode == "protected":
         root("CALL galera_lease.unprotect_table('app', 'job')")
-    stale = [c for c in committed if c[1] > taken[c[0] + 1]]
+    stale = [c for c in committed if c[1] > takeover_seqnos[c[0] + 1]]
     present = {row[0] for row in lease.rows("app.job")}
-    print(f"{how}: {len(committed)} commits, {len(stale)} stale")
+    print(f"{mode}: {len(committed)} commits, {len(stale)} stale")
     assert len(committed) > 100
     assert {c[2] for c in committed} == present  # exactly the confirmed rows exist
-    assert (len(stale) > 0) == (how == "unguarded")
+    assert (len(stale) > 0) == (mode == "unguarded")

@@ -4,39 +4,39 @@ import pytest
 
 from db_faults import applier_held
 from sidecars import wait_for
-from sql_session import DEADLOCK, NO_PARENT, SIGNAL, Session, assert_blocked
+from sql_session import DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
 
-DUPLICATE = 1062
-FREEZE = "SET timestamp = 1700000000.5"  # all statements now look like one
-LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED", "SERIALIZABLE")
-RECEIPT = "SELECT @galera_lease_stamp IS NOT NULL"
+DUPLICATE_KEY = 1062
+FREEZE_TIMESTAMP = "SET timestamp = 1700000000.5"  # all statements now look like one
+ISOLATION_LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED", "SERIALIZABLE")
+HAS_RECEIPT = "SELECT @galera_lease_stamp IS NOT NULL"
 
 
-def bulk(first=1, rows=100, verb="INSERT"):
+def bulk_insert(first=1, rows=100, verb="INSERT"):
     return f"{verb} INTO app.job SELECT seq, 0 FROM app.seq_{first}_to_{first + rows - 1}"
 
 
-FAILING = "INSERT INTO app.job SELECT seq % 100, 0 FROM app.seq_1_to_101"
+FAILING_INSERT = "INSERT INTO app.job SELECT seq % 100, 0 FROM app.seq_1_to_101"
 # Statements that write a receipt and then lose their guard, and the result of the last one.
-ENDINGS = {
-    "commit": (["BEGIN", bulk(), "COMMIT"], ()),
-    "rollback": (["BEGIN", bulk(), "ROLLBACK"], ()),
-    "autocommit": ([bulk()], ()),
-    "chain": (["BEGIN", bulk(), "COMMIT AND CHAIN"], ()),
-    "implicit commit": (["BEGIN", bulk(), "BEGIN"], ()),
-    "savepoint": (["BEGIN", "SAVEPOINT s", bulk(), "ROLLBACK TO s"], ()),
-    "failed autocommit": ([FAILING], DUPLICATE),
-    "failed statement": (["BEGIN", FAILING], DUPLICATE),
-    "handler": ([f"BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1062 DO 0; {FAILING}; END"], ()),
-    "all ignored": ([bulk(), bulk(verb="INSERT IGNORE")], ()),
+GUARD_ENDINGS = {
+    "commit": (["BEGIN", bulk_insert(), "COMMIT"], ()),
+    "rollback": (["BEGIN", bulk_insert(), "ROLLBACK"], ()),
+    "autocommit": ([bulk_insert()], ()),
+    "chain": (["BEGIN", bulk_insert(), "COMMIT AND CHAIN"], ()),
+    "implicit commit": (["BEGIN", bulk_insert(), "BEGIN"], ()),
+    "savepoint": (["BEGIN", "SAVEPOINT s", bulk_insert(), "ROLLBACK TO s"], ()),
+    "failed autocommit": ([FAILING_INSERT], DUPLICATE_KEY),
+    "failed statement": (["BEGIN", FAILING_INSERT], DUPLICATE_KEY),
+    "handler": ([f"BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1062 DO 0; {FAILING_INSERT}; END"], ()),
+    "all ignored": ([bulk_insert(), bulk_insert(verb="INSERT IGNORE")], ()),
 }
 
 
-def status(session, name):
+def status_counter(session, name):
     return int(session(f"SHOW STATUS LIKE '{name}'")[0][1])
 
 
-def writer(lab, *settings, node=2):
+def open_writer(lab, *settings, node=2):
     session = Session(lab.nodes[node - 1], "cmon_m2")
     assert session(*settings or ["DO 0"]) == ()
     return session
@@ -45,82 +45,88 @@ def writer(lab, *settings, node=2):
 def assert_fenced(lease, stale, statement="INSERT IGNORE INTO app.job VALUES (1000, 0)"):
     """The session's node commits nothing before the stale write, so only the session changes its stamp."""
     with applier_held(lease.lab, 2):
-        lease.take(1, "m1")
+        lease.claim(1, "m1")
         write = stale.in_background(statement, "COMMIT")
         assert_blocked(write)
     write.join()
-    assert write.result in (DEADLOCK, NO_PARENT)
+    assert write.result in (DEADLOCK, NO_REFERENCED_ROW)
     assert lease.rows("app.job WHERE id >= 1000") == ()
 
 
-def test_large_statements_replicate_few_guards(protected, lab):
-    assert protected.root[0]("CREATE OR REPLACE TABLE app.plain LIKE app.job") == ()
-    protected.wait_applied()
-    session = writer(lab)
+def test_large_statements_replicate_few_guards(protected_lease, lab):
+    assert protected_lease.root[0]("CREATE OR REPLACE TABLE app.plain LIKE app.job") == ()
+    protected_lease.wait_applied()
+    session = open_writer(lab)
 
     def replicated(sql):
-        before = status(session, "wsrep_replicated_bytes")
+        before = status_counter(session, "wsrep_replicated_bytes")
         assert session(sql) == ()
-        return status(session, "wsrep_replicated_bytes") - before
+        return status_counter(session, "wsrep_replicated_bytes") - before
 
-    assert session(bulk(rows=31), "DELETE FROM app.job", RECEIPT) == ((0,),)
-    for sql in (bulk(rows=5000), "UPDATE app.job SET v = 1", "DELETE FROM app.job"):
+    assert session(bulk_insert(rows=31), "DELETE FROM app.job", HAS_RECEIPT) == ((0,),)
+    for sql in (bulk_insert(rows=5000), "UPDATE app.job SET v = 1", "DELETE FROM app.job"):
         assert replicated(sql) <= 1.2 * replicated(sql.replace("app.job", "app.plain")), sql
 
 
 @pytest.mark.parametrize(
     "level",
-    [LEVELS[0], *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in LEVELS[1:])],
+    [
+        ISOLATION_LEVELS[0],
+        *(pytest.param(level, marks=[pytest.mark.deep, pytest.mark.full]) for level in ISOLATION_LEVELS[1:]),
+    ],
 )
-def test_receipt_ends_with_its_guard(protected, lab, level):
-    for name, (statements, result) in ENDINGS.items():
+def test_receipt_ends_with_its_guard(protected_lease, lab, level):
+    for name, (statements, result) in GUARD_ENDINGS.items():
         print(name)
-        stale = writer(lab, FREEZE, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
-        assert stale(*statements) == result and stale(RECEIPT) == ((1,),)
-        assert_fenced(protected, stale)
+        stale = open_writer(lab, FREEZE_TIMESTAMP, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+        assert stale(*statements) == result and stale(HAS_RECEIPT) == ((1,),)
+        assert_fenced(protected_lease, stale)
         stale.connection.close()
-        protected.take(1, "m2")
-        assert protected.root[0]("TRUNCATE app.job") == ()
-        protected.wait_applied()
+        protected_lease.claim(1, "m2")
+        assert protected_lease.root[0]("TRUNCATE app.job") == ()
+        protected_lease.wait_applied()
 
 
 @pytest.mark.deep
-def test_receipt_ends_with_replayed_commit(protected, lab):
+def test_receipt_ends_with_replayed_commit(protected_lease, lab):
     """An applier needs a row that the committing transaction has only locked. Galera then replays it."""
-    assert protected.root[0](protected.work(1, "locked")) == ()
-    protected.wait_applied()
-    stale = writer(lab, FREEZE)
-    replays = status(stale, "wsrep_local_replays")
+    assert protected_lease.root[0](protected_lease.work_sql(1, "locked")) == ()
+    protected_lease.wait_applied()
+    stale = open_writer(lab, FREEZE_TIMESTAMP)
+    replays = status_counter(stale, "wsrep_local_replays")
     with applier_held(lab, 2):
-        assert protected.root[0](f"DELETE FROM app.work WHERE lease = '{protected.name}'") == ()
-        assert stale("BEGIN", "SELECT COUNT(*) FROM app.work FOR UPDATE", bulk()) == ()
+        assert protected_lease.root[0](f"DELETE FROM app.work WHERE lease = '{protected_lease.name}'") == ()
+        assert stale("BEGIN", "SELECT COUNT(*) FROM app.work FOR UPDATE", bulk_insert()) == ()
         commit = stale.in_background("COMMIT")
         assert_blocked(commit)
     commit.join()
-    assert commit.result == () and status(stale, "wsrep_local_replays") == replays + 1
-    assert_fenced(protected, stale)
+    assert commit.result == () and status_counter(stale, "wsrep_local_replays") == replays + 1
+    assert_fenced(protected_lease, stale)
 
 
 @pytest.mark.deep
-def test_commit_with_own_gtid_leaves_no_receipt(protected, lab):
-    assert protected.root[1](f"CALL galera_lease.allow_writer('root', '{protected.name}', 'm2')") == ()
-    protected.wait_applied()
+def test_commit_with_own_gtid_leaves_no_receipt(protected_lease, lab):
+    assert (
+        protected_lease.root[1](f"CALL galera_lease.allow_writer('root', '{protected_lease.name}', 'm2')")
+        == ()
+    )
+    protected_lease.wait_applied()
     stale = Session(lab.nodes[1])
-    assert stale(FREEZE, "SET gtid_seq_no = 1000000", bulk()) == ()
-    assert_fenced(protected, stale)
+    assert stale(FREEZE_TIMESTAMP, "SET gtid_seq_no = 1000000", bulk_insert()) == ()
+    assert_fenced(protected_lease, stale)
 
 
 @pytest.mark.deep
-def test_retried_statement_is_guarded_again(protected, lab):
+def test_retried_statement_is_guarded_again(protected_lease, lab):
     """The takeover aborts the statement. The server runs it again, with the same time and variables."""
-    stale = writer(lab, "SET wsrep_retry_autocommit = 4")
-    assert_fenced(protected, stale, bulk(1000))
-    assert stale(RECEIPT) == ((1,),)
+    stale = open_writer(lab, "SET wsrep_retry_autocommit = 4")
+    assert_fenced(protected_lease, stale, bulk_insert(1000))
+    assert stale(HAS_RECEIPT) == ((1,),)
 
 
 @pytest.mark.deep
-def test_receipt_covers_only_one_lease(protected, lab):
-    root, other = protected.root[1], f"other.{lab.tag}"
+def test_receipt_covers_only_one_lease(protected_lease, lab):
+    root, other = protected_lease.root[1], f"other.{lab.tag}"
     assert (
         root(
             f"INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('{other}', 1000)",
@@ -130,7 +136,7 @@ def test_receipt_covers_only_one_lease(protected, lab):
         )
         == ()
     )
-    session = writer(lab, FREEZE, "BEGIN", bulk())
+    session = open_writer(lab, FREEZE_TIMESTAMP, "BEGIN", bulk_insert())
     result = session("INSERT INTO app.other VALUES (1, 1)")
     session("ROLLBACK")
     assert (
@@ -144,28 +150,30 @@ def test_receipt_covers_only_one_lease(protected, lab):
 
 
 @pytest.mark.deep
-def test_reused_connection_keeps_its_epoch(protected, lab):
-    session = writer(lab, FREEZE, bulk())
-    protected.take(2, "m2")  # a committed receipt does not block it
-    assert session(bulk(1000)) == SIGNAL
+def test_reused_connection_keeps_its_epoch(protected_lease, lab):
+    session = open_writer(lab, FREEZE_TIMESTAMP, bulk_insert())
+    protected_lease.claim(2, "m2")  # a committed receipt does not block it
+    assert session(bulk_insert(1000)) == SIGNAL
 
 
 @pytest.mark.deep
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_receipts_do_not_conflict(protected, lab, snapshot):
+def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
     """Four transactions are open at once on two nodes, while old receipts are pruned. None of them waits."""
     settings = f"SET innodb_snapshot_isolation = {snapshot}, innodb_lock_wait_timeout = 1"
-    root, first = protected.root[0], 1
+    root, first = protected_lease.root[0], 1
     assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
-    protected.wait_applied()
-    for level in LEVELS:
+    protected_lease.wait_applied()
+    for level in ISOLATION_LEVELS:
         sessions = [
-            writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
+            open_writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
             for node in (1, 1, 1, 2)
         ]
         for verb, end in (("INSERT", "ROLLBACK"), ("REPLACE", "COMMIT"), ("INSERT IGNORE", "COMMIT")):
             for session in sessions:
-                assert session("BEGIN", bulk(first, verb=verb), bulk(first + 100, verb=verb)) == ()
+                assert (
+                    session("BEGIN", bulk_insert(first, verb=verb), bulk_insert(first + 100, verb=verb)) == ()
+                )
                 first += 200
             assert (
                 root(
@@ -175,8 +183,8 @@ def test_receipts_do_not_conflict(protected, lab, snapshot):
                 == ()
             )
             assert [session(end) for session in sessions] == [()] * 4
-            protected.wait_applied()
-    assert len(protected.rows("app.job")) == len(LEVELS) * 2 * 4 * 200
+            protected_lease.wait_applied()
+    assert len(protected_lease.rows("app.job")) == len(ISOLATION_LEVELS) * 2 * 4 * 200
 
 
 @pytest.mark.deep

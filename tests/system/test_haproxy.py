@@ -22,7 +22,7 @@ SLACK_S = 1.0
 def client_host(lab):
     """A fourth host, outside the cluster."""
     node = Node(lab, 4)
-    lab._plug(node)
+    lab._connect_to_bridge(node)
     yield node
     sh("ip", "netns", "del", node.ns, check=False)
 

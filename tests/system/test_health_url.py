@@ -10,7 +10,7 @@ from webhook_sink import WebhookSink
 
 
 @pytest.fixture
-def pair(group):
+def health_url_group(group):
     """Two members. Each has an HTTP receiver that reads its answer from its own file."""
     sinks = []
     for i in (1, 2):
@@ -30,8 +30,8 @@ def pair(group):
         }
     group.init()
     yield group
-    for end in sinks:
-        end.end()
+    for sink in sinks:
+        sink.end()
 
 
 def request_count(m):
@@ -50,10 +50,10 @@ def epochs(m):
         ("hang", "timed out"),
     ],
 )
-def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
-    first, second = pair.members
+def test_unhealthy_controller_is_restarted_then_released(health_url_group, answer, reason):
+    first, second = health_url_group.members
     first.start()
-    assert pair.wait_leader(15) is first
+    assert health_url_group.wait_leader(15) is first
     second.start()
     wait_for("a follower", lambda: second.role() == "follower", 10)
     wait_for("a good answer", lambda: first.status().get("health_url", {}).get("state") == "healthy", 10)
@@ -62,9 +62,11 @@ def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     assert request_count(second) == 0 and second.status()["health_url"]["state"] == "not asked"
     first.health.write_text(answer)
     wait_for("a bad answer", lambda: reason in first.status().get("health_url", {}).get("why", ""), 10)
-    pair.wait_leader(30, other_than=first)
+    health_url_group.wait_leader(30, other_than=first)
     wait_for("its controller", lambda: epochs(second) == [3], 10)
-    assert epochs(first) == [1, 2] and pair.leader() is second  # its second start never became healthy
+    assert (
+        epochs(first) == [1, 2] and health_url_group.leader() is second
+    )  # its second start never became healthy
     assert "event=start-timeout" in first.log_text()
     assert "healthy=no" in first.log_text() and first.status()["loop_stall_own_max_us"] < 300_000
     wait_for(
@@ -79,20 +81,20 @@ def test_unhealthy_controller_is_restarted_then_released(pair, answer, reason):
     assert time.monotonic() - start < 6
 
 
-def test_single_failure_is_tolerated(pair):
-    first = pair.members[0]
+def test_single_failure_is_tolerated(health_url_group):
+    first = health_url_group.members[0]
     first.options |= {"check_failures": 100}
     first.start()
-    pair.wait_leader(15)
+    health_url_group.wait_leader(15)
     first.health.write_text("503")
     wait_for("a bad answer", lambda: first.status().get("health_url", {}).get("state") == "unhealthy", 10)
     first.health.write_text("200 it is well again")
     wait_for("a good answer", lambda: first.status().get("health_url", {}).get("state") == "healthy", 10)
-    assert epochs(first) == [1] and pair.leader() is first
-    seen = metrics(first)
-    assert seen["galera_lease_controller_healthy"] == 1
+    assert epochs(first) == [1] and health_url_group.leader() is first
+    values = metrics(first)
+    assert values["galera_lease_controller_healthy"] == 1
     assert all(
-        seen[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0 for o in ("healthy", "unhealthy")
+        values[f'galera_lease_health_answers_total{{outcome="{o}"}}'] > 0 for o in ("healthy", "unhealthy")
     )
 
 
@@ -101,9 +103,9 @@ def test_slow_start_gets_grace_period(group):
     """The controller runs, but its port is not open yet. It gets time, and list, status and history report
     that."""
     m = group.add(1, check_failures=2, health_url="http://127.0.0.1:8100/", health_timeout="300ms")
-    opens, program = m.dir / "opens", m.dir / "controller"
+    open_port_flag, program = m.dir / "opens", m.dir / "controller"
     program.write_text(
-        f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {opens} ]; do sleep 0.1; done\n"
+        f"#!/bin/sh\n{m.command} &\nwhile [ ! -e {open_port_flag} ]; do sleep 0.1; done\n"
         f"exec /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory {m.run} 8100\n"
     )
     program.chmod(0o755)
@@ -117,7 +119,7 @@ def test_slow_start_gets_grace_period(group):
     wait_for("the list", lambda: "Acting as leader. Its controller is starting." in m.cli("list").stdout, 10)
     time.sleep(3)  # long enough for six bad answers
     assert epochs(m) == [1] and m.role() == "leader"
-    opens.touch()
+    open_port_flag.touch()
     wait_for("a good answer", lambda: not m.status()["starting"], 20)
     wait_for("the history", lambda: " started " in m.cli("history").stdout, 10)
     assert (

@@ -15,7 +15,7 @@ from expected_events import (
     THEN_HANDS_OVER,
     UNDISTURBED,
     expect_events,
-    stops,
+    stop_sequences,
 )
 from observer import wait_watched
 from sidecars import wait_for, wait_value
@@ -47,7 +47,7 @@ def assert_in_order(events, *sequence):
             )
 
 
-def edit(group, sql):
+def edit_lease_row(group, sql):
     return group.lab.nodes[0].query(
         "UPDATE galera_lease.lease SET " + sql + " WHERE name = %s", (group.lease,)
     )
@@ -87,11 +87,11 @@ def test_history_is_pruned_after_history_days(group):
     assert {"young", "old alarm", "acquired"} <= remaining()
 
 
-@expect_events(*stops("step-down"))
-def test_history_records_step_down(three):
-    leader = three.leader()
+@expect_events(*stop_sequences("step-down"))
+def test_history_records_step_down(running_group):
+    leader = running_group.leader()
     assert leader.cli("step-down", "--reason", "new disk").returncode == 0
-    other = three.wait_leader(10, other_than=leader)
+    other = running_group.wait_leader(10, other_than=leader)
     last = {(leader.name, "released"), (leader.name, "answered: step_down"), (other.name, "leading")}
     wait_for("the last events", lambda: last <= {(e["member"], e["what"]) for e in history(leader)}, 5)
     events = history(leader)
@@ -130,27 +130,29 @@ def test_history_records_step_down(three):
 
 @pytest.mark.deep
 @expect_events(
-    *stops(
+    *stop_sequences(
         "step-down",
         then=THEN_HANDS_OVER + "; O lost regression 2; O regression regression 2; "
         "O fenced regression *; O stopped regression *; * acquired expired 3; "
         "* promoting expired 3",
     )
 )
-def test_lowered_epoch_raises_lasting_alarm(three):
+def test_lowered_epoch_raises_lasting_alarm(running_group):
     """An epoch lowered by hand, as after a restore of an old copy."""
-    leader = three.leader()
+    leader = running_group.leader()
     assert leader.cli("step-down").returncode == 0
-    second = three.wait_leader(10, other_than=leader)
-    wait_for("the next controller", lambda: len(three.observer.spans()) == 2, 5)
+    second = running_group.wait_leader(10, other_than=leader)
+    wait_for("the next controller", lambda: len(running_group.observer.spans()) == 2, 5)
     wait_for(
-        "epoch 2 on all members", lambda: all(m.status().get("epoch", 0) >= 2 for m in three.members), 10
+        "epoch 2 on all members",
+        lambda: all(m.status().get("epoch", 0) >= 2 for m in running_group.members),
+        10,
     )
-    edit(three, "epoch = 1, counter = counter - 1")
-    wait_for("the controller's end", lambda: not three.observer.watched, 5)
-    wait_for("the next leader", lambda: len(three.observer.spans()) == 3, 4 * TTL)
-    assert three.observer.spans()[-1][2] == 3
-    wait_for("the alarm", lambda: "regression" in alarms(three), 5)
+    edit_lease_row(running_group, "epoch = 1, counter = counter - 1")
+    wait_for("the controller's end", lambda: not running_group.observer.watched, 5)
+    wait_for("the next leader", lambda: len(running_group.observer.spans()) == 3, 4 * TTL)
+    assert running_group.observer.spans()[-1][2] == 3
+    wait_for("the alarm", lambda: "regression" in alarms(running_group), 5)
     listed = wait_value("the list", lambda: second.cli("list").stdout, lambda out: "ALARM" in out, 5)
     assert "regression" in listed
     assert "galera-lease alarm ack" in listed
@@ -160,7 +162,7 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     wait_for("the last event", lambda: [e["what"] for e in history(second)].count("leading") == 3, 5)
     done = second.cli("alarm ack", "--reason", "restored from the backup of monday")
     assert done.returncode == 0 and "acknowledged" in done.stdout, done.stderr
-    assert alarms(three) == [] and "ALARM" not in second.cli("list").stdout
+    assert alarms(running_group) == [] and "ALARM" not in second.cli("list").stdout
     assert any(e["what"].startswith("ALARM: regression") for e in history(second))
     again = second.cli("alarm ack", "--reason", "x")
     assert again.returncode == 1 and "there is no open alarm" in again.stdout
@@ -171,53 +173,55 @@ def test_lowered_epoch_raises_lasting_alarm(three):
     LEADS + "; L no-row row-missing 1; L lost row-missing 1; L fenced row-missing *; "
     "L fence ordered 1; L stopped row-missing *; * acquired free 2; * promoting free 2"
 )
-def test_controller_stops_when_row_is_deleted(three):
-    leader = three.leader()
-    wait_watched(three)
-    three.lab.nodes[0].query("DELETE FROM galera_lease.epoch WHERE name = %s", (three.lease,))
-    three.lab.nodes[0].query("DELETE FROM galera_lease.lease WHERE name = %s", (three.lease,))
-    wait_for("the controller's end", lambda: not three.observer.watched, 5)
-    wait_for("the alarm", lambda: "no-row" in alarms(three), 5)
+def test_controller_stops_when_row_is_deleted(running_group):
+    leader = running_group.leader()
+    wait_watched(running_group)
+    running_group.lab.nodes[0].query("DELETE FROM galera_lease.epoch WHERE name = %s", (running_group.lease,))
+    running_group.lab.nodes[0].query("DELETE FROM galera_lease.lease WHERE name = %s", (running_group.lease,))
+    wait_for("the controller's end", lambda: not running_group.observer.watched, 5)
+    wait_for("the alarm", lambda: "no-row" in alarms(running_group), 5)
     wait_for("the reason", lambda: "does not exist" in leader.status().get("why_not_leader", ""), 5)
     assert leader.cli("list").returncode == 3
-    assert leader.cli("init", "--socket", str(three.lab.nodes[0].socket)).returncode == 0
-    wait_for("the next leader", lambda: len(three.observer.spans()) == 2, 4 * TTL)
-    assert three.observer.spans()[-1][2] > 1  # above every remembered epoch
+    assert leader.cli("init", "--socket", str(running_group.lab.nodes[0].socket)).returncode == 0
+    wait_for("the next leader", lambda: len(running_group.observer.spans()) == 2, 4 * TTL)
+    assert running_group.observer.spans()[-1][2] > 1  # above every remembered epoch
 
 
 @expect_events(UNDISTURBED)
-def test_edited_ttl_is_overwritten(three):
-    leader = three.leader()
-    edit(three, "ttl_ms = 3600000")
+def test_edited_ttl_is_overwritten(running_group):
+    leader = running_group.leader()
+    edit_lease_row(running_group, "ttl_ms = 3600000")
     wait_for(
         "the leader's own ttl",
         lambda: (
-            three.lab.nodes[0].query("SELECT ttl_ms FROM galera_lease.lease WHERE name = %s", (three.lease,))
+            running_group.lab.nodes[0].query(
+                "SELECT ttl_ms FROM galera_lease.lease WHERE name = %s", (running_group.lease,)
+            )
             == ((TTL * 1000,),)
         ),
         5,
     )
-    wait_for("its controller", three.observer.spans, 5)
-    assert three.leader() is leader and len(three.observer.spans()) == 1
+    wait_for("its controller", running_group.observer.spans, 5)
+    assert running_group.leader() is leader and len(running_group.observer.spans()) == 1
 
 
 @pytest.mark.deep
 @expect_events(FINDS_TWIN + "; * acquired expired 2; * promoting expired 2")
-def test_edited_counter_counts_as_twin(three):
-    wait_watched(three)
-    edit(three, "counter = counter + 1000")
-    wait_for("the controller's end", lambda: not three.observer.watched, 5)
-    wait_for("the next leader", lambda: len(three.observer.spans()) == 2, 4 * TTL)
-    wait_for("the alarm", lambda: "lost" in alarms(three), 5)
+def test_edited_counter_counts_as_twin(running_group):
+    wait_watched(running_group)
+    edit_lease_row(running_group, "counter = counter + 1000")
+    wait_for("the controller's end", lambda: not running_group.observer.watched, 5)
+    wait_for("the next leader", lambda: len(running_group.observer.spans()) == 2, 4 * TTL)
+    wait_for("the alarm", lambda: "lost" in alarms(running_group), 5)
 
 
 @pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1" + THEN_HANDS_OVER)
-def test_release_frees_lease_of_dead_host(three):
+def test_release_frees_lease_of_dead_host(running_group):
     """The leader's host dies during a long hold. Only an operator can confirm the stop."""
-    leader = three.leader()
+    leader = running_group.leader()
     assert leader.cli("hold", "--for", "10m", "--reason", "long upgrade").returncode == 0
-    other = next(m for m in three.members if m is not leader)
+    other = next(m for m in running_group.members if m is not leader)
     refused = other.cli("release", "--i-stopped-it", "--reason", "too early")
     assert refused.returncode == 1 and "its sidecar is alive" in refused.stderr
     assert other.cli("release", "--reason", "x").returncode == 2
@@ -225,14 +229,14 @@ def test_release_frees_lease_of_dead_host(three):
     leader.signal(signal.SIGSTOP)
     os.kill(guardian, signal.SIGKILL)
     leader.kill()
-    for _, pid, _, _, _ in three.observer.spans():
+    for _, pid, _, _, _ in running_group.observer.spans():
         os.kill(pid, signal.SIGKILL)
     time.sleep(1.5 * TTL)  # longer than the ttl without a hold
-    assert three.leader() is None
+    assert running_group.leader() is None
     done = other.cli("release", "--i-stopped-it", "--reason", "the host is switched off")
     assert done.returncode == 0 and "is released" in done.stdout, done.stderr
-    three.wait_leader(5, other_than=leader)
-    wait_for("its controller", lambda: len(three.observer.spans()) == 2, 5)
+    running_group.wait_leader(5, other_than=leader)
+    wait_for("its controller", lambda: len(running_group.observer.spans()) == 2, 5)
     assert_in_order(history(other), ("", "asked: release", "switched off"), ("", "answered: release", "done"))
 
 

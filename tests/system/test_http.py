@@ -33,10 +33,10 @@ def test_status_codes_match_each_role(group):
     group.init().start()
     no_leader = {"/leader": 503, "/follower": 503, "/health": 200, "/redirect": 503}
 
-    def assert_codes(role, wanted):
+    def assert_codes(role, expected):
         wait_for(role, lambda: m.role() == role, 15)
         # The role lasts only a second.
-        wait_for(f"{role}: {wanted}", lambda: status_codes(m) == wanted and m.role() == role, 0.9)
+        wait_for(f"{role}: {expected}", lambda: status_codes(m) == expected and m.role() == role, 0.9)
 
     assert_codes("boot", no_leader)
     assert_codes("promoting", no_leader)
@@ -281,9 +281,12 @@ def test_reports_follow_a_switchover(group):
         cursor.execute("SELECT DISTINCT http_port FROM galera_lease.member WHERE lease = %s", (group.lease,))
         assert cursor.fetchall() == ((HTTP_PORT,),)
     # /status has the same fields as the status verb.
-    ours, theirs = json.loads(fetch(other, "/status").body), json.loads(other.cli("status", "--json").stdout)
-    assert ours.keys() == theirs.keys()
-    assert ours["role"] == theirs["role"] == "follower" and ours["answers"]
+    from_http, from_cli = (
+        json.loads(fetch(other, "/status").body),
+        json.loads(other.cli("status", "--json").stdout),
+    )
+    assert from_http.keys() == from_cli.keys()
+    assert from_http["role"] == from_cli["role"] == "follower" and from_http["answers"]
     wait_for("the holder", lambda: json.loads(fetch(other, "/status").body)["holder"] == leader.name, 5)
     assert 0 < json.loads(fetch(leader, "/status").body)["time_left_ms"] < TTL * 1000
     # Prometheus' own tool accepts the metrics.
@@ -348,9 +351,9 @@ def test_bad_requests_are_rejected(group):
     m = add_http_member(group, 1)
     group.init().start()
     wait_for("health", lambda: status_code(m, "/health") == 200, 10)
-    for method, wanted in (("HEAD", 200), ("OPTIONS", 204), ("POST", 405), ("DELETE", 405), ("TRACE", 405)):
+    for method, expected in (("HEAD", 200), ("OPTIONS", 204), ("POST", 405), ("DELETE", 405), ("TRACE", 405)):
         reply = fetch(m, "/health", method=method)
-        assert reply.status == wanted and reply.body == ""
+        assert reply.status == expected and reply.body == ""
         assert (reply.headers["Allow"] == "GET, HEAD, OPTIONS") == (method != "HEAD")
     assert fetch(m, "/nowhere").status == 404 and fetch(m, "/leader/../health").status == 404
     assert fetch(m, "/health?x=1").status == 200

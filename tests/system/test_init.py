@@ -66,25 +66,25 @@ def run_inits(hosts, lab):
 @pytest.mark.deep
 def test_concurrent_inits_all_succeed(hosts, group, lab):
     for kind in ("without the schema", "with it", "with an older one"):
-        seen = []
+        results = []
         for _ in range(ROUNDS):
             if kind == "without the schema":
                 drop_schema(lab)
             if kind == "with an older one":
                 lab.nodes[0].query_retry("DROP TABLE galera_lease.schema_code")
-            seen.append(run_inits(hosts, lab))
+            results.append(run_inits(hosts, lab))
             for node in lab.nodes:
                 assert node.causal(
                     "SELECT COUNT(*) FROM galera_lease.lease WHERE name IN (%s, %s)",
                     (group.lease, f"{group.lease}.b"),
                 ) == ((2,),)
                 assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((1,),)
-        took, blocked_s = (max(values) for values in zip(*seen))
+        took, blocked_s = (max(values) for values in zip(*results))
         print(
             f"{ROUNDS} rounds {kind}: init took {took:.2f} s at most, "
-            f"a write was held for {blocked_s:.3f} s at most: {' '.join(f'{h:.3f}' for _, h in seen)}"
+            f"a write was held for {blocked_s:.3f} s at most: {' '.join(f'{h:.3f}' for _, h in results)}"
         )
-        assert blocked_s < BLOCKED_MAX_S, seen
+        assert blocked_s < BLOCKED_MAX_S, results
 
 
 def test_init_runs_no_ddl_on_complete_schema(hosts, lab):
@@ -103,18 +103,18 @@ def test_init_waits_for_schema_lock(hosts, lab):
     set_lock = "UPDATE galera_lease.schema_lock SET nonce = UNHEX(%s), counter = counter + 1 WHERE id = 1"
     lab.nodes[0].query(set_lock, ("AB" * 16,))
     before = [node.causal(DDL_COUNT) for node in lab.nodes]
-    late = start_init(hosts[1])
+    waiting_init = start_init(hosts[1])
     try:
         for _ in range(2):
             end = time.monotonic() + 6.5  # writes stall this long when a database node dies
             while time.monotonic() < end:
                 time.sleep(0.2)
-                assert late.poll() is None and [node.query(DDL_COUNT) for node in lab.nodes] == before
+                assert waiting_init.poll() is None and [node.query(DDL_COUNT) for node in lab.nodes] == before
             lab.nodes[0].query(set_lock, ("AB" * 16,))
     finally:
         lab.nodes[0].query(set_lock, ("00" * 16,))
-        output = late.communicate(timeout=60)[0]
-    assert late.returncode == 0, output
+        output = waiting_init.communicate(timeout=60)[0]
+    assert waiting_init.returncode == 0, output
     assert [node.query(DDL_COUNT) for node in lab.nodes] != before
 
 

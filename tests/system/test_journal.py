@@ -13,10 +13,10 @@ def start_with_journal(member, directory):
     directory.mkdir()
     journal = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     journal.bind(str(directory / "socket"))
-    ours, stderr = socket.socketpair()
-    at = os.fstat(stderr.fileno())
+    stderr_reader, stderr = socket.socketpair()
+    stat = os.fstat(stderr.fileno())
     member.write_config()
-    inside = (
+    mount_script = (
         "mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal "
         '&& mount --bind "$0" /run/systemd/journal && exec "$@"'
     )
@@ -30,7 +30,7 @@ def start_with_journal(member, directory):
             "private",
             "sh",
             "-c",
-            inside,
+            mount_script,
             str(directory),
             str(BINARY),
             "run",
@@ -41,10 +41,10 @@ def start_with_journal(member, directory):
         stdout=subprocess.DEVNULL,
         stderr=stderr,
         start_new_session=True,
-        env=os.environ | {"JOURNAL_STREAM": f"{at.st_dev}:{at.st_ino}"},
+        env=os.environ | {"JOURNAL_STREAM": f"{stat.st_dev}:{stat.st_ino}"},
     )
     stderr.close()
-    return journal, ours
+    return journal, stderr_reader
 
 
 def entries(journal):

@@ -8,7 +8,7 @@ from member_http import HTTP_PORT, wait_dashboard
 from sidecars import wait_for
 
 EVENTS, REQUESTS = 100_000, 20_000
-FEW = 10_000  # rows; a scan of the whole history reads ten times as many
+MAX_ROWS_READ = 10_000  # rows; a scan of the whole history reads ten times as many
 
 
 def fill_history(server, lease):
@@ -32,7 +32,7 @@ def fill_history(server, lease):
     server.query("ANALYZE TABLE event, request", database="galera_lease")
 
 
-def reads(server):
+def rows_read(server):
     """The number of rows that the server has read since its start."""
     return sum(int(value) for _, value in server.query("SHOW GLOBAL STATUS LIKE 'Handler_read%'"))
 
@@ -44,18 +44,18 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
     member.options["http_listen"] = f"{member.node.address}:{HTTP_PORT}"
     member.start()
     group.wait_leader(10)
-    before = reads(server)
+    before = rows_read(server)
     time.sleep(2)  # several renewals, each with a query for requests
     server.query("CALL galera_lease.prune_requests(%s, 90)", (group.lease,))
-    assert reads(server) - before < FEW
-    for verb, most in (
-        ("list", FEW),
-        ("history --since 1h", FEW + 3 * REQUESTS),
-        ("history --since 8760h", FEW + 3 * REQUESTS),
+    assert rows_read(server) - before < MAX_ROWS_READ
+    for verb, limit in (
+        ("list", MAX_ROWS_READ),
+        ("history --since 1h", MAX_ROWS_READ + 3 * REQUESTS),
+        ("history --since 8760h", MAX_ROWS_READ + 3 * REQUESTS),
     ):
-        before = reads(server)
+        before = rows_read(server)
         run_ok(member, verb)
-        assert reads(server) - before < most, verb
+        assert rows_read(server) - before < limit, verb
 
     other = group.add(2, ttl="10s")
     other.derived_times, other.endpoints = True, member.endpoints
@@ -70,9 +70,9 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
         ("ack", lambda: "1 alarm(s)" in run_ok(member, "alarm ack", "--reason", "seen")),
         ("switchover", lambda: "leads now" in run_ok(member, "switchover", "--to", other.name)),
     ):
-        before = reads(server)
+        before = rows_read(server)
         assert action(), name
-        cost[name] = reads(server) - before
+        cost[name] = rows_read(server) - before
     assert max(cost.values()) < EVENTS / 2, cost
 
     # More former members than a sidecar ranks.

@@ -16,19 +16,19 @@ POLL = 4.0  # the poll interval of members that expect no release
 
 def run_on_terminal(*command):
     """Returns the exit code, and all output to the terminal."""
-    ours, theirs = pty.openpty()
-    process = subprocess.Popen(list(map(str, command)), stdin=theirs, stdout=theirs, stderr=theirs)
-    os.close(theirs)
+    reader, terminal = pty.openpty()
+    process = subprocess.Popen(list(map(str, command)), stdin=terminal, stdout=terminal, stderr=terminal)
+    os.close(terminal)
     output = b""
     while True:
         try:
-            chunk = os.read(ours, 4096)
+            chunk = os.read(reader, 4096)
         except OSError:  # the last process that had the terminal open has ended
             break
         if not chunk:
             break
         output += chunk
-    os.close(ours)
+    os.close(reader)
     return process.wait(), output.decode()
 
 
@@ -56,7 +56,7 @@ def test_planned_stop_waits_for_slow_controller(group):
         code == 0 and f"{leader.name}: done: the controller is stopped and the lease is given back" in output
     ), output
     shown = re.findall(r"\rstopping the controller on (\w+): (\d+) s of at most (\d+) s", output)
-    assert {(name, most) for name, _, most in shown} == {(leader.name, "30")} and int(
+    assert {(name, limit) for name, _, limit in shown} == {(leader.name, "30")} and int(
         shown[-1][1]
     ) >= STOP_S - 2, output
     assert group.wait_leader(10, other_than=leader) is target

@@ -10,13 +10,13 @@ from observer import spans, wait_watched
 from sidecars import TICKER, boottime_ns, wait_for
 
 # The ticker is the child that stays. The main process ends with status 7 on SIGUSR2.
-MAIN = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo its last words; {ticker} & wait"
-STARTS = {"foreground": "exec sh {dir}/main", "daemon": "(setsid sh {dir}/main &) &"}
+MAIN_SCRIPT = "trap 'exit 7' USR2; echo $$ >{dir}/main.pid; echo main output; {ticker} & wait"
+START_SCRIPTS = {"foreground": "exec sh {dir}/main", "daemon": "(setsid sh {dir}/main &) &"}
 
 
 def start_member(group, start):
     member = group.add(1, restarts=1, check_interval="60s", ttl="20s")
-    for name, text in (("main", MAIN), ("start", start)):
+    for name, text in (("main", MAIN_SCRIPT), ("start", start)):
         (member.dir / name).write_text(text.format(dir=member.dir, ticker=f"{TICKER} {member.ticks}"))
     member.command = f"sh {member.dir}/start"
     group.init().start()
@@ -32,17 +32,17 @@ def wait_running(group):
 @pytest.mark.parametrize(
     "start, number, text",
     [("foreground", signal.SIGKILL, "killed by signal 9"), ("daemon", signal.SIGUSR2, "exit status 7")],
-    ids=list(STARTS),
+    ids=list(START_SCRIPTS),
 )
 def test_death_is_seen_despite_children(group, start, number, text):
-    member = start_member(group, STARTS[start])
+    member = start_member(group, START_SCRIPTS[start])
     wait_running(group)
     killed = boottime_ns()
     os.kill(int((member.dir / "main.pid").read_text()), number)
     wait_for("the next start", lambda: len(spans(group)) == 2, 10)
     before, after = spans(group)
     assert killed < after[3] and before[4] - killed < 1e9  # the stop can come before the next tick
-    assert "its last words" in member.log_text()
+    assert "main output" in member.log_text()
     wait_watched(group)
     assert member.terminate() == 0  # a requested stop is not recorded
     assert (member.run / "controller.exit").read_text() == f"1 {text}\n"
@@ -65,5 +65,9 @@ def test_several_daemons_have_no_main_process(group):
 @pytest.mark.deep
 @pytest.mark.parametrize("status", [0, 5])
 def test_immediate_exit_is_recorded(group, status):
-    note = start_member(group, f"exit {status}").run / "controller.exit"
-    wait_for("the second exit", lambda: note.exists() and note.read_text() == f"2 exit status {status}\n", 15)
+    exit_file = start_member(group, f"exit {status}").run / "controller.exit"
+    wait_for(
+        "the second exit",
+        lambda: exit_file.exists() and exit_file.read_text() == f"2 exit status {status}\n",
+        15,
+    )

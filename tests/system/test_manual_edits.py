@@ -24,17 +24,17 @@ TTL = 6.0
 
 @pytest.mark.deep
 @expect_events(MISSES_DEADLINE + "; * acquired free 2; * promoting free 2")
-def test_controller_stops_when_schema_is_dropped(three, lab):
-    leader = three.leader()
-    wait_watched(three)
+def test_controller_stops_when_schema_is_dropped(running_group, lab):
+    leader = running_group.leader()
+    wait_watched(running_group)
     lab.nodes[0].query("DROP DATABASE galera_lease")
-    wait_stopped(three, TTL)
-    assert all(m.process.poll() is None for m in three.members)
+    wait_stopped(running_group, TTL)
+    assert all(m.process.poll() is None for m in running_group.members)
     time.sleep(TTL)
-    assert three.leader() is None
+    assert running_group.leader() is None
     assert leader.cli("init", "--socket", str(lab.nodes[0].socket)).returncode == 0
-    three.wait_leader(30)
-    wait_for("the next controller", lambda: len(spans(three)) == 2, 10)
+    running_group.wait_leader(30)
+    wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
 @pytest.fixture

@@ -32,10 +32,14 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     leader = group.wait_leader(15)
     other = next(m for m in group.members if m is not leader)
     wait_for(
-        "the notice", lambda: any(h[0] == leader.name and h[3] == "leader" for h in read_notices(log)), 5
+        "the notice",
+        lambda: any(notice[0] == leader.name and notice[3] == "leader" for notice in read_notices(log)),
+        5,
     )
-    role_notices = [h for h in read_notices(log) if h[0] == leader.name and h[1] == "role"]
-    assert [h[2] for h in role_notices] == ["boot"] + [h[3] for h in role_notices[:-1]]
+    role_notices = [
+        notice for notice in read_notices(log) if notice[0] == leader.name and notice[1] == "role"
+    ]
+    assert [notice[2] for notice in role_notices] == ["boot"] + [notice[3] for notice in role_notices[:-1]]
     assert role_notices[-1][2:] == ["promoting", "leader", "free", "1", "0"]
     # A rogue controller on a follower raises an alarm. A booting member would stop it silently.
     wait_for("a follower", lambda: other.role() == "follower", 10)
@@ -50,7 +54,10 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     )
     wait_for(
         "the alarm",
-        lambda: [h[0] for h in read_notices(log) if h[1] == "rogue" and h[6] == "1"] == [other.name],
+        lambda: (
+            [notice[0] for notice in read_notices(log) if notice[1] == "rogue" and notice[6] == "1"]
+            == [other.name]
+        ),
         10,
     )
     rogue.wait(10)
@@ -59,7 +66,8 @@ def test_notify_gets_roles_and_alarms_in_order(group):
     wait_for(
         "its end",
         lambda: any(
-            h[0] == leader.name and h[3] == "follower" and h[4] == "shutdown" for h in read_notices(log)
+            notice[0] == leader.name and notice[3] == "follower" and notice[4] == "shutdown"
+            for notice in read_notices(log)
         ),
         5,
     )
@@ -78,8 +86,8 @@ def test_hung_notify_hook_does_not_affect_lease(group):
     leader = group.wait_leader(15)
     time.sleep(8)  # longer than the ttl
     assert group.leader() is leader and leader.status()["loop_stall_own_max_us"] < 300_000
-    stuck = receiver(leader)
-    assert stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3
+    counts = receiver(leader)
+    assert counts["delivered"] == 0 and counts["waiting"] == counts["put"] >= 3
     start = time.monotonic()
     assert leader.terminate() == 0  # the shutdown does not wait for the hook either
     assert time.monotonic() - start < 5

@@ -10,7 +10,7 @@ import pytest
 pytestmark = pytest.mark.deep
 
 
-class Site:
+class Installation:
     """One member with its own user name. At first its only endpoint is the socket."""
 
     def __init__(self, group):
@@ -35,7 +35,7 @@ class Site:
         assert done.returncode == 0, done.stderr
         return done
 
-    def run_printed(self, *options):
+    def run_printed_sql(self, *options):
         sql = self.init("--print-sql", *options).stdout.replace("<password>", f"'{self.password}'")
         subprocess.run(
             ["mariadb", "--no-defaults", "--skip-ssl", f"--socket={self.node.socket}"],
@@ -62,7 +62,7 @@ class Site:
             )
         ]
 
-    def is_in_cache(self, text):
+    def is_in_gcache(self, text):
         """The last node has the text only if it was replicated."""
         node = self.group.lab.nodes[-1]
         node.causal("SELECT COUNT(*) FROM galera_lease.lease")
@@ -84,13 +84,13 @@ class Site:
 
 
 @pytest.fixture
-def site(group):
-    site = Site(group)
-    yield site
+def installation(group):
+    installation = Installation(group)
+    yield installation
     group.end()
     accounts = "SELECT User, Host FROM mysql.global_priv WHERE User LIKE %s"
-    for account in site.node.query(accounts, (site.user + "%",)):
-        site.node.query("DROP USER %s@%s", account)
+    for account in installation.node.query(accounts, (installation.user + "%",)):
+        installation.node.query("DROP USER %s@%s", account)
 
 
 @contextlib.contextmanager
@@ -102,113 +102,130 @@ def plugin(node, library):
         node.query(f"UNINSTALL SONAME '{library}'")
 
 
-def test_password_change_reaches_all_accounts(site):
-    site.init()
-    site.add_other_nodes()
-    site.follow_advice(site.check().stdout)
-    assert site.hosts_with_password() == ["%", "localhost"]
-    site.assert_healthy_after_restart()
+def test_password_change_reaches_all_accounts(installation):
+    installation.init()
+    installation.add_other_nodes()
+    installation.follow_advice(installation.check().stdout)
+    assert installation.hosts_with_password() == ["%", "localhost"]
+    installation.assert_healthy_after_restart()
 
-    site.new_password()
-    assert site.follow_advice(site.check().stdout).stderr == ""
-    assert site.hosts_with_password() == ["%", "localhost"]
-    site.assert_healthy_after_restart()
-    assert site.is_in_cache(site.user) and not site.is_in_cache(site.password)
+    installation.new_password()
+    assert installation.follow_advice(installation.check().stdout).stderr == ""
+    assert installation.hosts_with_password() == ["%", "localhost"]
+    installation.assert_healthy_after_restart()
+    assert installation.is_in_gcache(installation.user) and not installation.is_in_gcache(
+        installation.password
+    )
 
 
 @pytest.mark.parametrize("verb", ["check", "init"])
-def test_account_with_old_password_is_reported(site, verb):
+def test_account_with_old_password_is_reported(installation, verb):
     """An earlier version changed only the account for all hosts. The leader does not notice yet."""
-    site.init()
-    site.add_other_nodes()
-    site.init()
-    site.member.start()
-    site.group.wait_leader(10)
-    site.new_password()
-    site.node.query("ALTER USER %s@'%%' IDENTIFIED BY %s", (site.user, site.password))
+    installation.init()
+    installation.add_other_nodes()
+    installation.init()
+    installation.member.start()
+    installation.group.wait_leader(10)
+    installation.new_password()
+    installation.node.query("ALTER USER %s@'%%' IDENTIFIED BY %s", (installation.user, installation.password))
     if verb == "check":
-        checked = site.check()
+        checked = installation.check()
         output = checked.stdout
         assert checked.returncode == 2 and "after a restart this member is not elected" in output, output
     else:
-        output = site.init().stderr
-        assert f"'{site.user}'@'localhost' does not take the password" in output
-    assert site.hosts_with_password() == ["%"]
-    site.follow_advice(output)
-    site.assert_healthy_after_restart()
+        output = installation.init().stderr
+        assert f"'{installation.user}'@'localhost' does not take the password" in output
+    assert installation.hosts_with_password() == ["%"]
+    installation.follow_advice(output)
+    installation.assert_healthy_after_restart()
 
 
 @pytest.mark.parametrize("printed", [False, True])
-def test_change_leaves_other_logins_alone(site, printed):
-    run = site.run_printed if printed else site.init
-    site.init()
-    with plugin(site.node, "auth_ed25519"):
-        site.add_account("10.0.0.1", "BY 'old'")
-        site.add_account("10.0.0.2", "BY 'old'", role=False)
-        site.add_account("10.0.0.3", "VIA unix_socket")
-        site.add_account("10.0.0.4", "VIA ed25519 USING PASSWORD('old')")
-        site.add_account("10.0.0.5", "VIA unix_socket OR mysql_native_password USING PASSWORD('old')")
-        site.add_account("10.0.0.6", "BY 'older'")
-        site.new_password()
+def test_change_leaves_other_logins_alone(installation, printed):
+    run = installation.run_printed_sql if printed else installation.init
+    installation.init()
+    with plugin(installation.node, "auth_ed25519"):
+        installation.add_account("10.0.0.1", "BY 'old'")
+        installation.add_account("10.0.0.2", "BY 'old'", role=False)
+        installation.add_account("10.0.0.3", "VIA unix_socket")
+        installation.add_account("10.0.0.4", "VIA ed25519 USING PASSWORD('old')")
+        installation.add_account("10.0.0.5", "VIA unix_socket OR mysql_native_password USING PASSWORD('old')")
+        installation.add_account("10.0.0.6", "BY 'older'")
+        installation.new_password()
         done = run("--change-password")
-    assert site.hosts_with_password() == ["10.0.0.1", "10.0.0.6", "localhost"]
-    assert site.is_in_cache(site.user) and not site.is_in_cache(site.password)
+    assert installation.hosts_with_password() == ["10.0.0.1", "10.0.0.6", "localhost"]
+    assert installation.is_in_gcache(installation.user) and not installation.is_in_gcache(
+        installation.password
+    )
     if not printed:
         assert "'10.0.0.4' logs in with ed25519" in done.stderr and done.stderr.count("do:") == 2
         assert "'10.0.0.5' logs in with several plugins" in done.stderr
 
 
 @pytest.mark.parametrize("printed", [False, True])
-def test_clear_text_is_sent_only_if_hashes_are_refused(site, lab, printed):
+def test_clear_text_is_sent_only_if_hashes_are_refused(installation, lab, printed):
     """A refused hash would throw the node out of the cluster."""
-    run = site.run_printed if printed else site.init
+    run = installation.run_printed_sql if printed else installation.init
     warning = "the password is sent in clear text"
-    site.group.add(2, directory="other", user=site.user + "_other").write_config()
-    assert site.group.members[1].cli("init", "--socket", str(site.node.socket)).returncode == 0
-    with plugin(site.node, "simple_password_check"):
+    installation.group.add(2, directory="other", user=installation.user + "_other").write_config()
+    assert (
+        installation.group.members[1].cli("init", "--socket", str(installation.node.socket)).returncode == 0
+    )
+    with plugin(installation.node, "simple_password_check"):
         done = run()
         assert printed or (warning in done.stderr and "strict_password_validation is OFF" in done.stderr)
-        assert site.is_in_cache(site.password) and site.hosts_with_password() == ["localhost"]
-        assert site.init().stderr == ""
+        assert installation.is_in_gcache(installation.password) and installation.hosts_with_password() == [
+            "localhost"
+        ]
+        assert installation.init().stderr == ""
 
-        site.new_password()
-        site.node.query("SET GLOBAL strict_password_validation = OFF")
+        installation.new_password()
+        installation.node.query("SET GLOBAL strict_password_validation = OFF")
         try:
             done = run("--change-password")
         finally:
-            site.node.query("SET GLOBAL strict_password_validation = ON")
+            installation.node.query("SET GLOBAL strict_password_validation = ON")
         assert printed or done.stderr == ""
-        assert not site.is_in_cache(site.password) and site.hosts_with_password() == ["localhost"]
+        assert not installation.is_in_gcache(
+            installation.password
+        ) and installation.hosts_with_password() == ["localhost"]
     assert lab.is_complete()
 
 
-def test_password_is_not_in_general_log(site):
+def test_password_is_not_in_general_log(installation):
     """Not even in the log of the node that init connects to."""
-    log = site.node.dir / "general.log"
-    site.node.query("SET GLOBAL general_log_file = %s, GLOBAL general_log = ON", (str(log),))
+    log = installation.node.dir / "general.log"
+    installation.node.query("SET GLOBAL general_log_file = %s, GLOBAL general_log = ON", (str(log),))
     try:
         for options in (), (), ("--change-password",):
-            site.init(*options)
+            installation.init(*options)
     finally:
-        site.node.query("SET GLOBAL general_log = OFF")
+        installation.node.query("SET GLOBAL general_log = OFF")
     text = log.read_text(errors="replace")
-    assert "IDENTIFIED BY PASSWORD" in text and site.password not in text
-    pymysql.connect(unix_socket=str(site.node.socket), user=site.user, password=site.password).close()
+    assert "IDENTIFIED BY PASSWORD" in text and installation.password not in text
+    pymysql.connect(
+        unix_socket=str(installation.node.socket), user=installation.user, password=installation.password
+    ).close()
 
 
-def test_unreadable_account_keeps_its_password(site):
+def test_unreadable_account_keeps_its_password(installation):
     """init cannot compare the password, and must not replace it without --change-password."""
-    site.init()
-    first, admin = site.password, f"{site.user}_dba"
-    site.node.query(f"CREATE USER {admin}@localhost")
+    installation.init()
+    first, admin = installation.password, f"{installation.user}_dba"
+    installation.node.query(f"CREATE USER {admin}@localhost")
     try:
-        for right in ("CREATE USER ON *.*", "UPDATE ON mysql.*", "ALL ON galera_lease.*"):
-            site.node.query(f"GRANT {right} TO {admin}@localhost")
-        site.node.query(f"GRANT galera_lease_sidecar TO {admin}@localhost WITH ADMIN OPTION")
-        site.new_password()
-        site.init("--user", admin)
-        pymysql.connect(unix_socket=str(site.node.socket), user=site.user, password=first).close()
-        assert "may not read the database mysql" in site.init("--user", admin, "--change-password").stderr
-        assert site.hosts_with_password() == ["localhost"]
+        for privilege in ("CREATE USER ON *.*", "UPDATE ON mysql.*", "ALL ON galera_lease.*"):
+            installation.node.query(f"GRANT {privilege} TO {admin}@localhost")
+        installation.node.query(f"GRANT galera_lease_sidecar TO {admin}@localhost WITH ADMIN OPTION")
+        installation.new_password()
+        installation.init("--user", admin)
+        pymysql.connect(
+            unix_socket=str(installation.node.socket), user=installation.user, password=first
+        ).close()
+        assert (
+            "may not read the database mysql"
+            in installation.init("--user", admin, "--change-password").stderr
+        )
+        assert installation.hosts_with_password() == ["localhost"]
     finally:
-        site.node.query(f"DROP USER {admin}@localhost")
+        installation.node.query(f"DROP USER {admin}@localhost")

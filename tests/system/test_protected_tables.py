@@ -8,7 +8,7 @@ import pytest
 from db_faults import applier_held
 from sidecars import wait_for
 from sql_leases import APP_SCHEMA
-from sql_session import CHANGED, DEADLOCK, NO_PARENT, SIGNAL, Session, assert_blocked
+from sql_session import RECORD_CHANGED, DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
 
 
 @pytest.mark.parametrize("protect", [False, True])
@@ -22,7 +22,7 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
     stale = Session(lab.nodes[1], "cmon_m2")
     assert stale("INSERT INTO app.job VALUES (1, 1)") == ()
     with applier_held(lab, 2):
-        lease.take(1, "m1")
+        lease.claim(1, "m1")
         write = stale.in_background(
             *(
                 ["INSERT INTO app.job VALUES (2, 2)"]
@@ -33,21 +33,21 @@ def test_stale_write_to_protected_table_is_rejected(lease, lab, protect, autocom
         assert_blocked(write)
     write.join()
     # The server retries an autocommit statement, which then finds that its epoch has ended.
-    assert write.result in ((DEADLOCK, NO_PARENT) if protect else ((),))
+    assert write.result in ((DEADLOCK, NO_REFERENCED_ROW) if protect else ((),))
     assert lease.rows("app.job") == (((1, 1),) if protect else ((1, 1), (2, 2)))
     if protect:
-        assert stale("UPDATE app.job SET v = 3") == NO_PARENT
+        assert stale("UPDATE app.job SET v = 3") == NO_REFERENCED_ROW
         # a new connection, another node
-        assert Session(lab.nodes[2], "cmon_m2")("DELETE FROM app.job") == NO_PARENT
+        assert Session(lab.nodes[2], "cmon_m2")("DELETE FROM app.job") == NO_REFERENCED_ROW
         current = Session(lab.nodes[2], "cmon_m1")
         wait_for("the takeover applied", lambda: current("UPDATE app.job SET v = 4") == (), 5)
         lease.root[0]("CALL galera_lease.unprotect_table('app', 'job')")
 
 
-def test_only_leader_and_exempt_accounts_may_write(protected, lab):
-    lease = protected
+def test_only_leader_and_exempt_accounts_may_write(protected_lease, lab):
+    lease = protected_lease
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (1, 1)") == ()
-    for user in ("cmon_m1", "stranger", "root"):  # m1 has not led yet; the others are not registered
+    for user in ("cmon_m1", "unlisted", "root"):  # m1 has not led yet; the others are not registered
         for sql in (
             "INSERT INTO app.job VALUES (2, 1)",
             "INSERT IGNORE INTO app.job VALUES (2, 1)",
@@ -62,27 +62,27 @@ def test_only_leader_and_exempt_accounts_may_write(protected, lab):
         Session(lab.nodes[0], "cmon_m2")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 1)")
         == SIGNAL
     )
-    assert lease.root[0](f"CALL galera_lease.exempt_writer('visitor', '{lease.name}')") == ()
+    assert lease.root[0](f"CALL galera_lease.exempt_writer('exempted', '{lease.name}')") == ()
     assert (
-        Session(lab.nodes[0], "visitor")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 2)")
+        Session(lab.nodes[0], "exempted")("SET foreign_key_checks = 0", "INSERT INTO app.job VALUES (2, 2)")
         == ()
     )
-    assert lease.root[0](f"CALL galera_lease.forget_writer('visitor', '{lease.name}')") == ()
-    assert Session(lab.nodes[0], "visitor")("INSERT INTO app.job VALUES (3, 3)") == SIGNAL
+    assert lease.root[0](f"CALL galera_lease.forget_writer('exempted', '{lease.name}')") == ()
+    assert Session(lab.nodes[0], "exempted")("INSERT INTO app.job VALUES (3, 3)") == SIGNAL
     assert lease.rows("app.job") == ((1, 1), (2, 2))
 
 
 @pytest.mark.parametrize("snapshot", [0, 1])
-def test_protected_table_takes_no_unguarded_row(protected, lab, snapshot):
+def test_protected_table_takes_no_unguarded_row(protected_lease, lab, snapshot):
     """This holds whatever the controller does after an error. It also holds with IGNORE, which turns some
     errors into warnings."""
-    lease = protected
+    lease = protected_lease
     stale, new = Session(lab.nodes[0], "cmon_m2"), Session(lab.nodes[0], "cmon_m1")
     for session in (stale, new):
         assert session(
             f"SET innodb_snapshot_isolation = {snapshot}", "START TRANSACTION", "SELECT COUNT(*) FROM app.job"
         ) == ((0,),)
-    lease.take(2, "m1")
+    lease.claim(2, "m1")
     lease.wait_applied()
     statements = (
         "INSERT INTO app.job VALUES (1, 1)",
@@ -91,27 +91,27 @@ def test_protected_table_takes_no_unguarded_row(protected, lab, snapshot):
     )
     refusals = {session(sql) for session in (stale, new) for sql in statements}
     # a transaction from before the takeover sees the old epochs
-    assert refusals <= {NO_PARENT, CHANGED, SIGNAL}, refusals
+    assert refusals <= {NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL}, refusals
     assert (stale("COMMIT"), new("COMMIT")) == ((), ()) and lease.rows("app.job") == ()
-    assert {stale(sql) for sql in statements} == {NO_PARENT}
+    assert {stale(sql) for sql in statements} == {NO_REFERENCED_ROW}
     assert new("START TRANSACTION", *statements, "COMMIT") == ()
     assert lease.rows("app.job") == ((1, 1), (2, 1), (3, 1))
 
 
-def test_connection_stays_bound_to_its_epoch(protected, lab):
+def test_connection_stays_bound_to_its_epoch(protected_lease, lab):
     """After a restart in place, work on the old process's connection must not continue under the new
     epoch."""
-    lease = protected
+    lease = protected_lease
     old = Session(lab.nodes[0], "cmon_m2")
     assert old("INSERT INTO app.job VALUES (1, 1)") == ()
-    lease.take(1, "m2")
+    lease.claim(1, "m2")
     assert old("INSERT INTO app.job VALUES (2, 2)") == SIGNAL
     assert Session(lab.nodes[0], "cmon_m2")("INSERT INTO app.job VALUES (3, 3)") == ()
     assert lease.rows("app.job") == ((1, 1), (3, 3))
 
 
 def test_late_writer_gets_its_members_epoch(lease, lab):
-    lease.take(1, "m1")
+    lease.claim(1, "m1")
     for user, member in (("cmon_m1", "m1"), ("cmon_m2", "m2")):
         lease.root[0](f"CALL galera_lease.allow_writer('{user}', '{lease.name}', '{member}')")
     assert lease.rows(f"galera_lease.writer WHERE lease = '{lease.name}'") == (
@@ -223,7 +223,7 @@ def test_write_access_moves_with_lease(group, lab):
     assert leader.cli("step-down").returncode == 0
     assert group.wait_leader(10, other_than=leader) is other
     leader.node.causal("SELECT COUNT(*) FROM galera_lease.epoch")  # the takeover is applied there, too
-    assert (write(other), write(leader), write(leader, session)) == ((), NO_PARENT, NO_PARENT)
+    assert (write(other), write(leader), write(leader, session)) == ((), NO_REFERENCED_ROW, NO_REFERENCED_ROW)
 
     session = Session(other.node, f"cmon_{other.name}")
     assert write(other, session) == ()

@@ -11,34 +11,34 @@ from sidecars import wait_for
 pytestmark = pytest.mark.deep
 
 
-def table(group):
+def pulse_table(group):
     return "pulse_" + hashlib.md5(group.lease.encode()).hexdigest()
 
 
 def pulses(group):
     sql = "SELECT auto_increment FROM information_schema.tables WHERE table_schema = %s AND table_name = %s"
-    return [node.query(sql, ("galera_lease", table(group)))[0][0] for node in group.lab.nodes]
+    return [node.query(sql, ("galera_lease", pulse_table(group)))[0][0] for node in group.lab.nodes]
 
 
-def marked(group):
+def is_marked(group):
     sql = "SELECT mark IS NOT NULL FROM galera_lease.lease WHERE name = %s"
     return group.lab.nodes[0].query(sql, (group.lease,))[0][0]
 
 
-def test_pulses_stay_local_and_never_decrease(three):
-    leader, nodes = three.leader(), three.lab.nodes
-    wait_for("the mark", lambda: marked(three), 10)
+def test_pulses_stay_local_and_never_decrease(running_group):
+    leader, nodes = running_group.leader(), running_group.lab.nodes
+    wait_for("the mark", lambda: is_marked(running_group), 10)
     connections = [node.connect() for node in nodes]
 
     def pulsed_under_lock():
         for connection in connections:
             try:
                 connection.cursor().execute(
-                    "SELECT 1 FROM galera_lease.lease WHERE name = %s FOR UPDATE", (three.lease,)
+                    "SELECT 1 FROM galera_lease.lease WHERE name = %s FOR UPDATE", (running_group.lease,)
                 )
             except pymysql.err.OperationalError as error:
                 assert error.args[0] in (1020, 1213)  # a renewal came in between
-        return min(pulses(three)) > 1
+        return min(pulses(running_group)) > 1
 
     for connection in connections:
         connection.autocommit(False)
@@ -49,43 +49,46 @@ def test_pulses_stay_local_and_never_decrease(three):
         for connection in connections:
             connection.close()
     wait_for("its end", lambda: "event=stall-ended" in leader.log_text(), 10)
-    three.end()
-    before = pulses(three)
+    running_group.end()
+    before = pulses(running_group)
     assert len(set(before)) == 3
     for sql in ("FLUSH TABLES {}", "OPTIMIZE TABLE {}", "ALTER TABLE {} FORCE"):
-        nodes[0].query(sql.format(f"galera_lease.{table(three)}"))
-        assert all(n.causal(f"SELECT COUNT(*) FROM galera_lease.{table(three)}")[0][0] == 0 for n in nodes)
-        assert pulses(three) == before, sql
+        nodes[0].query(sql.format(f"galera_lease.{pulse_table(running_group)}"))
+        assert all(
+            n.causal(f"SELECT COUNT(*) FROM galera_lease.{pulse_table(running_group)}")[0][0] == 0
+            for n in nodes
+        )
+        assert pulses(running_group) == before, sql
 
 
 @pytest.mark.parametrize("setting", ["read_only = 1", "check_constraint_checks = 0"])
-def test_node_that_refuses_pulses_unmarks_the_row(three, setting):
-    wait_for("the mark", lambda: marked(three), 10)
-    node = next(n for n in three.lab.nodes if n is not three.leader().node)
+def test_node_that_refuses_pulses_unmarks_the_row(running_group, setting):
+    wait_for("the mark", lambda: is_marked(running_group), 10)
+    node = next(n for n in running_group.lab.nodes if n is not running_group.leader().node)
     node.query(f"SET GLOBAL {setting}")
     try:
-        wait_for("no mark", lambda: not marked(three), 10)
+        wait_for("no mark", lambda: not is_marked(running_group), 10)
     finally:
         node.query(f"SET GLOBAL {setting.split()[0]} = DEFAULT")
-    wait_for("the mark again", lambda: marked(three), 10)
-    assert len(three.observer.spans()) == 1
+    wait_for("the mark again", lambda: is_marked(running_group), 10)
+    assert len(running_group.observer.spans()) == 1
 
 
 @pytest.mark.parametrize("damage", ["DROP TABLE {}", "REVOKE INSERT ON {} FROM galera_lease_sidecar"])
-def test_init_repairs_the_pulse_table(three, damage):
-    wait_for("the mark", lambda: marked(three), 10)
-    three.lab.nodes[0].query(damage.format(f"galera_lease.{table(three)}"))
-    wait_for("no mark", lambda: not marked(three), 10)
-    three.init()
-    wait_for("the mark again", lambda: marked(three), 10)
-    assert len(three.observer.spans()) == 1
+def test_init_repairs_the_pulse_table(running_group, damage):
+    wait_for("the mark", lambda: is_marked(running_group), 10)
+    running_group.lab.nodes[0].query(damage.format(f"galera_lease.{pulse_table(running_group)}"))
+    wait_for("no mark", lambda: not is_marked(running_group), 10)
+    running_group.init()
+    wait_for("the mark again", lambda: is_marked(running_group), 10)
+    assert len(running_group.observer.spans()) == 1
 
 
-def test_member_that_cannot_read_the_pulse_unmarks_the_row(three):
+def test_member_that_cannot_read_the_pulse_unmarks_the_row(running_group):
     """An account with privileges of its own, as an earlier version needed them. It must still take over."""
-    root, leader = three.lab.nodes[0], three.leader()
-    other, successor = (m for m in three.members if m is not leader)
-    wait_for("the mark", lambda: marked(three), 10)
+    root, leader = running_group.lab.nodes[0], running_group.leader()
+    other, successor = (m for m in running_group.members if m is not leader)
+    wait_for("the mark", lambda: is_marked(running_group), 10)
     root.query("CREATE OR REPLACE USER no_role@'%' IDENTIFIED BY 'secret'")
     for name in ("lease", "lease_and_epoch", "member", "request", "event", "schema_version"):
         root.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.{name} TO no_role@'%'")
@@ -94,9 +97,9 @@ def test_member_that_cannot_read_the_pulse_unmarks_the_row(three):
     successor.terminate()
     successor.options["user"] = "no_role"
     successor.start()
-    wait_for("no mark", lambda: not marked(three), 10)
+    wait_for("no mark", lambda: not is_marked(running_group), 10)
     leader.kill()
-    assert three.wait_leader(20, other_than=leader) is successor
+    assert running_group.wait_leader(20, other_than=leader) is successor
 
 
 def test_locked_out_leader_stops_pulsing(group):
@@ -107,7 +110,7 @@ def test_locked_out_leader_stops_pulsing(group):
     leader = group.add(1, password_file=str(password))
     group.init().start().wait_leader(10)
     successor = group.add(2).start()
-    wait_for("a follower and the mark", lambda: successor.role() == "follower" and marked(group), 10)
+    wait_for("a follower and the mark", lambda: successor.role() == "follower" and is_marked(group), 10)
     password.write_text("wrong\n")
     with write_stall.Ddl(group.lab, 9):
         wait_for("the stall", lambda: "event=stalled" in leader.log_text(), 10)

@@ -14,11 +14,11 @@ from member_steps import start_follower, start_leader
 from mixed_versions import TTL_S, install_tree, run_init, run_verb
 from sidecars import wait_for
 from sql_leases import APP_SCHEMA
-from sql_session import NO_PARENT, Session
+from sql_session import NO_REFERENCED_ROW, Session
 
 pytestmark = pytest.mark.deep
 
-CHECK_FAILED = "error=4025"
+CONSTRAINT_ERROR = "error=4025"
 
 
 def hand_over_and_back(group, rounds=1):
@@ -43,20 +43,20 @@ def hand_over_and_back(group, rounds=1):
         wait_for("its controller", lambda: [key[0] for key in group.observer.watched] == [other.name], 10)
 
 
-def marked(group):
+def is_marked(group):
     sql = "SELECT mark IS NOT NULL FROM galera_lease.lease WHERE name = %s"
     return group.lab.nodes[0].query(sql, (group.lease,)) == ((1,),)
 
 
 def wait_marked(group):
-    wait_for("the mark", lambda: marked(group), 3 * TTL_S)
+    wait_for("the mark", lambda: is_marked(group), 3 * TTL_S)
 
 
 def assert_stays_unmarked(group):
     """Checks for longer than a leader needs for a survey and a renewal."""
     end = time.monotonic() + 1.5 * TTL_S
     while time.monotonic() < end:
-        assert not marked(group)
+        assert not is_marked(group)
         time.sleep(0.2)
 
 
@@ -74,18 +74,18 @@ def wait_check_passes(member):
 
 
 @pytest.fixture
-def marked_pair(group, mixed_pair):
+def members_with_marked_row(group, mixed_members):
     """The new member leads alone on the new schema."""
-    _, new = mixed_pair
+    _, new = mixed_members
     run_init(new)
     start_leader(new)
     wait_marked(group)
-    return mixed_pair
+    return mixed_members
 
 
-def test_lease_survives_rolling_upgrade(group, mixed_pair, released_tree, current_tree):
+def test_lease_survives_rolling_upgrade(group, mixed_members, released_tree, current_tree):
     """The schema is upgraded under a released leader. The last member follows later."""
-    old, new = mixed_pair
+    old, new = mixed_members
     install_tree(new, released_tree)
     run_init(old)
     start_leader(old)
@@ -113,8 +113,8 @@ def test_lease_survives_rolling_upgrade(group, mixed_pair, released_tree, curren
 
 
 @pytest.mark.full
-def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_pair, current_tree):
-    old, new = mixed_pair
+def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, current_tree):
+    old, new = mixed_members
     run_init(old)
     install_tree(old, current_tree)
     start_leader(new)
@@ -129,9 +129,9 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_pair, curr
     group.wait_leader(3 * TTL_S)  # the follower has learnt to take a marked row
 
 
-def test_released_member_works_on_new_schema(group, lab, mixed_pair):
+def test_released_member_works_on_new_schema(group, lab, mixed_members):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
-    old, new = mixed_pair
+    old, new = mixed_members
     run_init(new)
     code = "SELECT * FROM galera_lease.schema_code ORDER BY object"
     before = lab.nodes[0].causal(code)
@@ -148,9 +148,9 @@ def test_released_member_works_on_new_schema(group, lab, mixed_pair):
 
 
 @pytest.mark.full
-def test_row_stays_unmarked_until_new_init(group, mixed_pair):
+def test_row_stays_unmarked_until_new_init(group, mixed_members):
     """It has no pulse table until the new init runs."""
-    old, new = mixed_pair
+    old, new = mixed_members
     config = new.config.read_text()
     new.config.write_text(config.replace(f'name = "{group.lease}"', 'name = "another"'))
     run_init(new)
@@ -164,71 +164,71 @@ def test_row_stays_unmarked_until_new_init(group, mixed_pair):
 
 
 @pytest.mark.full
-def test_late_released_member_cannot_take_marked_row(group, marked_pair):
-    old, new = marked_pair
+def test_late_released_member_cannot_take_marked_row(group, members_with_marked_row):
+    old, new = members_with_marked_row
     new.kill()
     old.start()
-    wait_for("its claim", lambda: CHECK_FAILED in old.log_text() or old.starts(), 3 * TTL_S)
-    assert marked(group) and not old.starts()
+    wait_for("its claim", lambda: CONSTRAINT_ERROR in old.log_text() or old.starts(), 3 * TTL_S)
+    assert is_marked(group) and not old.starts()
     run_verb(old, "release", "--i-stopped-it", "--reason", "its sidecar is dead")
-    assert group.wait_leader(3 * TTL_S) is old and not marked(group)
+    assert group.wait_leader(3 * TTL_S) is old and not is_marked(group)
 
 
 @pytest.mark.full
-def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, marked_pair):
+def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, members_with_marked_row):
     """The first release claims. The later one does not compete, because its causal reads hang."""
-    old, new = marked_pair
+    old, new = members_with_marked_row
     with write_stall.Ddl(lab, 2.5 * TTL_S):
         old.start()
     assert "to=acquiring" in old.log_text() or release is not releases.FIRST
-    wait_for("no mark", lambda: not marked(group), 3 * TTL_S)
+    wait_for("no mark", lambda: not is_marked(group), 3 * TTL_S)
     assert group.leader() is new and len(group.observer.spans()) == 1
     assert new.terminate() == 0 and group.wait_leader(3 * TTL_S) is old
 
 
 @pytest.mark.full
-def test_downgraded_follower_unmarks_row(group, marked_pair, released_tree, current_tree):
+def test_downgraded_follower_unmarks_row(group, members_with_marked_row, released_tree, current_tree):
     """Its row in the member table still has the pulses_at of the new build."""
-    old, _ = marked_pair
+    old, _ = members_with_marked_row
     install_tree(old, current_tree)
     start_follower(old)
     hand_over_and_back(group)
     wait_marked(group)
     install_tree(old, released_tree)
     old.start()
-    wait_for("no mark", lambda: not marked(group), 3 * TTL_S)
+    wait_for("no mark", lambda: not is_marked(group), 3 * TTL_S)
     hand_over_and_back(group)
 
 
 @pytest.mark.full
-def test_stall_timeout_zero_allows_downgrade(group, marked_pair, released_tree):
+def test_stall_timeout_zero_allows_downgrade(group, members_with_marked_row, released_tree):
     """The leader dies without a release. Then the released build starts on its state files."""
-    old, new = marked_pair
+    old, new = members_with_marked_row
     config = new.config.read_text()
     new.config.write_text(config + "stall_timeout = 0;\n")
     new.signal(signal.SIGHUP)
-    wait_for("no mark", lambda: not marked(group), TTL_S)
+    wait_for("no mark", lambda: not is_marked(group), TTL_S)
     new.kill()
     start_leader(old)
     new.config.write_text(config)
     install_tree(new, released_tree)
     new.start()
     hand_over_and_back(group)
-    assert CHECK_FAILED not in old.log_text() + new.log_text()
+    assert CONSTRAINT_ERROR not in old.log_text() + new.log_text()
 
 
-def test_protected_table_survives_upgrade(group, mixed_pair):
+def test_protected_table_survives_upgrade(group, mixed_members):
     """Its triggers stay, and so does the controller's connection."""
-    old, new = mixed_pair
+    old, new = mixed_members
     run_init(old)
     root, update = Session(new.node), "UPDATE app.job SET v = v + 1"
-    take = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
+    claim_sql = "UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', nonce = '1', holder = '{}'"
     assert (
         root(
             *APP_SCHEMA,
             "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT)",
             "INSERT INTO app.job SELECT seq, 0 FROM app.seq_1_to_100",
-            take.format("m2"),
+            claim_sql.format("m2"),
             f"CALL galera_lease.allow_writer('cmon_m2', '{group.lease}', 'm2')",
             f"CALL galera_lease.protect_table('app', 'job', '{group.lease}')",
         )
@@ -238,5 +238,5 @@ def test_protected_table_survives_upgrade(group, mixed_pair):
     assert controller(update) == ()
     run_init(new)
     assert controller(update) == () and root("SELECT COUNT(*) FROM galera_lease.guard_receipt") == ((1,),)
-    assert root(take.format("m1")) == () and controller(update) == NO_PARENT
+    assert root(claim_sql.format("m1")) == () and controller(update) == NO_REFERENCED_ROW
     assert root("CALL galera_lease.unprotect_table('app', 'job')") == ()

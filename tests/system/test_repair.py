@@ -12,28 +12,28 @@ from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 
-LIMIT, UINT64_MAX, DAY = 2**62 - 1, 2**64 - 1, 86400000
-HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
-RELEASE = "galera-lease release --i-stopped-it"
+LIMIT, UINT64_MAX, DAY_MS = 2**62 - 1, 2**64 - 1, 86400000
+SET_HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
+RELEASE_ADVICE = "galera-lease release --i-stopped-it"
 
 # The edit, and the columns that release reports as repaired. Each edit keeps all members from leading.
-LOCKS_OUT = {
-    "epoch": (f"{HELD}, epoch = {UINT64_MAX}", "epoch"),
+BLOCKING_EDITS = {
+    "epoch": (f"{SET_HELD}, epoch = {UINT64_MAX}", "epoch"),
     "epoch_of_a_free_row": (f"epoch = {2**63 - 1}", "epoch"),
     "epoch_below_the_last_limit": (f"epoch = {LIMIT + 2**48 - 1}", "epoch"),
-    "counter": (f"{HELD}, counter = {UINT64_MAX}", "counter"),
+    "counter": (f"{SET_HELD}, counter = {UINT64_MAX}", "counter"),
     "counter_of_a_free_row": (f"counter = {LIMIT + 1}", "counter"),
     "state_empty": ("state = 'nonsense'", "state"),
-    "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY}", "state, ttl_ms"),
-    "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY}", "state, ttl_ms"),
+    "free_with_a_nonce": (f"nonce = REPEAT('x', 16), ttl_ms = {DAY_MS}", "state, ttl_ms"),
+    "held_without_a_nonce": (f"state = 'held', ttl_ms = {DAY_MS}", "state, ttl_ms"),
     "holder": ("holder = 'm1\\n'", "holder"),
-    "holder_blank": (f"{HELD}, holder = ' '", "holder"),
+    "holder_blank": (f"{SET_HELD}, holder = ' '", "holder"),
     "target": ("target = '-x'", "target"),
     "ttl_zero": ("ttl_ms = 0", "ttl_ms"),
-    "ttl_of_a_day": (f"{HELD}, ttl_ms = {DAY}", "ttl_ms"),
-    "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY}", "ttl_ms"),
+    "ttl_of_a_day": (f"{SET_HELD}, ttl_ms = {DAY_MS}", "ttl_ms"),
+    "ttl_and_a_lower_epoch": (f"epoch = 0, ttl_ms = {DAY_MS}", "ttl_ms"),
     "hold_for_ever": (
-        f"{HELD}, ttl_ms = {DAY}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
+        f"{SET_HELD}, ttl_ms = {DAY_MS}, hold_until = '9999-12-31', mark = REPEAT('x', 16), "
         f"pulse_ttl_ms = {2**32 - 1}",
         "",
     ),
@@ -44,12 +44,12 @@ LOCKS_OUT = {
     ),
 }
 # The members recover from these by themselves.
-HARMLESS = {
+HARMLESS_EDITS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
     "held_without_a_nonce": "state = 'handover'",
     "free_with_a_nonce": "nonce = 'x'",
     "mark": f"mark = nonce, pulse_ttl_ms = {2**32 - 1}",
-    "times": f"ttl_ms = {DAY}, hold_until = '9999-12-31', hold_reason = '\\0', created_at = '0000-00-00', "
+    "times": f"ttl_ms = {DAY_MS}, hold_until = '9999-12-31', hold_reason = '\\0', created_at = '0000-00-00', "
     "acquired_at = '9999-12-31', renewed_at = '9999-12-31', target = 'nobody'",
 }
 
@@ -106,141 +106,144 @@ class EditableLease:
 
 
 @pytest.fixture
-def editable(group):
-    editable = EditableLease(group)
-    yield editable
+def editable_lease(group):
+    editable_lease = EditableLease(group)
+    yield editable_lease
     group.end()
-    editable.node.query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease,))
+    editable_lease.node.query("DELETE FROM galera_lease.lease WHERE name = %s", (group.lease,))
 
 
-def in_ci(table, *names):
+def full_only_except(table, *names):
     return [name if name in names else pytest.param(name, marks=pytest.mark.full) for name in table]
 
 
-@pytest.mark.parametrize("name", in_ci(LOCKS_OUT, "everything", "free_with_a_nonce"))
-def test_release_fixes_damaged_row(editable, name):
-    edit, repaired = LOCKS_OUT[name]
-    member, key = editable.member, editable.group.lease
-    editable.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
-    first = editable.lead_once()
-    editable.edit(edit)
+@pytest.mark.parametrize("name", full_only_except(BLOCKING_EDITS, "everything", "free_with_a_nonce"))
+def test_release_fixes_damaged_row(editable_lease, name):
+    edit, repaired = BLOCKING_EDITS[name]
+    member, key = editable_lease.member, editable_lease.group.lease
+    editable_lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
+    first = editable_lease.lead_once()
+    editable_lease.edit(edit)
     member.start()
-    wait_for("its advice", lambda: RELEASE in member.status().get("action", ""), 10)
+    wait_for("its advice", lambda: RELEASE_ADVICE in member.status().get("action", ""), 10)
     for verb in "status", "list", "check":
         result = member.cli(verb, inside=True)
-        assert RELEASE in result.stdout + result.stderr, f"{verb}: {result.stdout}{result.stderr}"
-    assert len(spans(editable.group)) == 1
+        assert RELEASE_ADVICE in result.stdout + result.stderr, f"{verb}: {result.stdout}{result.stderr}"
+    assert len(spans(editable_lease.group)) == 1
 
-    done = editable.release()
+    done = editable_lease.release()
     assert done.returncode == 0 and done.stdout.partition("repaired: ")[2].strip() == repaired, done
-    wait_for("the next controller", lambda: len(spans(editable.group)) == 2, 15)
-    epoch = spans(editable.group)[-1][2]
-    assert first < epoch < 2000 and editable.value("bad_columns", "damaged_leases") is None
-    assert editable.value("epoch", "writer") == editable.value("epoch", "epoch") == epoch
-    assert (editable.guard(first), editable.guard(epoch)) == (1452, 0)
+    wait_for("the next controller", lambda: len(spans(editable_lease.group)) == 2, 15)
+    epoch = spans(editable_lease.group)[-1][2]
+    assert first < epoch < 2000 and editable_lease.value("bad_columns", "damaged_leases") is None
+    assert editable_lease.value("epoch", "writer") == editable_lease.value("epoch", "epoch") == epoch
+    assert (editable_lease.guard(first), editable_lease.guard(epoch)) == (1452, 0)
 
 
-@pytest.mark.parametrize("name", in_ci(HARMLESS, "epoch_below_the_limit"))
-def test_members_lead_despite_harmless_edit(editable, name):
-    epochs = [editable.lead_once()]
-    editable.edit(HARMLESS[name])
-    epochs += [editable.lead_once() for _ in range(3)]
+@pytest.mark.parametrize("name", full_only_except(HARMLESS_EDITS, "epoch_below_the_limit"))
+def test_members_lead_despite_harmless_edit(editable_lease, name):
+    epochs = [editable_lease.lead_once()]
+    editable_lease.edit(HARMLESS_EDITS[name])
+    epochs += [editable_lease.lead_once() for _ in range(3)]
     assert epochs == sorted(set(epochs))
 
 
 @pytest.mark.full
-def test_used_epoch_never_decreases(editable):
+def test_used_epoch_never_decreases(editable_lease):
     """The member table and the state file have an epoch above the limit. Then the row loses it twice."""
-    editable.edit(f"epoch = {LIMIT}")
-    used = editable.lead_once()
+    editable_lease.edit(f"epoch = {LIMIT}")
+    used = editable_lease.lead_once()
     assert used > LIMIT
     for edit in f"epoch = {UINT64_MAX}", "counter = 0":
-        editable.edit(edit)
-        assert "repaired: epoch" in editable.release().stdout
-        assert editable.value("epoch") > used and editable.guard(used) == 1452
-        used = editable.lead_once()
+        editable_lease.edit(edit)
+        assert "repaired: epoch" in editable_lease.release().stdout
+        assert editable_lease.value("epoch") > used and editable_lease.guard(used) == 1452
+        used = editable_lease.lead_once()
 
 
 @pytest.mark.full
-def test_counter_is_fixed_only_without_live_leader(editable):
+def test_counter_is_fixed_only_without_live_leader(editable_lease):
     """The leader still renews, so release must refuse."""
-    editable.edit(f"counter = {LIMIT - 20}")
-    first = editable.lead()
-    wait_for("the limit", lambda: editable.value("counter") > LIMIT, 15)
-    refused = editable.release()
+    editable_lease.edit(f"counter = {LIMIT - 20}")
+    first = editable_lease.lead()
+    wait_for("the limit", lambda: editable_lease.value("counter") > LIMIT, 15)
+    refused = editable_lease.release()
     assert refused.returncode == 1 and "end that sidecar first" in refused.stderr, refused
-    editable.member.terminate()
-    assert "repaired: counter" in editable.release().stdout
-    assert editable.lead() > first
+    editable_lease.member.terminate()
+    assert "repaired: counter" in editable_lease.release().stdout
+    assert editable_lease.lead() > first
 
 
-def test_database_refuses_damaging_edits(editable):
+def test_database_refuses_damaging_edits(editable_lease):
     high = [f"epoch = {epoch}, counter = counter + 1" for epoch in (2**61 + 1, LIMIT - 1, UINT64_MAX)]
     forged = f"epoch = {LIMIT + 2**48 - 1}, counter = {2**48}, renewed_at = NOW()"
     for edit in *high, forged, "name = 'other'":
         with pytest.raises(pymysql.MySQLError, match="too high|cannot be renamed"):
-            editable.node.query(
-                f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable.group.lease,)
+            editable_lease.node.query(
+                f"UPDATE galera_lease.lease SET {edit} WHERE name = %s", (editable_lease.group.lease,)
             )
-    assert editable.release().returncode == 3  # nothing to repair
+    assert editable_lease.release().returncode == 3  # nothing to repair
 
 
-def test_release_fixes_damaged_epoch_table(editable):
+def test_release_fixes_damaged_epoch_table(editable_lease):
     """The row was set back by hand. No epoch in between may pass the guard afterwards."""
-    editable.edit("epoch = 7")
-    editable.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (editable.group.lease,))
-    editable.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")
-    editable.edit("epoch = 7")
-    assert "repaired: epoch" in editable.release().stdout
-    assert editable.value("epoch") == editable.value("epoch", "epoch") > 7
-    assert editable.value("epoch", "writer") == 0
+    editable_lease.edit("epoch = 7")
+    editable_lease.node.query(
+        "CALL galera_lease.allow_writer('app', %s, 'm1')", (editable_lease.group.lease,)
+    )
+    editable_lease.edit(f"epoch = {UINT64_MAX}, holder = 'm1'")
+    editable_lease.edit("epoch = 7")
+    assert "repaired: epoch" in editable_lease.release().stdout
+    assert editable_lease.value("epoch") == editable_lease.value("epoch", "epoch") > 7
+    assert editable_lease.value("epoch", "writer") == 0
 
 
-def test_release_keeps_stop_and_retirement(editable):
-    key = (editable.group.lease,)
-    editable.edit(
+def test_release_keeps_stop_and_retirement(editable_lease):
+    key = (editable_lease.group.lease,)
+    editable_lease.edit(
         f"epoch = {UINT64_MAX}, counter = {UINT64_MAX}, stopped_at = '0000-00-00', "
         "stop_reason = '\\0', retired_at = '9999-12-31', retired_by = ' .', reviving = -1"
     )
-    assert "repaired: epoch, counter" in editable.release().stdout
-    assert editable.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
-    assert editable.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
-    editable.node.query("CALL galera_lease.revive(%s, NULL)", key)
-    editable.lead()
+    assert "repaired: epoch, counter" in editable_lease.release().stdout
+    assert editable_lease.value("(stopped_at IS NOT NULL) + (retired_at IS NOT NULL)") == 2
+    assert editable_lease.node.query("CALL galera_lease.start(%s)", key) == ((1,),)
+    editable_lease.node.query("CALL galera_lease.revive(%s, NULL)", key)
+    editable_lease.lead()
 
 
 @pytest.mark.full
-def test_init_restores_renamed_lease(editable):
-    first = editable.lead_once()
-    editable.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
-    editable.node.query(
-        "UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s", (editable.group.lease,)
+def test_init_restores_renamed_lease(editable_lease):
+    first = editable_lease.lead_once()
+    editable_lease.node.query("DROP TRIGGER galera_lease.lease_refuses_damage")
+    editable_lease.node.query(
+        "UPDATE galera_lease.lease SET name = CONCAT('x', name) WHERE name = %s",
+        (editable_lease.group.lease,),
     )
-    assert "run galera-lease init" in editable.release().stderr
-    editable.group.init()
-    assert editable.lead() > first
+    assert "run galera-lease init" in editable_lease.release().stderr
+    editable_lease.group.init()
+    assert editable_lease.lead() > first
 
 
 @pytest.mark.full
-def test_damage_on_released_schema_needs_init(editable):
-    member = editable.member
-    editable.node.query("DROP DATABASE galera_lease")
+def test_damage_on_released_schema_needs_init(editable_lease):
+    member = editable_lease.member
+    editable_lease.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"
     subprocess.run(
-        [released, "init", "--config", member.config, "--socket", editable.node.socket], check=True
+        [released, "init", "--config", member.config, "--socket", editable_lease.node.socket], check=True
     )
-    editable.node.query(
+    editable_lease.node.query(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, at) "
         "VALUES (%s, 0, '', 'old', '2000-01-01')",
-        (editable.group.lease,),
+        (editable_lease.group.lease,),
     )
-    first = editable.lead()
-    wait_for("its cleanup", lambda: editable.value("SUM(what = 'old')", "event") == 0, 10)
+    first = editable_lease.lead()
+    wait_for("its cleanup", lambda: editable_lease.value("SUM(what = 'old')", "event") == 0, 10)
     member.terminate()
     assert "event=database" not in member.log_text()
-    editable.node.query(f"UPDATE galera_lease.lease SET epoch = {UINT64_MAX}")
-    refused = editable.release()
+    editable_lease.node.query(f"UPDATE galera_lease.lease SET epoch = {UINT64_MAX}")
+    refused = editable_lease.release()
     assert refused.returncode == 1 and "do: galera-lease init, then repeat this" in refused.stderr, refused
-    editable.group.init()
-    assert "repaired: epoch" in editable.release().stdout
-    assert editable.lead() > first
+    editable_lease.group.init()
+    assert "repaired: epoch" in editable_lease.release().stdout
+    assert editable_lease.lead() > first

@@ -15,7 +15,7 @@ COMMITS = "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE '
 def test_replayed_proof_is_not_taken_for_binlog_filter(lease, group, lab):
     first, second = lab.nodes[:2]
     member = group.members[0]
-    first.query(lease.work(1, "locked"))
+    first.query(lease.work_sql(1, "locked"))
     first.query(
         "CREATE TRIGGER galera_lease.locks BEFORE INSERT ON galera_lease.schema_lock FOR EACH ROW "
         "SELECT COUNT(*) INTO @rows FROM app.work FOR UPDATE"

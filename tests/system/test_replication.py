@@ -28,7 +28,7 @@ def restart_with(lab):
             server(self, binlog) + (options or {}).get(self.index, [])
         )
         lab.start_cluster()
-        lab.wait_trusted()
+        lab.wait_min_uptime()
 
     yield restart
     filtered = any("-db=" in option for option in lab.nodes[0]._server())
@@ -42,7 +42,7 @@ def start_count(group):
     return len(group.observer.spans())
 
 
-def assert_no_leader(group, reason, verdict):
+def assert_no_leader(group, reason, finding):
     """Every diagnostic verb names the option at fault."""
     m = group.members[0]
     wait_for("its reason", lambda: reason in m.status().get("why_not_leader", ""), TTL)
@@ -53,7 +53,7 @@ def assert_no_leader(group, reason, verdict):
     ), listed.stdout
     assert reason in json.loads(m.cli("list", "--json", inside=True).stdout)["obstacle"]
     checked = m.cli("check", inside=True)
-    assert checked.returncode == 2 and verdict in checked.stdout, checked.stdout
+    assert checked.returncode == 2 and finding in checked.stdout, checked.stdout
 
 
 def members_match(lab):
@@ -71,22 +71,22 @@ def members_match(lab):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("engine", ["MyISAM", "Aria", "MEMORY"])
-def test_no_member_leads_on_unreplicated_engine(three, lab, engine):
+def test_no_member_leads_on_unreplicated_engine(running_group, lab, engine):
     """The engine changes while a member leads, as by ALTER TABLE or a restore with another default engine."""
-    starts = start_count(three)
+    starts = start_count(running_group)
     lab.nodes[0].query(f"ALTER TABLE galera_lease.lease ENGINE = {engine}")
     try:
-        wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
+        wait_for("the leader's end", lambda: not running_group.leader(), TTL + 2)
         wait_for(
             "a reason in every log",
-            lambda: all(f"has the engine {engine}" in m.log_text() for m in three.members),
+            lambda: all(f"has the engine {engine}" in m.log_text() for m in running_group.members),
             3 * TTL,
         )
-        assert start_count(three) == starts
-        assert_no_leader(three, f"has the engine {engine}", f"the table's engine is {engine}")
+        assert start_count(running_group) == starts
+        assert_no_leader(running_group, f"has the engine {engine}", f"the table's engine is {engine}")
     finally:
         lab.nodes[0].query("ALTER TABLE galera_lease.lease ENGINE = InnoDB")
-    three.wait_leader(4 * TTL)
+    running_group.wait_leader(4 * TTL)
 
 
 @pytest.mark.deep
@@ -116,27 +116,27 @@ def test_no_member_leads_behind_binlog_filter(group, lab, restart_with):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_lease_recovers_after_full_stop(three, lab):
+def test_lease_recovers_after_full_stop(running_group, lab):
     """The cluster keeps its identity, so init need not run again."""
     for node in lab.nodes:
         node.stop()
-    wait_for("the leader's end", lambda: not three.leader(), TTL + 2)
+    wait_for("the leader's end", lambda: not running_group.leader(), TTL + 2)
     lab.start_cluster()
-    three.wait_leader(40)
+    running_group.wait_leader(40)
 
 
 @pytest.fixture
-def split(three, lab):
+def split_off_member(running_group, lab):
     """A member whose node is bootstrapped as a new cluster with its old data, as after a restore or a disk
     copy."""
-    m = next(m for m in three.members if m is not three.leader())
+    m = next(m for m in running_group.members if m is not running_group.leader())
     m.terminate()
     m.node.stop()
     (m.node.dir / "data/grastate.dat").unlink()
     m.node.start(bootstrap=True)
     m.node.wait_synced()
     yield m
-    three.end()
+    running_group.end()
     m.node.stop()
     (m.node.dir / "data/grastate.dat").unlink()  # it joins, and copies all data from the others
     m.node.start()
@@ -145,50 +145,59 @@ def split(three, lab):
 
 @pytest.mark.deep
 @pytest.mark.full
-def test_new_cluster_must_be_confirmed(three, split):
-    leader, reason = three.leader(), "the lease belongs to cluster"
+def test_new_cluster_must_be_confirmed(running_group, split_off_member):
+    leader, reason = running_group.leader(), "the lease belongs to cluster"
     by_sockets = [
-        f"unix:{n.socket}" for n in (split.node, *(m.node for m in three.members if m is not split))
+        f"unix:{n.socket}"
+        for n in (
+            split_off_member.node,
+            *(m.node for m in running_group.members if m is not split_off_member),
+        )
     ]
 
     # With other endpoints it is a member of the lease, but does not lead: its controller would work on the
     # node of the other cluster.
-    split.endpoints = by_sockets
-    split.start()
+    split_off_member.endpoints = by_sockets
+    split_off_member.start()
     wait_for(
         "it follows",
-        lambda: split.role() == "follower" and by_sockets[0] in split.status()["why_not_leader"],
+        lambda: (
+            split_off_member.role() == "follower"
+            and by_sockets[0] in split_off_member.status()["why_not_leader"]
+        ),
         3 * TTL,
     )
-    assert reason in split.log_text()
-    checked = split.cli("check", inside=True).stdout
+    assert reason in split_off_member.log_text()
+    checked = split_off_member.cli("check", inside=True).stdout
     assert (
         re.search(f"^WARN  cluster {by_sockets[0]}: .*{reason}", checked, re.M)
         and "FAIL  cluster" not in checked
     ), checked
-    assert split.cli("list", inside=True).returncode == 0
-    split.terminate()
+    assert split_off_member.cli("list", inside=True).returncode == 0
+    split_off_member.terminate()
 
     # Without other endpoints the member waits, and every verb gives the same reason.
-    split.endpoints = by_sockets[:1]
-    split.start()
-    wait_for("its reason", lambda: reason in split.status().get("why_not_leader", ""), 3 * TTL)
-    assert reason in split.cli("status").stdout
-    assert reason in split.cli("list", inside=True).stderr
-    checked = split.cli("check", inside=True)
+    split_off_member.endpoints = by_sockets[:1]
+    split_off_member.start()
+    wait_for("its reason", lambda: reason in split_off_member.status().get("why_not_leader", ""), 3 * TTL)
+    assert reason in split_off_member.cli("status").stdout
+    assert reason in split_off_member.cli("list", inside=True).stderr
+    checked = split_off_member.cli("check", inside=True)
     assert checked.returncode == 2 and re.search(
         f"^FAIL  cluster {by_sockets[0]}: .*{reason}", checked.stdout, re.M
     ), checked.stdout
-    assert three.leader() is leader and not split.starts()
+    assert running_group.leader() is leader and not split_off_member.starts()
 
     # The new cluster is to replace the old one, whose controllers have ended.
     # The leader ends last: the new cluster could not know the epoch of a successor.
-    for m in sorted(three.members, key=lambda m: m is leader):
-        if m is not split:
+    for m in sorted(running_group.members, key=lambda m: m is leader):
+        if m is not split_off_member:
             m.terminate()
-    refused = split.cli("init", "--socket", str(split.node.socket))
+    refused = split_off_member.cli("init", "--socket", str(split_off_member.node.socket))
     assert refused.returncode == 1 and "repeat this with --accept-cluster" in refused.stderr, refused.stderr
-    accepted = split.cli("init", "--socket", str(split.node.socket), "--accept-cluster")
+    accepted = split_off_member.cli("init", "--socket", str(split_off_member.node.socket), "--accept-cluster")
     assert accepted.returncode == 0 and "is accepted now" in accepted.stderr, accepted.stderr
-    assert "accepted" not in split.cli("init", "--socket", str(split.node.socket)).stderr
-    assert wait_for("a leader", three.leader, 6 * TTL) is split
+    assert (
+        "accepted" not in split_off_member.cli("init", "--socket", str(split_off_member.node.socket)).stderr
+    )
+    assert wait_for("a leader", running_group.leader, 6 * TTL) is split_off_member

@@ -14,7 +14,7 @@ from lease_row import send_request, wait_outcome
 from member_steps import hook_script
 from sidecars import BINARY, wait_for
 
-UNKNOWN = "unknown: the sidecar that had begun it ended; the history tells what came of it"
+UNKNOWN_OUTCOME = "unknown: the sidecar that had begun it ended; the history tells what came of it"
 FAILED = 1
 
 
@@ -38,7 +38,7 @@ def claimed_request(group):
 
 
 @pytest.fixture
-def slow_demote(group):
+def slow_demote_group(group):
     """The leader, m1, takes a second to stop its controller, so a request stays claimed that long. m2
     follows."""
     leader = group.add(1)
@@ -67,57 +67,57 @@ def insert_claimed_request(group, member):
     )[0][0]
 
 
-def test_outcome_is_unknown_after_sidecar_kill(slow_demote):
+def test_outcome_is_unknown_after_sidecar_kill(slow_demote_group):
     """The restarted sidecar reports the outcome, also to the waiting client. It leaves the requests of other
     members alone."""
-    leader, other = slow_demote.members
-    foreign = insert_claimed_request(slow_demote, "m3")
+    leader, other = slow_demote_group.members
+    foreign = insert_claimed_request(slow_demote_group, "m3")
     client = subprocess.Popen(
         [BINARY, "step-down", "--config", other.config, "--timeout", "25s"],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
     )
-    request = wait_for("its claim", lambda: claimed_request(slow_demote), 5)
+    request = wait_for("its claim", lambda: claimed_request(slow_demote_group), 5)
     leader.kill()
     leader.start()
     out, stderr = client.communicate(timeout=30)
-    assert (client.returncode, out) == (FAILED, f"{leader.name}: {UNKNOWN}\n"), (out, stderr)
-    assert request_row(slow_demote, request) == ("unknown", leader.name, UNKNOWN, 1)
-    assert request_row(slow_demote, foreign)[:3] == ("claimed", "m3", "")
+    assert (client.returncode, out) == (FAILED, f"{leader.name}: {UNKNOWN_OUTCOME}\n"), (out, stderr)
+    assert request_row(slow_demote_group, request) == ("unknown", leader.name, UNKNOWN_OUTCOME, 1)
+    assert request_row(slow_demote_group, foreign)[:3] == ("claimed", "m3", "")
     # This applies only to requests of the previous run. New requests get their own outcome.
-    slow_demote.wait_leader(20)
+    slow_demote_group.wait_leader(20)
     assert wait_outcome(
-        slow_demote, send_request(slow_demote, "step_down(%s, %s)", "still heard?")
+        slow_demote_group, send_request(slow_demote_group, "step_down(%s, %s)", "next request")
     ).startswith("done: ")
 
 
-def test_outcome_is_unknown_after_failed_write(slow_demote):
-    leader, _ = slow_demote.members
+def test_outcome_is_unknown_after_failed_write(slow_demote_group):
+    leader, _ = slow_demote_group.members
     with update_trigger(
-        slow_demote,
+        slow_demote_group,
         "request",
-        f"NEW.lease = '{slow_demote.lease}' AND NEW.outcome <> ''",
+        f"NEW.lease = '{slow_demote_group.lease}' AND NEW.outcome <> ''",
         "SIGNAL SQLSTATE '45000'",
     ):
-        request = send_request(slow_demote, "step_down(%s, %s)", "ends before it can say so")
-        wait_for("its claim", lambda: claimed_request(slow_demote), 5)
+        request = send_request(slow_demote_group, "step_down(%s, %s)", "its outcome is not stored")
+        wait_for("its claim", lambda: claimed_request(slow_demote_group), 5)
         assert leader.terminate() == 0
-    assert request_row(slow_demote, request)[0] == "claimed"
+    assert request_row(slow_demote_group, request)[0] == "claimed"
     leader.start()
-    assert wait_outcome(slow_demote, request) == UNKNOWN
+    assert wait_outcome(slow_demote_group, request) == UNKNOWN_OUTCOME
 
 
 @pytest.mark.deep
-def test_outcome_write_is_retried(slow_demote):
+def test_outcome_write_is_retried(slow_demote_group):
     """The first writes of the outcome are refused, then one times out. The sidecar retries until the outcome
     is stored, exactly once."""
-    leader, _ = slow_demote.members
+    leader, _ = slow_demote_group.members
     leader.signal(signal.SIGSTOP)  # or this run mistakes some requests for those of the previous run
-    requests = [insert_claimed_request(slow_demote, leader.name) for _ in range(40)]
+    requests = [insert_claimed_request(slow_demote_group, leader.name) for _ in range(40)]
     leader.kill()
     with update_trigger(
-        slow_demote,
+        slow_demote_group,
         "request",
         f"NEW.id = {requests[0]} AND NEW.outcome LIKE 'unknown%'",
         "SIGNAL SQLSTATE '45000'",
@@ -125,22 +125,22 @@ def test_outcome_write_is_retried(slow_demote):
         leader.start()
         wait_for("a refusal", lambda: "error=1644" in leader.log_text(), 15)
     with update_trigger(
-        slow_demote, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"
+        slow_demote_group, "request", f"NEW.id = {requests[1]} AND NEW.outcome LIKE 'unknown%'", "DO SLEEP(4)"
     ):
         wait_for("the lost answer", lambda: "no answer in time" in leader.log_text(), 15)
     for request in requests:
-        assert wait_outcome(slow_demote, request) == UNKNOWN
-    assert request_row(slow_demote, requests[0])[3] == len(requests)
+        assert wait_outcome(slow_demote_group, request) == UNKNOWN_OUTCOME
+    assert request_row(slow_demote_group, requests[0])[3] == len(requests)
 
 
-def test_switchover_returns_when_next_controller_runs(slow_demote):
-    leader, other = slow_demote.members
+def test_switchover_returns_when_next_controller_runs(slow_demote_group):
+    leader, other = slow_demote_group.members
     other.hook["promote"] = hook_script(other, "promote", f"sleep 1\nexec {other.hook['promote']}\n")
     other.terminate()
     other.start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     listed = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND role = 'follower' AND priority > 0"
-    wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow_demote.lease,)), 10)
+    wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow_demote_group.lease,)), 10)
     done = leader.cli("switchover", "--to", other.name)
     assert "to=leader" in other.log_text(), done.stderr  # it leads when the verb returns
     assert done.returncode == 0, done.stderr
@@ -161,7 +161,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote):
     ), done
     sql = "SELECT at FROM galera_lease.event WHERE lease = %s AND epoch = %s AND what = %s"
     stop, start = (
-        slow_demote.lab.nodes[0].causal(sql, (slow_demote.lease, *event))[0][0]
+        slow_demote_group.lab.nodes[0].causal(sql, (slow_demote_group.lease, *event))[0][0]
         for event in ((2, "stopped"), (3, "leading"))
     )
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
@@ -187,7 +187,7 @@ def test_switchover_back_does_not_wait_for_heartbeat(group):
 
 
 @pytest.fixture
-def slow_promote(group):
+def slow_promote_group(group):
     """m1 leads as soon as its promote hook finds the file "go"; m2 follows."""
     leader = group.add(1, promote_budget="40s")
     leader.hook["promote"] = hook_script(
@@ -205,14 +205,14 @@ def slow_promote(group):
 
 
 @pytest.mark.parametrize("verb", [("step-down",), ("switchover", "--to", "m2")], ids=lambda v: v[0])
-def test_operator_can_abort_hung_promote(slow_promote, verb):
-    leader, other = slow_promote.members
+def test_operator_can_abort_hung_promote(slow_promote_group, verb):
+    leader, other = slow_promote_group.members
     electable = (
         "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND priority > 0",
-        (slow_promote.lease, other.name),
+        (slow_promote_group.lease, other.name),
     )
     wait_for("a follower that can lead", lambda: other.node.query(*electable), 10)
-    hold = send_request(slow_promote, "hold(%s, %s, %s)", "60", "not while it starts")
+    hold = send_request(slow_promote_group, "hold(%s, %s, %s)", "60", "not while it starts")
     done = other.cli(*verb, "--timeout", "12s")
     assert (
         done.returncode == 0 and "done: the controller is stopped and the lease is given back" in done.stdout
@@ -220,33 +220,33 @@ def test_operator_can_abort_hung_promote(slow_promote, verb):
     # No member led before, so there is no time to report.
     assert done.stdout.splitlines()[1:] == [f"{other.name} leads now with epoch 2"]
     # left alone by m1
-    assert request_row(slow_promote, hold)[:2] in (
+    assert request_row(slow_promote_group, hold)[:2] in (
         ("open", ""),
         ("claimed", other.name),
         ("refused", other.name),
     )
-    assert slow_promote.wait_leader(15) is other
-    assert wait_outcome(slow_promote, hold) == "refused: it was meant for another epoch"
-    wait_for("its controller", slow_promote.observer.spans, 5)
-    assert {span[0] for span in slow_promote.observer.spans()} == {other.name}
+    assert slow_promote_group.wait_leader(15) is other
+    assert wait_outcome(slow_promote_group, hold) == "refused: it was meant for another epoch"
+    wait_for("its controller", slow_promote_group.observer.spans, 5)
+    assert {span[0] for span in slow_promote_group.observer.spans()} == {other.name}
 
 
-def test_hold_waits_until_promotion_ends(slow_promote):
-    leader, other = slow_promote.members
-    request = send_request(slow_promote, "hold(%s, %s, %s)", "60", "once it leads")
+def test_hold_waits_until_promotion_ends(slow_promote_group):
+    leader, other = slow_promote_group.members
+    request = send_request(slow_promote_group, "hold(%s, %s, %s)", "60", "once it leads")
     with pytest.raises(TimeoutError):
-        wait_for("its claim", lambda: request_row(slow_promote, request)[0] != "open", 1)
+        wait_for("its claim", lambda: request_row(slow_promote_group, request)[0] != "open", 1)
     assert leader.role() == "promoting"
     (leader.dir / "go").touch()
-    assert wait_outcome(slow_promote, request).startswith("done: the lease lasts for")
-    assert slow_promote.leader() is leader
+    assert wait_outcome(slow_promote_group, request).startswith("done: the lease lasts for")
+    assert slow_promote_group.leader() is leader
 
 
 @pytest.mark.deep
-def test_switchover_reports_hung_successor(slow_demote):
+def test_switchover_reports_hung_successor(slow_demote_group):
     """The successor's promote hook hangs. The old leader has released, and the verb reports what blocks the
     start."""
-    leader, other = slow_demote.members
+    leader, other = slow_demote_group.members
     other.hook["promote"] = hook_script(
         other,
         "promote",
@@ -264,4 +264,4 @@ def test_switchover_reports_hung_successor(slow_demote):
     ), done.stderr
     assert other.role() == "promoting"
     (other.dir / "go").touch()
-    assert slow_demote.wait_leader(10) is other
+    assert slow_demote_group.wait_leader(10) is other

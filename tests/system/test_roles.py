@@ -15,7 +15,7 @@ from expected_events import (
     UNDISTURBED,
     expect_events,
     expect_events_by_case,
-    stops,
+    stop_sequences,
 )
 from freezer import freeze
 from member_steps import hook_script
@@ -24,7 +24,7 @@ from sidecars import boottime_ns, wait_for
 
 TTL = 6.0
 
-SLOW = {  # how to make a role last: which hook sleeps, and when
+SLOW_HOOKS = {  # how to make a role last: which hook sleeps, and when
     "boot": ("demote", '[ "$GALERA_LEASE_REASON" = start ] && sleep 2'),
     "promoting": ("promote", "sleep 2"),
     "demoting": ("demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 1'),
@@ -49,8 +49,8 @@ def enter_role(group, role, slow_claims):
     """Brings the first member into ROLE, with a second member beside it. Only the first has slow hooks."""
     first = group.add(1, priority=200, demote_budget="2500ms")
     group.add(2)
-    if role in SLOW:
-        hook, pause = SLOW[role]
+    if role in SLOW_HOOKS:
+        hook, pause = SLOW_HOOKS[role]
         first.hook[hook] = hook_script(first, hook, f'{pause}\nexec {first.hook[hook]} "$@"\n')
     group.init()
     if role == "acquiring":
@@ -95,9 +95,9 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
         "boot": "* leading * *",
         "follower": LEADS + "; O stopped start *; L demoting shutdown 1",
         "acquiring": ("L acquired free 1; O leading * *", "L acquired free 1; L released shutdown 1"),
-        "promoting": stops("shutdown", started="L acquired free 1; L promoting free 1"),
-        "leader": stops("shutdown"),
-        "demoting": stops("step-down"),
+        "promoting": stop_sequences("shutdown", started="L acquired free 1; L promoting free 1"),
+        "leader": stop_sequences("shutdown"),
+        "demoting": stop_sequences("step-down"),
         "fenced": FINDS_TWIN + THEN_EXPIRES,
     }
 )
@@ -116,7 +116,7 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
 
 @pytest.mark.deep
 @pytest.mark.parametrize(
-    "later",
+    "after_ttl",
     (False, pytest.param(True, marks=[pytest.mark.deep, pytest.mark.full])),
     ids=("at_once", "after_ttl"),
 )
@@ -139,10 +139,10 @@ def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
         "fenced-after_ttl": LEADS + "; L lost twin 1; L fenced twin *; L fence * 1" + THEN_EXPIRES,
     }
 )
-def test_lease_recovers_from_kill_in_every_role(group, role, later, slow_claims):
+def test_lease_recovers_from_kill_in_every_role(group, role, after_ttl, slow_claims):
     member = enter_role(group, role, slow_claims)
     member.kill()
-    if later:
+    if after_ttl:
         time.sleep(TTL * 1.1)
     member.start()
     group.wait_leader(20)
@@ -199,9 +199,9 @@ def test_first_thawed_process_stops_controller(group, first):
 
 @pytest.mark.deep
 @expect_events(UNDISTURBED)
-def test_leader_survives_short_freeze(three):
+def test_leader_survives_short_freeze(running_group):
     """The freeze is shorter than the silence that a lease survives, so nothing happens."""
-    leader = three.leader()
+    leader = running_group.leader()
     guardian = leader.guardian()
     freeze(guardian)
     leader.signal(signal.SIGSTOP)
@@ -209,4 +209,4 @@ def test_leader_survives_short_freeze(three):
     leader.signal(signal.SIGCONT)
     os.kill(guardian, signal.SIGCONT)
     time.sleep(TTL)
-    assert three.leader() is leader and len(spans(three)) == 1
+    assert running_group.leader() is leader and len(spans(running_group)) == 1

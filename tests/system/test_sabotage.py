@@ -29,8 +29,8 @@ import test_sidecar
 from expected_events import FAULT_MODULES
 from mutant import Mutants
 from sidecars import wait_for
-from test_endpoints import passwords, proxied
-from test_hold import pair
+from test_endpoints import change_password, proxied_member
+from test_hold import two_member_group
 from test_manual_edits import set_schema_version
 from test_roles import slow_claims
 
@@ -81,10 +81,10 @@ ROWS = [
     row(test_sidecar.test_leader_steps_down_after_guardian_deaths, sabotage.only_the_first_leads, NO_LEADER),
     row(
         test_sidecar.test_dead_controller_is_restarted_then_released,
-        sabotage.check_always_agrees,
+        sabotage.check_reports_expected_state,
         "a controller",
     ),
-    row(test_sidecar.test_rogue_controller_is_stopped, sabotage.check_always_agrees, "the alarm"),
+    row(test_sidecar.test_rogue_controller_is_stopped, sabotage.check_reports_expected_state, "the alarm"),
     row(
         test_sidecar.test_controller_ignoring_sigterm_is_killed,
         sabotage.stop_does_nothing,
@@ -178,7 +178,7 @@ ROWS = [
             sabotage.starts_once,
             "two members at rest",
             role=role,
-            later=False,
+            after_ttl=False,
             in_ci=role == "acquiring",
         )
         for role in ("boot", "follower", "acquiring", "promoting", "demoting")
@@ -189,7 +189,7 @@ ROWS = [
             sabotage.guardian_never_fences,
             OVERLAP,
             role=role,
-            later=True,
+            after_ttl=True,
         )
         for role in ("leader", "fenced")
     ],

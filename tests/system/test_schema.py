@@ -46,23 +46,23 @@ def init(member, *args):
 
 
 @pytest.fixture
-def initialized(group):
+def initialized_member(group):
     member = group.add(1)
     group.init()
     yield member
     group.init()  # all tests share the schema
 
 
-def test_init_repairs_damaged_objects(initialized, group, lab):
+def test_init_repairs_damaged_objects(initialized_member, group, lab):
     """init repairs and names each damaged object, with its dependencies. A second run finds nothing to do."""
     root = lab.nodes[0].connect()
     lease = execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'")
     for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
-        repairs = init(initialized)
+        repairs = init(initialized_member)
         assert repair in repairs and len(repairs) <= 12, (damage, repairs)
         before = execute(root, DDL_COUNT)
-        assert init(initialized) == [] and execute(root, DDL_COUNT) == before, damage
+        assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
 
 
@@ -82,13 +82,13 @@ def test_leader_stays_while_routines_are_replaced(group, lab):
             repairs = init(leader)
             assert "replaced TRIGGER lease_moves_epoch" in repairs and len(repairs) > 25, repairs
     finally:
-        held = max(writer.end() for writer in writers)
+        blocked_s = max(writer.end() for writer in writers)
         lab.nodes[0].query("DROP DATABASE app")
-    assert held < 1, held
+    assert blocked_s < 1, blocked_s
     assert group.leader() is leader and [span[2] for span in group.observer.spans()] == [1]
 
 
-def test_init_keeps_objects_of_later_revision(initialized, lab):
+def test_init_keeps_objects_of_later_revision(initialized_member, lab):
     """This build's init runs after a later build's. It keeps the later view, and creates the missing
     objects."""
     root = lab.nodes[0].connect()
@@ -104,7 +104,7 @@ def test_init_keeps_objects_of_later_revision(initialized, lab):
     )
     execute(root, "DROP VIEW galera_lease.requests")
     try:
-        assert init(initialized) == ["added VIEW requests"]
+        assert init(initialized_member) == ["added VIEW requests"]
         assert execute(root, "SELECT lease FROM galera_lease.alarms") == (("later",),)
         assert execute(root, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'") == (
             (999,),
@@ -113,7 +113,7 @@ def test_init_keeps_objects_of_later_revision(initialized, lab):
         execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
 
-def test_init_restores_rights_on_protected_tables(initialized, group, lab):
+def test_init_restores_rights_on_protected_tables(initialized_member, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
     for sql in (
@@ -128,11 +128,11 @@ def test_init_restores_rights_on_protected_tables(initialized, group, lab):
     try:
         assert isinstance(execute(root, "INSERT INTO `it's ``app`.`a table` VALUES (2)"), int)
         assert "granted TRIGGER ON `it's ``app`.`a table` TO galera_lease_owner@localhost" in init(
-            initialized
+            initialized_member
         )
         for node in lab.nodes:  # a new connection, because privileges are read at login
             node.query(f"INSERT INTO `it's ``app`.`a table` VALUES ({10 + node.index})")
-        assert init(initialized) == []
+        assert init(initialized_member) == []
     finally:
         execute(root, "DROP DATABASE `it's ``app`")
 
@@ -161,10 +161,10 @@ def test_init_completes_dump_without_routines(group, lab):
     group.wait_leader(20)
 
 
-def test_printed_sql_equals_init(initialized, lab):
+def test_printed_sql_equals_init(initialized_member, lab):
     """The printed SQL is for an administrator to run. Afterwards init has nothing to do."""
     node = lab.nodes[0]
-    sql = initialized.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
+    sql = initialized_member.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
     node.query_retry("DROP VIEW galera_lease.leader")
     node.query_retry("DELETE FROM galera_lease.schema_code")
     subprocess.run(
@@ -173,10 +173,10 @@ def test_printed_sql_equals_init(initialized, lab):
         text=True,
         check=True,
     )
-    assert init(initialized) == []
+    assert init(initialized_member) == []
 
 
-def test_init_changes_nothing_without_privileges(initialized, group, lab):
+def test_init_changes_nothing_without_privileges(initialized_member, group, lab):
     """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()
     (group.dir / "dba").write_text("secret\n")
@@ -192,14 +192,14 @@ def test_init_changes_nothing_without_privileges(initialized, group, lab):
     arguments = (
         "init",
         "--socket",
-        str(initialized.node.socket),
+        str(initialized_member.node.socket),
         "--user",
         "dba3",
         "--password-file",
         str(group.dir / "dba"),
     )
     before = execute(root, DDL_COUNT)
-    done = initialized.cli(*arguments)
+    done = initialized_member.cli(*arguments)
     assert (
         done.returncode == 1 and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr
     ), done.stderr
@@ -209,17 +209,17 @@ def test_init_changes_nothing_without_privileges(initialized, group, lab):
         "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
         "epoch BIGINT, PRIMARY KEY (lease, account))",
     )
-    done = initialized.cli(*arguments)  # the remaining difference does no harm
+    done = initialized_member.cli(*arguments)  # the remaining difference does no harm
     assert (
         done.returncode == 0
         and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n" in done.stdout
     ), done.stdout + done.stderr
     execute(root, "DROP TABLE galera_lease.writer")
     execute(root, "DROP USER dba3@localhost")
-    assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized))
+    assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized_member))
 
 
-BODIES = (
+DEFINERS_SQL = (
     "SELECT 'procedure', routine_name, definer FROM information_schema.routines "
     "WHERE routine_schema = 'galera_lease' "
     "UNION SELECT 'trigger', trigger_name, definer FROM information_schema.triggers "
@@ -231,7 +231,7 @@ BODIES = (
 
 def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     """init writes the version row last. If it is missing, init processes every object again."""
-    owned = execute(held_lease.root, BODIES)
+    owned = execute(held_lease.root, DEFINERS_SQL)
     assert len(owned) > 15 and {row[2] for row in owned} == {"galera_lease_owner@localhost"}
     execute(held_lease.root, "CREATE OR REPLACE PROCEDURE galera_lease.guard() SELECT 'old'")
     execute(held_lease.root, "CREATE OR REPLACE VIEW galera_lease.leader AS SELECT 'old'")
@@ -240,7 +240,7 @@ def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for _ in range(2):
         held_lease.init()
-    assert sorted(execute(held_lease.root, BODIES)) == sorted(owned)
+    assert sorted(execute(held_lease.root, DEFINERS_SQL)) == sorted(owned)
     assert execute(
         held_lease.root,
         f"SELECT epoch, holder, ttl_ms FROM galera_lease.lease WHERE name = '{held_lease.lease}'",
@@ -278,16 +278,20 @@ def test_init_reaches_all_nodes_under_rsu(group, lab):
 
 
 @pytest.mark.deep
-def test_forget_removes_only_dead_member(three, lab):
+def test_forget_removes_only_dead_member(running_group, lab):
     """forget refuses a live member and the leader. It removes a member whose host is gone from all lists."""
-    leader = three.leader()
-    follower, gone = (m for m in three.members if m is not leader)
+    leader = running_group.leader()
+    follower, gone = (m for m in running_group.members if m is not leader)
     for member, reason in ((follower, "is alive"), (leader, "holds the lease")):
         refused = gone.cli("forget", "--member", member.name)
         assert refused.returncode == 1 and f"{member.name} {reason}" in refused.stderr, refused.stderr
     guardian = gone.guardian()
     gone.kill()
-    wait_for("the end of its guardian", lambda: not any(pid == guardian for pid, _ in three.leftovers()), 10)
+    wait_for(
+        "the end of its guardian",
+        lambda: not any(pid == guardian for pid, _ in running_group.leftovers()),
+        10,
+    )
     done = follower.cli("forget", "--member", gone.name, "--reason", "scrapped")
     assert done.returncode == 0 and f"{gone.name} is forgotten" in done.stdout, done.stderr
     assert gone.name not in follower.cli("list").stdout
@@ -298,7 +302,7 @@ def test_forget_removes_only_dead_member(three, lab):
     wait_for("its return", lambda: gone.name in follower.cli("list").stdout, 15)
 
 
-def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
+def test_forget_refuses_member_with_higher_epoch(initialized_member, group, lab):
     """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
     epoch must be higher still. It also refuses a live member whose clock differs."""
     root = lab.nodes[0].connect()
@@ -322,7 +326,7 @@ def test_forget_refuses_member_with_higher_epoch(initialized, group, lab):
 
 
 @pytest.mark.deep
-def test_forget_refuses_member_after_write_stall(initialized, group, lab):
+def test_forget_refuses_member_after_write_stall(initialized_member, group, lab):
     """When a database node dies, all writes stall for 6.5 s, including heartbeats."""
     root = lab.nodes[0].connect()
     execute(root, f"UPDATE galera_lease.lease SET ttl_ms = 10000 WHERE name = '{group.lease}'")
@@ -332,8 +336,8 @@ def test_forget_refuses_member_after_write_stall(initialized, group, lab):
         f"role) VALUES ('{group.lease}', 'm8', '', 1, 0, UTC_TIMESTAMP(3), 'follower')",
     )
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        forgetting = pool.submit(initialized.cli, "forget", "--member", "m8", timeout=60)
+        forget = pool.submit(initialized_member.cli, "forget", "--member", "m8", timeout=60)
         time.sleep(7)
         execute(root, f"UPDATE galera_lease.member SET heartbeat = 2 WHERE lease = '{group.lease}'")
-        assert "m8 is alive" in forgetting.result().stderr
+        assert "m8 is alive" in forget.result().stderr
     execute(root, f"DELETE FROM galera_lease.member WHERE lease = '{group.lease}'")

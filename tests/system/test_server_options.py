@@ -8,13 +8,13 @@ import tempfile
 
 import pytest
 
-from extra_servers import GALERA, PASSWORD, SingleNodeCluster, add_member_on, run_ok
+from extra_servers import GALERA_OPTIONS, PASSWORD, SingleNodeCluster, add_member_on, run_ok
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 PASSWORD_PLUGINS = ("--plugin-load-add=simple_password_check", "--plugin-load-add=password_reuse_check")
 
-SUPPORTED = {
+SUPPORTED_OPTIONS = {
     "latin1": [
         "--character-set-server=latin1",
         "--skip-character-set-client-handshake",
@@ -57,11 +57,11 @@ SUPPORTED = {
 }
 
 
-@pytest.mark.parametrize("name", SUPPORTED)
+@pytest.mark.parametrize("name", SUPPORTED_OPTIONS)
 @pytest.mark.full
 def test_lease_works_with_server_options(start_cluster, group, name):
     """Creates a lease on an empty server, takes it, holds it, and runs the verbs."""
-    server = start_cluster(*SUPPORTED[name])
+    server = start_cluster(*SUPPORTED_OPTIONS[name])
     member = add_member_on(group, server)
     run_ok(member, "init", "--socket", str(server.socket))
     run_ok(member, "init", "--socket", str(server.socket))  # again, as configuration management does
@@ -77,7 +77,7 @@ def test_lease_works_with_server_options(start_cluster, group, name):
     assert "event=role" in member.log_text() and " level=warning " not in member.log_text(), member.log_text()
 
 
-RENEWED = (
+RENEWAL_PRIVILEGE = (
     "UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until, hold_reason, "
     "acquired_at, renewed_at) ON galera_lease.lease"
 )
@@ -116,7 +116,7 @@ CAUSES = {
         "wsrep_reject_queries = NONE",
     ),
     "right": (
-        f"REVOKE {RENEWED} FROM galera_lease_sidecar",
+        f"REVOKE {RENEWAL_PRIVILEGE} FROM galera_lease_sidecar",
         INIT,
         "UPDATE command denied",
         "galera-lease init",
@@ -160,8 +160,8 @@ def assert_same_cause(member, reason, action):
 
 def test_all_verbs_report_the_same_cause(initialized_cluster, group):
     server, member = initialized_cluster
-    for name, (wrong, right, reason, action) in CAUSES.items():
-        server.query(wrong)
+    for name, (damage, undo, reason, action) in CAUSES.items():
+        server.query(damage)
         if name == "updates":  # use up the only allowed update
             server.query(
                 "UPDATE galera_lease.member SET heartbeat = 0 WHERE lease = ''",
@@ -175,10 +175,10 @@ def test_all_verbs_report_the_same_cause(initialized_cluster, group):
             raise AssertionError(f"{name}: {error}") from None
         assert not member.starts(), name
         member.terminate()
-        if right == INIT:
+        if undo == INIT:
             run_ok(member, "init", "--socket", str(server.socket))
         else:
-            server.query(right)
+            server.query(undo)
     member.start()
     group.wait_leader(10)
 
@@ -232,16 +232,16 @@ def test_init_refuses_binlog_filter(start_cluster, group, option):
     ) == ((0,),)
 
 
-@pytest.mark.parametrize("right", ["BINLOG ADMIN", ""])
+@pytest.mark.parametrize("privilege", ["BINLOG ADMIN", ""])
 @pytest.mark.full
-def test_printed_sql_sets_up_empty_server(start_cluster, group, right):
+def test_printed_sql_sets_up_empty_server(start_cluster, group, privilege):
     """Runs the printed SQL with the client on an empty server. Only the last part needs a special
     privilege."""
     server = start_cluster()
     member = add_member_on(group, server)
     server.query(f"CREATE USER dba@localhost IDENTIFIED BY '{PASSWORD}'")
     server.query("GRANT ALL ON *.* TO dba@localhost WITH GRANT OPTION")
-    if not right:
+    if not privilege:
         server.query("REVOKE BINLOG ADMIN ON *.* FROM dba@localhost")
     sql = run_ok(member, "init", "--print-sql").replace("<password>", f"'{PASSWORD}'")
     ran = subprocess.run(
@@ -257,8 +257,8 @@ def test_printed_sql_sets_up_empty_server(start_cluster, group, right):
         capture_output=True,
         text=True,
     )
-    assert ran.returncode == (0 if right else 1), ran.stderr
-    output = run_ok(member, "init", "--socket", str(server.socket)) if right else "lease "
+    assert ran.returncode == (0 if privilege else 1), ran.stderr
+    output = run_ok(member, "init", "--socket", str(server.socket)) if privilege else "lease "
     assert output.startswith("lease "), output  # nothing was left to do
     member.start()
     group.wait_leader(10)
@@ -289,13 +289,13 @@ def test_init_lists_missing_privileges(start_cluster, group):
         str(group.dir / "password"),
     )
 
-    def refused(lacks):
+    def assert_refused(missing):
         output = member.cli(*as_dba)
-        assert output.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in output.stderr, (
+        assert output.returncode == 1 and f"it lacks {missing}. Nothing was changed" in output.stderr, (
             output.stderr
         )
 
-    refused("SUPER, UPDATE ON mysql.*")
+    assert_refused("SUPER, UPDATE ON mysql.*")
     assert server.query(
         "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'"
     ) == ((0,),)
@@ -308,7 +308,7 @@ def test_init_lists_missing_privileges(start_cluster, group):
     server.query("SET GLOBAL log_bin_trust_function_creators = 0")
     server.query("GRANT SELECT ON mysql.* TO dbas")
     server.query("DROP TRIGGER galera_lease.lease_makes_epoch")
-    refused("SUPER")
+    assert_refused("SUPER")
     server.query("GRANT SUPER ON *.* TO dbas")
     assert "added TRIGGER lease_makes_epoch" in run_ok(member, *as_dba)
 
@@ -320,7 +320,7 @@ def test_all_verbs_report_server_out_of_space(lab, group):
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=420m,mode=755", "tmpfs", str(directory)], check=True)
     server = SingleNodeCluster(lab, directory / "server")
     try:
-        server.start(*GALERA, "--log-bin=b")
+        server.start(*GALERA_OPTIONS, "--log-bin=b")
         wait_for("its quorum", server.ready, 20)
         member = add_member_on(group, server)
         member.options["stall_timeout"] = "5s"

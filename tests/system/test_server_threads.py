@@ -57,13 +57,14 @@ class ThreadSampler(threading.Thread):
 
 
 @pytest.fixture(autouse=True)
-def two_accounts(lab):
-    """Socket and TCP log in to different accounts, as after init --account-host: see init()."""
+def drop_socket_account(lab):
+    """Drops the account that init_with_socket_account() adds."""
     yield
     lab.nodes[0].query_retry("DROP USER IF EXISTS sidecar@localhost")
 
 
-def init(group):
+def init_with_socket_account(group):
+    """Socket and TCP then log in to different accounts."""
     member = group.members[0]
     group.init()
     done = member.cli("init", "--socket", str(member.node.socket), "--account-host", "localhost")
@@ -71,11 +72,11 @@ def init(group):
     return group
 
 
-def held_leader(group, endpoints=None, ttl="2s"):
+def start_leader_with_hold(group, endpoints=None, ttl="2s"):
     """The only member. Under a hold it keeps renewing in any stall."""
     member = group.add(1, ttl=ttl)
     member.endpoints = endpoints
-    init(group).start()
+    init_with_socket_account(group).start()
     group.wait_leader(10)
     held = member.cli("hold", "--for", "5m", "--reason", "stall", inside=True)
     assert held.returncode == 0, held.stderr
@@ -94,14 +95,14 @@ def wait_renewal(member, timeout, node=None):
     wait_for("a new renewal", lambda: counter(member, node) >= before + 2, timeout)
 
 
-def endpoints_of(lab, shape):
+def endpoints_of(lab, layout):
     socket, tcp = f"unix:{lab.nodes[0].socket}", [f"{node.address}:3306" for node in lab.nodes]
     return {
         "socket": [socket],
         "each": [socket, *tcp[1:]],
         "twice": [socket, *tcp],
         "only-twice": [socket, tcp[0]],
-    }[shape]
+    }[layout]
 
 
 def connection_ids(lab, condition="TRUE"):
@@ -120,7 +121,7 @@ def logins(lab):
 
 
 @contextlib.contextmanager
-def donors(nodes):
+def donor_locks(nodes):
     """The lock that a donor holds during a state transfer with rsync."""
     with contextlib.ExitStack() as stack:
         for node in nodes:
@@ -128,39 +129,39 @@ def donors(nodes):
         yield
 
 
-def monitor(member, seconds):
+def run_monitoring_verbs(member, seconds):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         for verb in ("check", "list", "history"):
             member.cli(verb, "--timeout", "1s", inside=True)
 
 
-def full(*values):
+def full_only(*values):
     return pytest.param(*values, marks=pytest.mark.full)
 
 
 @pytest.mark.parametrize(
-    "kind, shape, ttl",
+    "kind, layout, ttl",
     [
         ("ddl", "only-twice", "2s"),
-        full("ddl", "twice", "10s"),
-        full("ddl", "socket", "1s"),
-        full("flow-control", "twice", "2s"),
-        full("apart", "each", "2s"),
-        full("donor", "twice", "2s"),
+        full_only("ddl", "twice", "10s"),
+        full_only("ddl", "socket", "1s"),
+        full_only("flow-control", "twice", "2s"),
+        full_only("apart", "each", "2s"),
+        full_only("donor", "twice", "2s"),
     ],
 )
-def test_threads_are_bounded(group, lab, kind, shape, ttl):
+def test_threads_are_bounded(group, lab, kind, layout, ttl):
     """Monitoring verbs run, and the sidecar restarts twice."""
-    member = held_leader(group, endpoints_of(lab, shape), ttl)
+    member = start_leader_with_hold(group, endpoints_of(lab, layout), ttl)
     period_s = max(2, int(ttl[:-1]))
-    stall = donors(lab.nodes[:1]) if kind == "donor" else write_stall.KINDS[kind](lab, 4 * period_s + 10)
+    stall = donor_locks(lab.nodes[:1]) if kind == "donor" else write_stall.KINDS[kind](lab, 4 * period_s + 10)
     with ThreadSampler(lab) as sampler, stall:
-        monitor(member, 2 * period_s)
+        run_monitoring_verbs(member, 2 * period_s)
         for _ in range(2):
             member.kill()
             member.start()
-            monitor(member, period_s)
+            run_monitoring_verbs(member, period_s)
     sampler.assert_bounded()
     wait_renewal(member, 3 * period_s)
 
@@ -168,23 +169,23 @@ def test_threads_are_bounded(group, lab, kind, shape, ttl):
 def test_commands_leave_one_thread(group, lab):
     member = group.add(1)
     member.endpoints = endpoints_of(lab, "only-twice")
-    init(group)
+    init_with_socket_account(group)
     with write_stall.Ddl(lab, 8):
-        monitor(member, 4)
+        run_monitoring_verbs(member, 4)
         assert len(connection_ids(lab, "info NOT LIKE 'SHOW%'")) == 1
 
 
-@pytest.mark.parametrize("shape", ["socket", full("twice")])
-def test_connections_stay_open(group, lab, shape):
-    member = held_leader(group, endpoints_of(lab, shape))
+@pytest.mark.parametrize("layout", ["socket", full_only("twice")])
+def test_connections_stay_open(group, lab, layout):
+    member = start_leader_with_hold(group, endpoints_of(lab, layout))
     with write_stall.Ddl(lab, 14) as stall:
         time.sleep(8)
         before = logins(lab)
         time.sleep(stall.left_s() - 1)
         new_logins = logins(lab) - before
         print(new_logins, "logins")
-        assert new_logins <= (0 if shape == "socket" else 6)  # surveys, and another try of the third node
-        if shape == "socket":  # lease, background and probe
+        assert new_logins <= (0 if layout == "socket" else 6)  # surveys, and another try of the third node
+        if layout == "socket":  # lease, background and probe
             assert len(connection_ids(lab, "COALESCE(info, '') NOT LIKE '%/*%'")) <= 3
             assert "error=65020" in member.log_text()  # a leader that pulses does not log it
         assert member.role() == "leader"
@@ -194,7 +195,7 @@ def test_connections_stay_open(group, lab, shape):
 @pytest.mark.full
 def test_writable_node_is_found(group, lab):
     """Two nodes lag. Without flow control, the third one commits."""
-    member = held_leader(group)
+    member = start_leader_with_hold(group)
     working = lab.nodes[2]
 
     def heartbeat():
@@ -219,7 +220,7 @@ def test_writable_node_is_found(group, lab):
 
 def test_full_server_keeps_its_leader(group, lab):
     """The applications have taken all connections, and keep them after the stall."""
-    member = held_leader(group)
+    member = start_leader_with_hold(group)
     with contextlib.ExitStack() as stack:
         admins = [stack.enter_context(node.connect()) for node in lab.nodes]
         cursor = admins[0].cursor()

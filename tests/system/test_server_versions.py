@@ -39,12 +39,12 @@ def test_init_reports_broken_guard(group, body, message):
     member = group.add(1)
     group.init()
     member.node.query(
-        f"CREATE TRIGGER galera_lease.spoil BEFORE INSERT ON galera_lease.guard FOR EACH ROW {body}"
+        f"CREATE TRIGGER galera_lease.break_guard BEFORE INSERT ON galera_lease.guard FOR EACH ROW {body}"
     )
     try:
         done = init(member)
     finally:
-        member.node.query("DROP TRIGGER galera_lease.spoil")
+        member.node.query("DROP TRIGGER galera_lease.break_guard")
     assert done.returncode == 1
     assert "guard() does not work" in done.stderr and message in done.stderr, done.stderr
     assert init(member).returncode == 0
@@ -73,7 +73,7 @@ def test_enable_refuses_no_tls_with_old_connector(lab):
 
 
 @pytest.fixture
-def table(lab):
+def job_table(lab):
     node = lab.nodes[0]
     node.query("CREATE DATABASE series")
     node.query("CREATE TABLE series.job (id INT PRIMARY KEY)")
@@ -83,12 +83,12 @@ def table(lab):
         node.query("REVOKE TRIGGER ON series.job FROM galera_lease_owner@localhost")
 
 
-def test_protect_table_works_or_changes_nothing(group, table):
+def test_protect_table_works_or_changes_nothing(group, job_table):
     """On 10.5 the test then makes a trigger itself. That shows that the routines need nothing newer."""
     node, lease = group.add(1).node, group.lease
     group.init()
     node.query(f"CALL galera_lease.allow_writer('root', '{lease}', 'm1')")
-    take = (
+    claim_sql = (
         f"UPDATE galera_lease.lease SET epoch = epoch + 1, state = 'held', holder = %s WHERE name = '{lease}'"
     )
     protect = f"CALL galera_lease.protect_table('series', 'job', '{lease}')"
@@ -102,9 +102,9 @@ def test_protect_table_works_or_changes_nothing(group, table):
         )
     else:
         node.query(protect)
-    node.query(take, "m1")
+    node.query(claim_sql, "m1")
     node.query("INSERT INTO series.job SELECT seq FROM series.seq_1_to_100")  # enough rows for a receipt
-    node.query(take, "m2")
+    node.query(claim_sql, "m2")
     with pytest.raises(pymysql.IntegrityError):
         node.query("INSERT INTO series.job VALUES (101)")
     assert node.query("SELECT COUNT(*) FROM series.job") == ((100,),)

@@ -10,14 +10,14 @@ import time
 import pytest
 
 from expected_events import (
-    FORCED,
+    FORCED_STOP,
     LEADS,
     SIDECAR_DIES,
     THEN_EXPIRES,
     THEN_RESUMES,
     UNDISTURBED,
     expect_events,
-    stops,
+    stop_sequences,
 )
 from member_steps import hook_script
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
@@ -56,31 +56,31 @@ def keeps_role(member, role):
 
 
 @expect_events(UNDISTURBED)
-def test_follower_restart_does_not_affect_leader(three):
-    leader = three.leader()
-    follower = next(m for m in three.members if m is not leader)
+def test_follower_restart_does_not_affect_leader(running_group):
+    leader = running_group.leader()
+    follower = next(m for m in running_group.members if m is not leader)
     for end in (follower.kill, follower.terminate):
         end()
         follower.start()
         wait_for("a follower", lambda: keeps_role(follower, "follower"), 10)
-    assert three.leader() is leader
-    assert len(three.observer.spans()) == 1
+    assert running_group.leader() is leader
+    assert len(running_group.observer.spans()) == 1
 
 
 @expect_events(SIDECAR_DIES + "; L fenced sidecar-died 1" + THEN_RESUMES)
-def test_killed_sidecar_is_fenced_and_resumes(three):
-    leader = three.leader()
-    wait_for("the watch on its controller", lambda: three.observer.watched, 5)
+def test_killed_sidecar_is_fenced_and_resumes(running_group):
+    leader = running_group.leader()
+    wait_for("the watch on its controller", lambda: running_group.observer.watched, 5)
     killed = boottime_ns()
     leader.kill()
-    wait_for("the controller's end", lambda: not three.observer.watched, 3)
-    ((key, end),) = three.observer.ends.items()
+    wait_for("the controller's end", lambda: not running_group.observer.watched, 3)
+    ((key, end),) = running_group.observer.ends.items()
     assert key[0] == leader.name
     # Fence starts within 0.1 s; killing and the check add little.
     assert (end - killed) / 1e9 < 0.5
     leader.start()
     wait_for("the resume", lambda: leader.role() == "leader", TTL)
-    wait_for("its controller", lambda: epochs(three) == [1, 2], 3)
+    wait_for("its controller", lambda: epochs(running_group) == [1, 2], 3)
     assert "reason=resume" in leader.log_text()
     # No sidecar was running to write the fence to the history when it happened.
     history_sql = (
@@ -91,19 +91,19 @@ def test_killed_sidecar_is_fenced_and_resumes(three):
         "the fence in the history",
         lambda: (
             ("fenced", "sidecar-died", 1)
-            in three.lab.nodes[0].causal(history_sql, (three.lease, leader.name))
+            in running_group.lab.nodes[0].causal(history_sql, (running_group.lease, leader.name))
         ),
         5,
     )
 
 
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
-def test_lease_fails_over_when_sidecar_stays_dead(three):
-    leader = three.leader()
+def test_lease_fails_over_when_sidecar_stays_dead(running_group):
+    leader = running_group.leader()
     killed = boottime_ns()
     leader.kill()
-    three.wait_leader(15, other_than=leader)
-    start = wait_for("the next controller", lambda: three.observer.spans()[1:], 5)[0][3]
+    running_group.wait_leader(15, other_than=leader)
+    start = wait_for("the next controller", lambda: running_group.observer.spans()[1:], 5)[0][3]
     assert (start - killed) / 1e9 < TTL * 1.01 + 0.15 + 2.0
 
 
@@ -111,15 +111,15 @@ def test_lease_fails_over_when_sidecar_stays_dead(three):
     LEADS + "; L fence deadline 1; O acquired expired 2; O promoting expired 2; "
     "L fenced guardian 1; L lost lost 1"
 )
-def test_lease_fails_over_when_sidecar_freezes(three):
-    leader = three.leader()
+def test_lease_fails_over_when_sidecar_freezes(running_group):
+    leader = running_group.leader()
     leader.signal(signal.SIGSTOP)
-    other = three.wait_leader(20, other_than=leader)
-    wait_for("the next controller", lambda: three.observer.spans()[1:], 5)
+    other = running_group.wait_leader(20, other_than=leader)
+    wait_for("the next controller", lambda: running_group.observer.spans()[1:], 5)
     leader.signal(signal.SIGCONT)
     wait_for("the old leader to follow", lambda: leader.role() == "follower", 10)
     assert "to=fenced" in leader.log_text()
-    assert three.leader() is other
+    assert running_group.leader() is other
 
 
 def guardians(member):
@@ -135,26 +135,26 @@ def guardians(member):
 
 
 @expect_events(UNDISTURBED)
-def test_killed_guardian_is_restarted(three):
-    leader = three.leader()
+def test_killed_guardian_is_restarted(running_group):
+    leader = running_group.leader()
     old = leader.guardian()
     os.kill(old, signal.SIGKILL)
     # Within 0.1 s, plus a second for a busy machine.
     wait_for("another guardian", lambda: [g for g in guardians(leader) if g != old], 1.1)
     time.sleep(1)
-    assert three.leader() is leader
+    assert running_group.leader() is leader
     wait_for("its pid", lambda: leader.guardian() not in (0, old), 5)
-    assert epochs(three) == [1]
+    assert epochs(running_group) == [1]
 
 
-@expect_events(*stops("guardian"))
-def test_leader_steps_down_after_guardian_deaths(three):
-    leader = three.leader()
+@expect_events(*stop_sequences("guardian"))
+def test_leader_steps_down_after_guardian_deaths(running_group):
+    leader = running_group.leader()
     for _ in range(2):
         old = leader.guardian()
         os.kill(old, signal.SIGKILL)
         wait_for("another guardian", lambda o=old: leader.guardian() not in (0, o), 5)
-    three.wait_leader(15, other_than=leader)
+    running_group.wait_leader(15, other_than=leader)
     assert "reason=guardian" in leader.log_text()
 
 
@@ -184,12 +184,12 @@ def test_dead_controller_is_restarted_then_released(group):
 
 
 @expect_events(LEADS + "; O rogue rogue *; O demoting rogue *; O stopped rogue *")
-def test_rogue_controller_is_stopped(three):
-    follower = next(m for m in three.members if m is not three.leader())
+def test_rogue_controller_is_stopped(running_group):
+    follower = next(m for m in running_group.members if m is not running_group.leader())
     rogue, ticks = follower.dir / "rogue", follower.dir / "rogue-ticks"
     environment = {
         "GALERA_LEASE_HOOK": "promote",
-        "GALERA_LEASE_NAME": three.lease,
+        "GALERA_LEASE_NAME": running_group.lease,
         "GALERA_LEASE_MEMBER": follower.name,
         "GALERA_LEASE_STATEDIR": str(follower.state),
         "GALERA_LEASE_RUNDIR": str(follower.dir),
@@ -209,20 +209,20 @@ def test_rogue_controller_is_stopped(three):
         "the stored alarm",
         lambda: (
             ("rogue", follower.name)
-            in three.lab.nodes[0].causal(
-                "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (three.lease,)
+            in running_group.lab.nodes[0].causal(
+                "SELECT what, member FROM galera_lease.alarms WHERE lease = %s", (running_group.lease,)
             )
         ),
         5,
     )
-    assert epochs(three) == [1]
+    assert epochs(running_group) == [1]
 
 
 # The demote hook stops it, or a fence if the hook is too slow.
-@expect_events(*stops("step-down"))
+@expect_events(*stop_sequences("step-down"))
 def test_controller_ignoring_sigterm_is_killed(group):
     for index in (1, 2):
-        group.add(index).command += " --stubborn"
+        group.add(index).command += " --daemonize"
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
@@ -236,7 +236,7 @@ def test_controller_ignoring_sigterm_is_killed(group):
 @expect_events(SIDECAR_DIES + THEN_EXPIRES)
 def test_controller_is_killed_without_cgroups(group):
     for index in (1, 2):
-        group.add(index, cgroup="off").command += " --stubborn"
+        group.add(index, cgroup="off").command += " --daemonize"
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
@@ -266,7 +266,7 @@ def test_hung_fence_script_does_not_block_others(group):
     assert key[0] == leader.name
 
 
-@expect_events(*stops("step-down", forced=FORCED))
+@expect_events(*stop_sequences("step-down", forced=FORCED_STOP))
 def test_hung_demote_is_fenced_before_release(group):
     for index in (1, 2):
         m = group.add(index)
@@ -362,7 +362,7 @@ def test_guardian_exits_on_sigterm_if_check_fails(group):
 
 
 @pytest.mark.parametrize("how", ["exit 1", "sleep 600"])
-@expect_events(*stops("promote-failed", started="L acquired free 1; L promoting free 1"))
+@expect_events(*stop_sequences("promote-failed", started="L acquired free 1; L promoting free 1"))
 def test_another_member_leads_after_failed_promote(group, how):
     for index in (1, 2):
         m = group.add(index, promote_budget="2s", priority=200 if index == 1 else 100)
@@ -415,14 +415,14 @@ def test_interrupted_promote_is_not_resumed(group, cgroup):
     assert not (m.run / "promoting").exists()
 
 
-@expect_events(*stops("shutdown"))
-def test_sigterm_releases_lease(three):
-    leader = three.leader()
+@expect_events(*stop_sequences("shutdown"))
+def test_sigterm_releases_lease(running_group):
+    leader = running_group.leader()
     assert leader.terminate() == 0
     log = leader.log_text()
     assert log.index("event=stopped") < log.index("event=released")
     started = time.monotonic()
-    three.wait_leader(5, other_than=leader)
+    running_group.wait_leader(5, other_than=leader)
     assert time.monotonic() - started < 2
     assert "kind=cgroup path=" in log or 'kind=session why="no writable cgroup v2' in log
     if "kind=cgroup path=" in log:
@@ -430,7 +430,7 @@ def test_sigterm_releases_lease(three):
         wait_for("the removal of its cgroups", lambda: not os.path.exists(directory), 5)
 
 
-@expect_events(*stops("shutdown", then=""))
+@expect_events(*stop_sequences("shutdown", then=""))
 def test_second_sigterm_changes_nothing(group):
     for index in (1, 2):
         m = group.add(index)
@@ -445,11 +445,13 @@ def test_second_sigterm_changes_nothing(group):
 
 
 @pytest.mark.deep
-@expect_events(*stops("step-down", then="; * stopped step-down 20; * acquired free 21; * promoting free 21"))
-def test_twenty_step_downs_all_hand_over(three):
+@expect_events(
+    *stop_sequences("step-down", then="; * stopped step-down 20; * acquired free 21; * promoting free 21")
+)
+def test_twenty_step_downs_all_hand_over(running_group):
     for _ in range(20):
-        leader = three.wait_leader(15)
+        leader = running_group.wait_leader(15)
         done = leader.cli("step-down", "--timeout", "20s")
         assert done.returncode == 0, done.stderr
-        three.wait_leader(15, other_than=leader)
-    wait_for("the last controller", lambda: len(epochs(three)) >= 21, 5)
+        running_group.wait_leader(15, other_than=leader)
+    wait_for("the last controller", lambda: len(epochs(running_group)) >= 21, 5)

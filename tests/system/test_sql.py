@@ -154,14 +154,14 @@ def test_requests_record_caller_and_replicate(held_lease, lab):
     )
     # wait until the node has applied the accounts
     lab.nodes[1].causal("SELECT COUNT(*) FROM mysql.global_priv")
-    elsewhere = login(lab.nodes[1], "sql_operator")
-    (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['hold']})")
+    on_other_node = login(lab.nodes[1], "sql_operator")
+    (row,) = execute(on_other_node, f"CALL galera_lease.request_outcome({ids['hold']})")
     assert (
         row[0] == ids["hold"]
         and row[2:7] == (held_lease.lease, "hold", "", 600, who)
         and row[8:11] == ("done", "m1", "done: held until noon")
     )
-    (row,) = execute(elsewhere, f"CALL galera_lease.request_outcome({ids['unhold']})")
+    (row,) = execute(on_other_node, f"CALL galera_lease.request_outcome({ids['unhold']})")
     assert row[8] == "open"
 
 
@@ -279,7 +279,7 @@ def test_views_show_members_and_leader(held_lease, lab):
 
 
 # A member's files, the leader's files, and the message.
-DRIFT = [
+DRIFT_CASES = [
     ("", "/etc/a:1", ""),
     ("/etc/a:1", "", ""),
     ("/etc/a:1", None, ""),
@@ -312,17 +312,17 @@ DRIFT = [
 
 
 def test_file_drift_describes_differences(held_lease):
-    for own_digest, leaders, expected in DRIFT:
+    for own_digest, leader_digest, expected in DRIFT_CASES:
         with held_lease.root.cursor() as cursor:
-            cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (own_digest, leaders))
+            cursor.execute("SELECT galera_lease.file_drift(%s, %s)", (own_digest, leader_digest))
             found = cursor.fetchone()[0]
         assert len(found) == expected if isinstance(expected, int) else found == expected, (
             own_digest,
-            leaders,
+            leader_digest,
         )
 
 
-FORGED = 'new" level=error event=lost kernel="'
+INJECTING_REASON = 'new" level=error event=lost kernel="'
 
 
 def test_history_records_events_and_caller(group):
@@ -332,11 +332,13 @@ def test_history_records_events_and_caller(group):
     group.init().start()
     leader = group.wait_leader(10)
     wait_for("a follower", lambda: "follower" in [m.role() for m in group.members], 10)
-    done = leader.cli("step-down", "--reason", FORGED)
+    done = leader.cli("step-down", "--reason", INJECTING_REASON)
     assert done.returncode == 0, done.stderr
     other = group.wait_leader(10, other_than=leader)
     line = next(row for row in leader.log_text().splitlines() if " event=request " in row)
-    assert shlex.split(line).count("level=error") == 0 and f"why={FORGED}" in shlex.split(line), line
+    assert shlex.split(line).count("level=error") == 0 and f"why={INJECTING_REASON}" in shlex.split(line), (
+        line
+    )
     assert ' who="sidecar@' in line
 
     def rows():
@@ -353,7 +355,11 @@ def test_history_records_events_and_caller(group):
     found = [r[1] for r in rows()]
     assert found.index("leading") < found.index("asked: step_down") < found.index("answered: step_down")
     request_event = next(r for r in rows() if r[1] == "asked: step_down")
-    assert request_event[2] == FORGED and request_event[3].startswith("sidecar@") and request_event[4] == 1
+    assert (
+        request_event[2] == INJECTING_REASON
+        and request_event[3].startswith("sidecar@")
+        and request_event[4] == 1
+    )
     answered = next(r for r in rows() if r[1] == "answered: step_down")
     assert (
         answered[0] == leader.name
@@ -373,7 +379,7 @@ def test_history_records_events_and_caller(group):
     )
 
 
-def examples():
+def man_page_examples():
     """The statements in the examples of the man page."""
     inside, found = False, []
     for line in (ROOT / "packaging/man/galera-lease-sql.7.scd").read_text().splitlines():
@@ -405,7 +411,7 @@ def test_man_page_examples_run(group, lab):
     ):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
-    for sql in examples():
+    for sql in man_page_examples():
         got = execute(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
         assert not isinstance(got, int), (sql, got)
         if sql.startswith("CALL galera_lease.switchover"):

@@ -6,11 +6,11 @@ import pytest
 from sql_leases import ROLES
 from sql_session import execute, login
 
-NO_TABLE, NO_COLUMN, NO_PROCEDURE = 1142, 1143, 1370
+TABLE_DENIED, COLUMN_DENIED, PROCEDURE_DENIED = 1142, 1143, 1370
 # Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 MATRIX = [
     *[
-        (f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", NO_TABLE)
+        (f"SELECT * FROM galera_lease.{view}", "reader operator sidecar", TABLE_DENIED)
         for view in (
             "controllers",
             "leader",
@@ -30,9 +30,9 @@ MATRIX = [
             "stops",
         )
     ],
-    *[(f"SELECT * FROM galera_lease.{table}", "", NO_TABLE) for table in ("epoch", "guard")],
+    *[(f"SELECT * FROM galera_lease.{table}", "", TABLE_DENIED) for table in ("epoch", "guard")],
     *[
-        (f"DELETE FROM galera_lease.{table}", "", NO_TABLE)
+        (f"DELETE FROM galera_lease.{table}", "", TABLE_DENIED)
         for table in (
             "lease",
             "epoch",
@@ -46,73 +46,77 @@ MATRIX = [
             "controllers",
         )
     ],
-    ("DELETE FROM galera_lease.event", "sidecar", NO_TABLE),
-    ("UPDATE galera_lease.epoch SET epoch = 9", "", NO_TABLE),
-    ("UPDATE galera_lease.writer SET epoch = 9", "", NO_TABLE),
-    ("UPDATE galera_lease.event SET what = ''", "", NO_TABLE),
-    ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", NO_TABLE),
+    ("DELETE FROM galera_lease.event", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.epoch SET epoch = 9", "", TABLE_DENIED),
+    ("UPDATE galera_lease.writer SET epoch = 9", "", TABLE_DENIED),
+    ("UPDATE galera_lease.event SET what = ''", "", TABLE_DENIED),
+    ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", TABLE_DENIED),
     # moves the epoch row with the owner's right
-    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", NO_TABLE),
-    ("UPDATE galera_lease.lease SET name = 'x'", "", (NO_TABLE, NO_COLUMN)),
-    ("UPDATE galera_lease.lease SET created_at = NOW()", "", (NO_TABLE, NO_COLUMN)),
-    ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", NO_TABLE),
-    ("UPDATE galera_lease.leader SET state = 'free'", "", NO_TABLE),
-    ("UPDATE galera_lease.member SET heartbeat = 0", "sidecar", NO_TABLE),
-    ("UPDATE galera_lease.request SET claimed_by = 'x'", "sidecar", NO_TABLE),
-    ("UPDATE galera_lease.request SET who = 'x'", "", (NO_TABLE, NO_COLUMN)),
-    ("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", NO_TABLE),
-    ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", NO_TABLE),
+    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.lease SET name = 'x'", "", (TABLE_DENIED, COLUMN_DENIED)),
+    ("UPDATE galera_lease.lease SET created_at = NOW()", "", (TABLE_DENIED, COLUMN_DENIED)),
+    ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", TABLE_DENIED),
+    ("UPDATE galera_lease.leader SET state = 'free'", "", TABLE_DENIED),
+    ("UPDATE galera_lease.member SET heartbeat = 0", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.request SET claimed_by = 'x'", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.request SET who = 'x'", "", (TABLE_DENIED, COLUMN_DENIED)),
+    ("INSERT INTO galera_lease.lease (name, ttl_ms) VALUES ('x', 1000)", "", TABLE_DENIED),
+    ("INSERT INTO galera_lease.epoch VALUES ('x', 1)", "", TABLE_DENIED),
+    ("INSERT INTO galera_lease.guard VALUES ('1', 'x', 1)", "", TABLE_DENIED),
+    ("INSERT INTO galera_lease.writer VALUES ('x', 'x', 'x', 1)", "", TABLE_DENIED),
     (
         "INSERT INTO galera_lease.request (lease, action, epoch, who, asked_at) "
         "VALUES ('x', 'ack', 1, 'x', NOW())",
         "",
-        NO_TABLE,
+        TABLE_DENIED,
     ),
     (
         "INSERT INTO galera_lease.event (lease, epoch, member, what, at) VALUES ('x', 1, 'x', 'x', NOW())",
         "sidecar",
-        NO_TABLE,
+        TABLE_DENIED,
     ),
-    ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.unhold('{lease}')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.alarm_ack('{lease}', 'seen')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.release_stopped('{lease}', 7, 'its host is off')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.request_outcome({request})", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.forget_member('{lease}', 'm3', '')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.stop('{lease}', 'upgrade')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.start('{lease}')", "operator sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", NO_PROCEDURE),
+    ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.unhold('{lease}')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.alarm_ack('{lease}', 'seen')", "operator sidecar", PROCEDURE_DENIED),
+    (
+        "CALL galera_lease.release_stopped('{lease}', 7, 'its host is off')",
+        "operator sidecar",
+        PROCEDURE_DENIED,
+    ),
+    ("CALL galera_lease.request_outcome({request})", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.forget_member('{lease}', 'm3', '')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.stop('{lease}', 'upgrade')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.start('{lease}')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.retire('{lease}', 'm1')", "sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.revive('{lease}', 'm1')", "sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.record_bar('{lease}', 'x', NULL, NULL)", "", PROCEDURE_DENIED),
     *[
-        (f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (NO_TABLE, NO_COLUMN))
+        (f"UPDATE galera_lease.lease SET {column} = DEFAULT", "", (TABLE_DENIED, COLUMN_DENIED))
         for column in ("stopped_at", "stopped_by", "stop_reason", "retired_at", "retired_by", "reviving")
     ],
-    ("CALL galera_lease.ask('step_down', '{lease}', NULL, NULL, '')", "", NO_PROCEDURE),
-    ("CALL galera_lease.guard('{lease}', 7)", "controller", NO_PROCEDURE),
-    ("CALL galera_lease.guard_row('{lease}', 7)", "", NO_PROCEDURE),
-    ("CALL galera_lease.refuse_writes()", "", NO_PROCEDURE),
-    ("CALL galera_lease.guard_writer('{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.guard_account('{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.write_receipt('{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.prune_receipts()", "sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", NO_PROCEDURE),
-    ("CALL galera_lease.repair_version('{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", NO_PROCEDURE),
-    ("CALL galera_lease.exempt_writer('x', '{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.forget_writer('x', '{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.protect_table('x', 'x', '{lease}')", "", NO_PROCEDURE),
-    ("CALL galera_lease.unprotect_table('x', 'x')", "", NO_PROCEDURE),
-    ("SELECT galera_lease.schema_objects()", "reader operator sidecar", NO_PROCEDURE),
-    ("SELECT galera_lease.file_drift('?', '/a:1')", "reader operator sidecar", NO_PROCEDURE),
-    ("CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", "", NO_TABLE),
-    ("DROP TABLE galera_lease.guard", "", NO_TABLE),
-    ("TRUNCATE TABLE galera_lease.event", "", NO_TABLE),
-    ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (NO_TABLE, 1419)),
+    ("CALL galera_lease.ask('step_down', '{lease}', NULL, NULL, '')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.guard('{lease}', 7)", "controller", PROCEDURE_DENIED),
+    ("CALL galera_lease.guard_row('{lease}', 7)", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.refuse_writes()", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.guard_writer('{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.guard_account('{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.write_receipt('{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.prune_receipts()", "sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.repair_version('{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.exempt_writer('x', '{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.forget_writer('x', '{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.protect_table('x', 'x', '{lease}')", "", PROCEDURE_DENIED),
+    ("CALL galera_lease.unprotect_table('x', 'x')", "", PROCEDURE_DENIED),
+    ("SELECT galera_lease.schema_objects()", "reader operator sidecar", PROCEDURE_DENIED),
+    ("SELECT galera_lease.file_drift('?', '/a:1')", "reader operator sidecar", PROCEDURE_DENIED),
+    ("CREATE TABLE galera_lease.x (i INT PRIMARY KEY)", "", TABLE_DENIED),
+    ("DROP TABLE galera_lease.guard", "", TABLE_DENIED),
+    ("TRUNCATE TABLE galera_lease.event", "", TABLE_DENIED),
+    ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (TABLE_DENIED, 1419)),
     ("CREATE USER x", "", 1227),
 ]
 

@@ -19,7 +19,7 @@ from webhook_sink import WebhookSink
 STALL_S = 2.5 * TTL
 
 
-def slow(test):
+def deep_and_full(test):
     return pytest.mark.deep(pytest.mark.full(test))
 
 
@@ -29,13 +29,13 @@ def assert_stops_in_a_stall(group):
     assert_recovers(group)
 
 
-def test_controller_survives_short_stall(three, lab):
-    wait_marked(three)
-    at_rest = pulse(three)
+def test_controller_survives_short_stall(running_group, lab):
+    wait_marked(running_group)
+    pulse_before = pulse(running_group)
     with write_stall.Ddl(lab, TTL + 2):
         pass
-    assert_undisturbed(three)
-    assert pulse(three) > at_rest
+    assert_undisturbed(running_group)
+    assert pulse(running_group) > pulse_before
 
 
 @pytest.mark.deep
@@ -66,7 +66,7 @@ def test_controller_survives_long_stall(group, lab, kind, index):
     assert_undisturbed(group)
 
 
-@slow
+@deep_and_full
 def test_controller_survives_repeated_stalls(group, lab):
     start_members(group)
     wait_marked(group)
@@ -75,7 +75,7 @@ def test_controller_survives_repeated_stalls(group, lab):
     assert_undisturbed(group)
 
 
-@slow
+@deep_and_full
 def test_pulses_skip_node_that_left(group, lab):
     start_members(group)
     lab.nodes[2].stop()
@@ -85,7 +85,7 @@ def test_pulses_skip_node_that_left(group, lab):
     assert_undisturbed(group)
 
 
-@slow
+@deep_and_full
 def test_health_failures_count_only_after_stall(group, lab, request):
     server, answer = WebhookSink(group.dir, lab.nodes[0]), group.dir / "health"
     request.addfinalizer(server.end)
@@ -103,7 +103,7 @@ def test_health_failures_count_only_after_stall(group, lab, request):
     assert "reason=unhealthy" in leader.log_text()
 
 
-@slow
+@deep_and_full
 def test_controller_stops_at_stall_timeout(group, lab):
     start_members(group, stall_timeout="10s")
     wait_marked(group)
@@ -114,17 +114,17 @@ def test_controller_stops_at_stall_timeout(group, lab):
     assert_recovers(group)
 
 
-@slow
+@deep_and_full
 def test_stall_timeout_zero_disables_pulses(group):
     start_members(group, stall_timeout="0s")
-    at_rest = pulse(group)
+    pulse_before = pulse(group)
     assert_stays_unmarked(group)
     assert_stops_in_a_stall(group)
     group.end()
-    assert pulse(group) == at_rest
+    assert pulse(group) == pulse_before
 
 
-@slow
+@deep_and_full
 def test_stall_timeout_is_reloaded(group, lab):
     leader = start_members(group)
     wait_marked(group)
@@ -154,7 +154,7 @@ def no_free_connection(node):
         yield
 
 
-@slow
+@deep_and_full
 def test_pulses_work_at_max_connections(group, lab):
     """Applications whose commits hang open more and more connections."""
     start_members(group)
@@ -176,7 +176,7 @@ def second_group(group, lab):
     assert second.observer.violations() == []
 
 
-@slow
+@deep_and_full
 def test_pulses_do_not_delay_another_lease(group, second_group, lab):
     """Row locks stall only the first lease. The second one fails over meanwhile."""
     start_members(group)
@@ -214,7 +214,7 @@ def running_on(node, *command):
             process.terminate()
 
 
-@slow
+@deep_and_full
 def test_arbitrator_leaves_the_row_unmarked(group, lab):
     """No endpoint answers for garbd, so it could be a data node with a challenger."""
     start_members(group)
@@ -239,7 +239,7 @@ def test_arbitrator_leaves_the_row_unmarked(group, lab):
     wait_marked(group)
 
 
-@slow
+@deep_and_full
 def test_proxy_leaves_the_row_unmarked(group, lab):
     """There are as many endpoints as nodes, but two of them lead to one node."""
     first, second, _ = lab.nodes

@@ -182,7 +182,7 @@ def crash_all_nodes(group):
 def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
     crash_all_nodes(group)
     lab.start_cluster()
-    lab.wait_trusted()
+    lab.wait_min_uptime()
     assert_recovers(group)
 
 
@@ -211,5 +211,5 @@ def test_no_member_leads_on_cluster_without_uuid(group, leader, lab):
             node.wait_synced()
         accepted = leader.cli("init", "--socket", str(leader.node.socket), "--accept-cluster")
     assert accepted.returncode == 0, accepted.stderr
-    lab.wait_trusted()
+    lab.wait_min_uptime()
     assert_recovers(group)

@@ -17,7 +17,7 @@ OK, FAILED, UNKNOWN = 0, 1, 4
 HTTP_PORT = 8008
 
 
-def start(group, local_only=False, ttl="6s"):
+def start_http_members(group, local_only=False, ttl="6s"):
     """Three members; m1 leads."""
     for index, node in enumerate(group.lab.nodes, 1):
         member = group.add(index, http_listen=f"{node.address}:{HTTP_PORT}", controller_port=9501, ttl=ttl)
@@ -41,7 +41,7 @@ def list_states(member):
     return "".join(m["state"] for m in run_json(member, "list")[1]["members"])
 
 
-def get(member, path):
+def http_get(member, path):
     return webclient.http_request(member.node, (member.node.address, HTTP_PORT), path)
 
 
@@ -54,7 +54,7 @@ def view_states(member):
     ]
 
 
-def check(member):
+def run_check(member):
     """The output of check. It must not report a live member as gone."""
     text = member.cli("check", inside=True).stdout
     assert text and "nobody leads" not in text and "forget" not in text, text
@@ -72,13 +72,13 @@ def donor(node):
 @pytest.mark.deep
 @pytest.mark.parametrize("local_only", [False, True])
 def test_donor_does_not_hide_leader(group, local_only):
-    m1, m2, _ = start(group, local_only)
+    m1, m2, _ = start_http_members(group, local_only)
     with donor(m2.node):
         end = time.monotonic() + 12  # two ttl: m2 also tries to claim
         while time.monotonic() < end:
             assert m2.cli("list").returncode in ((OK, UNKNOWN) if local_only else (OK,))
-            assert json.loads(get(m2, "/status.json").body)["state"] in ("leads", "unknown")
-            assert "nobody" not in get(m2, "/redirect").body
+            assert json.loads(http_get(m2, "/status.json").body)["state"] in ("leads", "unknown")
+            assert "nobody" not in http_get(m2, "/redirect").body
             assert "not seen" not in view_states(m2)
             time.sleep(0.3)
         code, listed = run_json(m2, "list")
@@ -86,9 +86,9 @@ def test_donor_does_not_hide_leader(group, local_only):
             assert (code, list_states(m2), listed["write_stall"]["leader"]) == (UNKNOWN, "???", None)
         else:
             assert listed["write_stall"] is None
-            assert get(m2, "/redirect").status == 307
-        assert "this node is behind" in check(m2)
-        check(m1)
+            assert http_get(m2, "/redirect").status == 307
+        assert "this node is behind" in run_check(m2)
+        run_check(m1)
         assert "leading" in m2.cli("history").stdout
     assert group.leader() is m1
 
@@ -96,7 +96,7 @@ def test_donor_does_not_hide_leader(group, local_only):
 @pytest.mark.full
 def test_heartbeats_avoid_donor(group):
     """With this ttl, the donor refuses a heartbeat before the sidecar gives up on it."""
-    m1, m2, m3 = start(group, ttl="20s")
+    m1, m2, m3 = start_http_members(group, ttl="20s")
     m3.terminate()
     m3.endpoints = [f"unix:{path}" for path in (m3.dir / "down.sock", m2.node.socket, m1.node.socket)]
     m3.start()  # as on a joiner: its own node is down, and the next one is the donor
@@ -110,21 +110,21 @@ def test_heartbeats_avoid_donor(group):
 @pytest.mark.deep
 def test_stall_does_not_make_members_look_dead(group):
     """With one endpoint there are no pulses."""
-    m1, m2, _ = start(group, local_only=True)
+    m1, m2, _ = start_http_members(group, local_only=True)
     with write_stall.FlowControl(group.lab, 14):
         time.sleep(SILENT_S)
         done = m2.cli("forget", "--member", "m3")
         assert done.returncode == FAILED and "nothing was changed" in done.stderr, done.stderr
         with pytest.raises(pymysql.MySQLError, match="may be alive"):
             m2.node.query("CALL galera_lease.forget_member(%s, 'm3', '')", (group.lease,))
-        assert "FAIL  stall: writes are stalled" in check(m2)
+        assert "FAIL  stall: writes are stalled" in run_check(m2)
         done = m2.cli("list")
         assert done.returncode == UNKNOWN and "unknown whether m1 still leads" in done.stdout, done.stdout
         assert view_states(m2) == ["unclear"] * 3
 
 
-def start_protected(group):
-    members = start(group)
+def start_with_stall_protection(group):
+    members = start_http_members(group)
     wait_for("protection", lambda: members[0].status()["stall_protection"] == "ready", 15)
     return members
 
@@ -132,41 +132,41 @@ def start_protected(group):
 @pytest.mark.deep
 @pytest.mark.parametrize("kind", ["ddl", "flow-control"])
 def test_every_report_names_leader_in_stall(group, kind):
-    m1, m2, _ = start_protected(group)
-    sentence = "writes are stalled; m1 keeps leading"
+    m1, m2, _ = start_with_stall_protection(group)
+    message = "writes are stalled; m1 keeps leading"
     with write_stall.KINDS[kind](group.lab, 16) as stall:
-        wait_for("the follower's status", lambda: sentence in m2.cli("status").stdout, 6)
+        wait_for("the follower's status", lambda: message in m2.cli("status").stdout, 6)
         time.sleep(max(0, stall.left_s() - 9))  # more than a ttl has passed
         logged = len(m1.log_text()), len(m2.log_text())
         for member in (m1, m2):
             for verb in ("list", "status", "history"):
                 done = member.cli(verb)
-                assert done.returncode == OK and sentence in done.stdout + done.stderr, done
-            summary = check(member).splitlines()[0]
-            assert summary.startswith("LEASE WARN") and sentence in summary, summary
-            page = json.loads(get(member, "/status.json").body)
-            assert (page["state"], page["write_stall"]["text"]) == ("leads", sentence)
-            assert 'leader="m1"} 1' in get(member, "/metrics").body
-            assert get(member, "/health").status == 200
-            assert get(member, "/leader").status == (200 if member is m1 else 503)
-            assert m1.node.address in get(member, "/redirect").headers["Location"]
+                assert done.returncode == OK and message in done.stdout + done.stderr, done
+            summary = run_check(member).splitlines()[0]
+            assert summary.startswith("LEASE WARN") and message in summary, summary
+            page = json.loads(http_get(member, "/status.json").body)
+            assert (page["state"], page["write_stall"]["text"]) == ("leads", message)
+            assert 'leader="m1"} 1' in http_get(member, "/metrics").body
+            assert http_get(member, "/health").status == 200
+            assert http_get(member, "/leader").status == (200 if member is m1 else 503)
+            assert m1.node.address in http_get(member, "/redirect").headers["Location"]
             assert view_states(member) == ["leader", "unclear", "unclear"]
         time.sleep(max(0, stall.left_s() - 1))
         assert (m1.log_text()[logged[0] :], m2.log_text()[logged[1] :]) == ("", "")
     wait_for("the history", lambda: "stall-ended" in m2.cli("history").stdout, 15)
-    assert sentence in m2.cli("history").stdout
+    assert message in m2.cli("history").stdout
     wait_for("no stall", lambda: all(m.status()["write_stall"] is None for m in group.members), 5)
 
 
 @pytest.mark.deep
 def test_dead_leader_is_not_reported_as_pulsing(group):
-    m1, m2, _ = start_protected(group)
+    m1, m2, _ = start_with_stall_protection(group)
 
     def reports():
         return [
             m2.cli("list").stdout,
             m2.cli("status").stdout,
-            get(m2, "/status.json").body,
+            http_get(m2, "/status.json").body,
             str(m2.node.query("SELECT * FROM galera_lease.write_stalls WHERE lease = %s", group.lease)),
         ]
 
@@ -181,7 +181,7 @@ def test_dead_leader_is_not_reported_as_pulsing(group):
 @pytest.mark.full
 def test_release_refuses_pulsing_leader(group):
     """Row locks stop the leader's writes, while causal reads answer."""
-    m1, m2, _ = start_protected(group)
+    m1, m2, _ = start_with_stall_protection(group)
     with contextlib.ExitStack() as stack:
         connections = [stack.enter_context(write_stall.connect(node)) for node in group.lab.nodes]
         for connection in connections:  # the leader's node first: its next write would abort the others
@@ -197,12 +197,12 @@ def test_release_refuses_pulsing_leader(group):
 
 @pytest.mark.deep
 def test_check_reports_what_prevents_pulses(group):
-    m1, m2, m3 = start_protected(group)
-    assert "OK    stall: m1 would keep leading" in check(m2)
+    m1, m2, m3 = start_with_stall_protection(group)
+    assert "OK    stall: m1 would keep leading" in run_check(m2)
     for variable, wrong in (("read_only", 1), ("check_constraint_checks", 0)):
         m3.node.query(f"SET GLOBAL {variable} = {wrong}")
         try:
-            assert f"SET GLOBAL {variable} = {1 - wrong}. Until then" in check(m2)
+            assert f"SET GLOBAL {variable} = {1 - wrong}. Until then" in run_check(m2)
         finally:
             m3.node.query(f"SET GLOBAL {variable} = {1 - wrong}")
     m1.node.query(f"DROP TABLE galera_lease.pulse_{hashlib.md5(group.lease.encode()).hexdigest()}")
@@ -210,4 +210,4 @@ def test_check_reports_what_prevents_pulses(group):
     done = m2.cli("check", inside=True)
     assert done.returncode == OK and "the pulse table of this lease is missing" in done.stdout, done.stdout
     group.init()
-    wait_for("the remedy", lambda: "m1 would keep leading" in check(m2), 20)
+    wait_for("the remedy", lambda: "m1 would keep leading" in run_check(m2), 20)

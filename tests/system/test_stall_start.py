@@ -19,7 +19,7 @@ MIGRATION_S = 9
 
 
 @pytest.fixture
-def migrating(group, lab):
+def migrating_member(group, lab):
     """Member m2. While its file `upgrade` exists, the promote hook migrates, and then the controller does.
     The health URL fails until both are done. The file `steps` records the progress."""
     write_stall.prepare(lab)
@@ -68,24 +68,24 @@ def assert_migrates(group, member, starts):
 
 
 @pytest.mark.full
-def test_migration_completes_at_first_start(group, migrating):
-    migrating.upgrade.touch()
+def test_migration_completes_at_first_start(group, migrating_member):
+    migrating_member.upgrade.touch()
     group.add(1, priority=0)
     group.add(3, priority=0)
     group.init().start()
-    assert_migrates(group, migrating, starts=1)
+    assert_migrates(group, migrating_member, starts=1)
 
 
 @pytest.mark.full
-def test_migration_completes_at_restart(group, migrating):
+def test_migration_completes_at_restart(group, migrating_member):
     group.add(1)
     group.add(3)
     start_members(group)
     wait_marked(group)
-    wait_for("a good answer", lambda: migrating.status()["health_url"]["state"] == "healthy", 5)
-    migrating.upgrade.touch()
+    wait_for("a good answer", lambda: migrating_member.status()["health_url"]["state"] == "healthy", 5)
+    migrating_member.upgrade.touch()
     os.kill(spans(group)[0][1], signal.SIGKILL)
-    assert_migrates(group, migrating, starts=2)
+    assert_migrates(group, migrating_member, starts=2)
 
 
 def switchover(leader):
@@ -103,25 +103,26 @@ HANDOVERS = {
 @pytest.mark.parametrize(
     "cause", [pytest.param(cause, marks=() if cause == "cut" else pytest.mark.full) for cause in HANDOVERS]
 )
-def test_migration_completes_on_new_leader(group, migrating, cause):
-    migrating.upgrade.touch()
+def test_migration_completes_on_new_leader(group, migrating_member, cause):
+    migrating_member.upgrade.touch()
     group.add(1)
     group.add(3, priority=0)
     group.members.sort(key=lambda member: member.name)
     leader = start_members(group)
     wait_marked(group)
     HANDOVERS[cause](leader)
-    assert_migrates(group, migrating, starts=2)
+    assert_migrates(group, migrating_member, starts=2)
 
 
 @pytest.mark.full
-def test_promote_budget_resumes_after_stall(group, migrating):
-    migrating.upgrade.touch()
+def test_promote_budget_resumes_after_stall(group, migrating_member):
+    migrating_member.upgrade.touch()
     write_script(
-        migrating.dir / "promote", f"{migrating.dir}/migrate\nrm {migrating.upgrade}\nexec sleep 600\n"
+        migrating_member.dir / "promote",
+        f"{migrating_member.dir}/migrate\nrm {migrating_member.upgrade}\nexec sleep 600\n",
     )
     group.init().start()
-    wait_for("the promote", lambda: migrating.role() == "promoting", 10)
+    wait_for("the promote", lambda: migrating_member.role() == "promoting", 10)
     pause_s = MIGRATION_S + 1 + TTL  # the last round covers a ttl
-    wait_for("its end", lambda: migrating.role() != "promoting", pause_s + BUDGET_S + 2, strict=True)
-    assert migrating.steps.read_text().split() == ["begin", "end"]
+    wait_for("its end", lambda: migrating_member.role() != "promoting", pause_s + BUDGET_S + 2, strict=True)
+    assert migrating_member.steps.read_text().split() == ["begin", "end"]

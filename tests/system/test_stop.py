@@ -21,10 +21,10 @@ def stop(member):
     return done.stdout
 
 
-def call(group, procedure, *arguments):
-    places = ", ".join(["%s"] * (1 + len(arguments)))
+def call_procedure(group, procedure, *arguments):
+    placeholders = ", ".join(["%s"] * (1 + len(arguments)))
     return group.lab.nodes[0].query_retry(
-        f"CALL galera_lease.{procedure}({places})", (group.lease, *arguments)
+        f"CALL galera_lease.{procedure}({placeholders})", (group.lease, *arguments)
     )
 
 
@@ -82,7 +82,7 @@ def test_restarted_sidecar_completes_stop(group):
     group.init()
     start_leader(member)
     member.kill()
-    call(group, "stop", "upgrade")
+    call_procedure(group, "stop", "upgrade")
     member.start()
     stop(member)
     assert "reason=resume" in member.log_text() and "to=fenced" not in member.log_text()
@@ -107,21 +107,21 @@ def test_dead_holder_does_not_confirm_stop(group):
 
 
 @pytest.mark.full
-def test_stop_survives_full_restart(three, lab):
-    stop(three.members[0])
-    three.end()
+def test_stop_survives_full_restart(running_group, lab):
+    stop(running_group.members[0])
+    running_group.end()
     for node in lab.nodes:
         node.stop()
     lab.repair()
-    wait_barred(three.start().members, "The lease is stopped.")
-    assert_no_claims(three, 8)
-    assert three.members[1].cli("start", timeout=60).returncode == 0
+    wait_barred(running_group.start().members, "The lease is stopped.")
+    assert_no_claims(running_group, 8)
+    assert running_group.members[1].cli("start", timeout=60).returncode == 0
 
 
 def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     last, other = group.add(1), group.add(2)
     group.init()
-    call(group, "retire", last.name)
+    call_procedure(group, "retire", last.name)
     controller = adoptable_controller(last, observed=False)
     wait_barred([other.start()], "The lease is retired.")
     for args in (("list",), ("status",), ("check",)):
@@ -130,7 +130,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
     assert done.returncode == 1 and "may run on m1, outside the lease's control" in done.stderr
     done = other.cli("start")
     assert done.returncode == 3 and "run galera-lease enable on m1" in done.stderr
-    call(group, "revive", last.name)
+    call_procedure(group, "revive", last.name)
     assert_no_claims(group, 1)
     last.start()
     assert group.wait_leader(20) is last and last.status()["reason"] == "adopt" and controller.poll() is None
@@ -138,8 +138,8 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
 
 
 @pytest.mark.full
-def test_released_sidecars_obey_stop(group, mixed_pair):
-    old, new = mixed_pair
+def test_released_sidecars_obey_stop(group, mixed_members):
+    old, new = mixed_members
     run_init(old)
     start_leader(old)
     done = new.cli("stop", *REASON_ARGS)

@@ -58,84 +58,88 @@ class SidecarView:
 
 
 @pytest.fixture
-def sidecar(held_lease):
-    sidecar = SidecarView(held_lease)
-    yield sidecar
-    sidecar.db.close()
+def sidecar_view(held_lease):
+    sidecar_view = SidecarView(held_lease)
+    yield sidecar_view
+    sidecar_view.db.close()
 
 
-def test_stopped_lease_rejects_claims(sidecar, held_lease):
-    version = sidecar.row("epoch, counter, nonce")
-    assert sidecar.accepted_writes() == set(WRITES)
-    assert sidecar.call("stop", "vendor's upgrade") == ((1, "m1"),)
-    assert sidecar.call("stop", "again") == ((0, "m1"),)
-    assert sidecar.row("stopped_by, stop_reason") == ("sql_sidecar@localhost", "vendor's upgrade")
-    assert sidecar.row("epoch, counter, nonce") == version
-    assert sidecar.accepted_writes() == {"renew", "resume", "release"}
-    assert sidecar.call("retire", "m1") == ((0,),)
-    sidecar.call("release_stopped", 7, "its host is off")
+def test_stopped_lease_rejects_claims(sidecar_view, held_lease):
+    version = sidecar_view.row("epoch, counter, nonce")
+    assert sidecar_view.accepted_writes() == set(WRITES)
+    assert sidecar_view.call("stop", "vendor's upgrade") == ((1, "m1"),)
+    assert sidecar_view.call("stop", "again") == ((0, "m1"),)
+    assert sidecar_view.row("stopped_by, stop_reason") == ("sql_sidecar@localhost", "vendor's upgrade")
+    assert sidecar_view.row("epoch, counter, nonce") == version
+    assert sidecar_view.accepted_writes() == {"renew", "resume", "release"}
+    assert sidecar_view.call("retire", "m1") == ((0,),)
+    sidecar_view.call("release_stopped", 7, "its host is off")
     held_lease.init()
     assert (
-        sidecar.row("state") == ("free",)
-        and sidecar.accepted_writes() & {"resume", "claim m1", "claim m2"} == set()
+        sidecar_view.row("state") == ("free",)
+        and sidecar_view.accepted_writes() & {"resume", "claim m1", "claim m2"} == set()
     )
-    assert sidecar.call("start") == ((1,),) and sidecar.call("start") == ((0,),)
-    assert sidecar.accepted_writes() == set(WRITES)
-    assert sidecar.rows("what, reason", "event") == [
+    assert sidecar_view.call("start") == ((1,),) and sidecar_view.call("start") == ((0,),)
+    assert sidecar_view.accepted_writes() == set(WRITES)
+    assert sidecar_view.rows("what, reason", "event") == [
         ("lease_stopped", "sql_sidecar@localhost: vendor's upgrade"),
         ("lease_started", "sql_sidecar@localhost"),
     ]
 
 
-def test_renewal_of_stopped_lease_requests_step_down(sidecar):
+def test_renewal_of_stopped_lease_requests_step_down(sidecar_view):
     expected = ("step_down", 7, "stop: upgrade")
-    sidecar.call("stop", "upgrade")
-    assert sidecar.write("renew") and sidecar.write("renew")
-    assert sidecar.rows("action, epoch, why", "request") == [expected]
+    sidecar_view.call("stop", "upgrade")
+    assert sidecar_view.write("renew") and sidecar_view.write("renew")
+    assert sidecar_view.rows("action, epoch, why", "request") == [expected]
     execute(
-        sidecar.db,
+        sidecar_view.db,
         "UPDATE galera_lease.request SET claimed_by = 'm1', outcome = 'unknown: it ended' "
-        f"WHERE lease = '{sidecar.name}'",
+        f"WHERE lease = '{sidecar_view.name}'",
     )
-    assert sidecar.write("renew")
-    assert sidecar.rows("action, epoch, why", "request") == [expected, expected]
-    sidecar.call("start")
-    assert sidecar.write("renew")
-    assert sidecar.rows("outcome", "request")[1:] == [("refused: the lease was started again",)]
+    assert sidecar_view.write("renew")
+    assert sidecar_view.rows("action, epoch, why", "request") == [expected, expected]
+    sidecar_view.call("start")
+    assert sidecar_view.write("renew")
+    assert sidecar_view.rows("outcome", "request")[1:] == [("refused: the lease was started again",)]
 
 
-def test_only_retiring_member_revives_lease(sidecar, held_lease):
-    version = sidecar.row("epoch, counter, nonce")
-    assert sidecar.call("revive", "m2") == () and sidecar.call("retire", "m2") == ((0,),)
-    assert sidecar.call("retire", "m1") == ((1,),) and sidecar.call("retire", "m1") == ((1,),)
-    assert sidecar.row("epoch, counter, nonce") == version
-    assert sidecar.accepted_writes() == {"renew", "resume", "release"}
-    assert sidecar.write("release") and sidecar.call("retire", "m2") == ((0,),)
-    assert "Run galera-lease enable on m1" in signal_text(sidecar.db, sidecar.call_sql("revive", "m2"))
-    sidecar.call("stop", "upgrade")
-    sidecar.call("revive", "m1")
-    assert not sidecar.write("claim m1")
-    sidecar.call("start")
-    assert sidecar.call("retire", "m1") == ((1,),)
+def test_only_retiring_member_revives_lease(sidecar_view, held_lease):
+    version = sidecar_view.row("epoch, counter, nonce")
+    assert sidecar_view.call("revive", "m2") == () and sidecar_view.call("retire", "m2") == ((0,),)
+    assert sidecar_view.call("retire", "m1") == ((1,),) and sidecar_view.call("retire", "m1") == ((1,),)
+    assert sidecar_view.row("epoch, counter, nonce") == version
+    assert sidecar_view.accepted_writes() == {"renew", "resume", "release"}
+    assert sidecar_view.write("release") and sidecar_view.call("retire", "m2") == ((0,),)
+    assert "Run galera-lease enable on m1" in signal_text(
+        sidecar_view.db, sidecar_view.call_sql("revive", "m2")
+    )
+    sidecar_view.call("stop", "upgrade")
+    sidecar_view.call("revive", "m1")
+    assert not sidecar_view.write("claim m1")
+    sidecar_view.call("start")
+    assert sidecar_view.call("retire", "m1") == ((1,),)
     held_lease.init()
-    assert not sidecar.write("claim m1")
-    sidecar.call("revive", "m1")
-    assert not sidecar.write("claim m2") and sidecar.write("claim m1")
-    assert sidecar.row("retired_at, retired_by, reviving") == (None, "", 0)
-    assert sidecar.rows("what, member", "event")[0] == ("retired", "m1")
+    assert not sidecar_view.write("claim m1")
+    sidecar_view.call("revive", "m1")
+    assert not sidecar_view.write("claim m2") and sidecar_view.write("claim m1")
+    assert sidecar_view.row("retired_at, retired_by, reviving") == (None, "", 0)
+    assert sidecar_view.rows("what, member", "event")[0] == ("retired", "m1")
 
 
-def test_retirement_ends_without_claim(sidecar):
-    sidecar.call("retire", "m1")
-    sidecar.call("revive", "m1")
-    assert sidecar.row("reviving") == (1,)
-    assert sidecar.write("renew") and sidecar.accepted_writes() == set(WRITES)  # m1 has not stopped leading
-    assert sidecar.write("release") and sidecar.call("retire", "m2") == ((1,),)
-    sidecar.call("revive", None)
-    assert sidecar.accepted_writes() == set(WRITES)
+def test_retirement_ends_without_claim(sidecar_view):
+    sidecar_view.call("retire", "m1")
+    sidecar_view.call("revive", "m1")
+    assert sidecar_view.row("reviving") == (1,)
+    assert sidecar_view.write("renew") and sidecar_view.accepted_writes() == set(
+        WRITES
+    )  # m1 has not stopped leading
+    assert sidecar_view.write("release") and sidecar_view.call("retire", "m2") == ((1,),)
+    sidecar_view.call("revive", None)
+    assert sidecar_view.accepted_writes() == set(WRITES)
 
 
-def test_bad_arguments_change_nothing(sidecar):
+def test_bad_arguments_change_nothing(sidecar_view):
     for call, message in [
         (("stop", None), "give a reason"),
         (("stop", " "), "give a reason"),
@@ -145,7 +149,7 @@ def test_bad_arguments_change_nothing(sidecar):
         (("retire", "a b"), "name of a member"),
         (("revive", ""), "name of a member"),
     ]:
-        assert message in signal_text(sidecar.db, sidecar.call_sql(*call))
+        assert message in signal_text(sidecar_view.db, sidecar_view.call_sql(*call))
     for name in ("NULL", "'nosuch'", "'ü'"):
-        assert "no such lease" in signal_text(sidecar.db, f"CALL galera_lease.start({name})")
-    assert sidecar.accepted_writes() == set(WRITES) and sidecar.rows("what", "event") == []
+        assert "no such lease" in signal_text(sidecar_view.db, f"CALL galera_lease.start({name})")
+    assert sidecar_view.accepted_writes() == set(WRITES) and sidecar_view.rows("what", "event") == []

@@ -17,23 +17,23 @@ def start_leader(member):
 
 
 @pytest.mark.parametrize("other", ["none", pytest.param("priority 0", marks=pytest.mark.full)])
-def test_step_down_without_successor_warns_and_restarts(two_long_ttl, other):
-    leader, standby = two_long_ttl.members
+def test_step_down_without_successor_warns_and_restarts(long_ttl_group, other):
+    leader, standby = long_ttl_group.members
     start_leader(leader)
     if other != "none":
         standby.options["priority"] = 0
         standby.start()
         wait_for("its reason", lambda: "Its priority is 0" in published_priority(standby)[1], 10)
         sql = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = 'm2' AND epoch_seen = 1"
-        wait_for("its epoch", lambda: leader.node.causal(sql, (two_long_ttl.lease,)), 10)
+        wait_for("its epoch", lambda: leader.node.causal(sql, (long_ttl_group.lease,)), 10)
     done = leader.cli("step-down")
     assert done.returncode == 0 and "m1 leads again with epoch 2" in done.stdout, done
     assert done.stderr.splitlines() == [
         "galera-lease: warning: no other member can lead now, so m1 restarts the controller",
         *["  m2: Its priority is 0: it never leads."] * (other != "none"),
     ]
-    wait_for("the next controller", lambda: len(two_long_ttl.observer.spans()) == 2, 5)
-    assert two_long_ttl.observer.longest_gap_s() < 4  # half a ttl is 10 s
+    wait_for("the next controller", lambda: len(long_ttl_group.observer.spans()) == 2, 5)
+    assert long_ttl_group.observer.longest_gap_s() < 4  # half a ttl is 10 s
 
 
 @pytest.mark.full
@@ -49,8 +49,8 @@ def test_step_down_warns_if_controller_stays_stopped(group):
 
 
 @pytest.mark.full
-def test_step_down_finds_new_standby(two_long_ttl):
-    leader, standby = two_long_ttl.members
+def test_step_down_finds_new_standby(long_ttl_group):
+    leader, standby = long_ttl_group.members
     leader.options["priority"] = 200
     start_leader(leader)
     standby.start()

@@ -40,19 +40,19 @@ def assert_aborted(group, leader):
 def test_failed_assertion_fences_and_dumps_trace(group):
     """getrandom() starts to fail, which triggers an assertion."""
     leader = group.add(1)
-    switch = leader.dir / "no-entropy"
-    leader.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "NOENTROPY": str(switch)}
+    flag_file = leader.dir / "no-entropy"
+    leader.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "NOENTROPY": str(flag_file)}
     group.init().start()
     group.wait_leader(10)
     wait_for("its ticks", lambda: group.observer.watched, 5)
-    switch.touch()
+    flag_file.touch()
     dump = assert_aborted(group, leader)
     code, out, err = replay(BINARY, dump)
     assert code == 0 and re.fullmatch(rf"{dump}: \d+ steps, \d segments?, 0 gaps: all as recorded\n", out), (
         out + err
     )
     assert "expression=getrandom" in dump.read_text()
-    switch.unlink()
+    flag_file.unlink()
     leader.start()
     group.wait_leader(15)
     # The restarted sidecar appends to the same trace.
@@ -64,13 +64,13 @@ def test_failed_assertion_fences_and_dumps_trace(group):
 def test_loop_stall_is_measured(group):
     """The control for the stall check in conftest.py: this sidecar blocks its loop on purpose."""
     slow = group.add(1)
-    switch = slow.dir / "slow-entropy"
-    slow.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "SLOWENTROPY": str(switch)}
+    flag_file = slow.dir / "slow-entropy"
+    slow.environment = {"LD_PRELOAD": str(BUILD / "tests/lib/libnoentropy.so"), "SLOWENTROPY": str(flag_file)}
     group.init().start()
     group.wait_leader(10)
-    switch.touch()
+    flag_file.touch()
     wait_for("the stall", lambda: slow.status().get("loop_stall_own_max_us", 0) >= 250_000, 10)
-    switch.unlink()
+    flag_file.unlink()
 
 
 @pytest.mark.deep

@@ -11,45 +11,45 @@ from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 
-CANNOT = "Its controller cannot start: "
-HELD = "Another member holds the lease."
+CANNOT_START_REASON = "Its controller cannot start: "
+HELD_REASON = "Another member holds the lease."
 
 
 def promotions(member):
     return member.log_text().count("to=promoting")
 
 
-def test_standby_without_disk_space_is_skipped(group, small_disk):
-    small_disk.options["priority"] = 200
+def test_standby_without_disk_space_is_skipped(group, small_disk_member):
+    small_disk_member.options["priority"] = 200
     leader, other = group.add(2), group.add(3)
     group.init()
     leader.start()
     group.wait_leader(10)
-    for member in small_disk, other:
+    for member in small_disk_member, other:
         member.start()
         wait_for("a standby", lambda: published_priority(member)[0] > 0, 10)
-    fill_disk(small_disk.state)
-    reason = f"{CANNOT}state_dir {small_disk.state} is full."
-    wait_for("its reason", lambda: published_priority(small_disk) == (0, reason), 5)
+    fill_disk(small_disk_member.state)
+    reason = f"{CANNOT_START_REASON}state_dir {small_disk_member.state} is full."
+    wait_for("its reason", lambda: published_priority(small_disk_member) == (0, reason), 5)
     wait_for("the list", lambda: reason in leader.cli("list").stdout, 5)
     assert f"WARN  members m1: it is not elected. {reason}" in leader.cli("check").stdout
-    assert small_disk.status()["action"] == f"free some space in {small_disk.state}"
+    assert small_disk_member.status()["action"] == f"free some space in {small_disk_member.state}"
     assert leader.cli("step-down").returncode == 0
-    assert group.wait_leader(10) is other and "to=acquiring" not in small_disk.log_text()
-    (small_disk.state / "fill").unlink()
-    wait_for("its return", lambda: published_priority(small_disk) == (200, HELD), 5)
-    assert small_disk.log_text().count("event=startable ") == 2
+    assert group.wait_leader(10) is other and "to=acquiring" not in small_disk_member.log_text()
+    (small_disk_member.state / "fill").unlink()
+    wait_for("its return", lambda: published_priority(small_disk_member) == (200, HELD_REASON), 5)
+    assert small_disk_member.log_text().count("event=startable ") == 2
 
 
 def test_missing_program_blocks_only_new_starts(group):
     member = group.add(1)
     program = use_controller_command(member)
-    away = program.rename(program.with_name("away"))
+    moved = program.rename(program.with_name("away"))
     group.init().start()
-    reason = f"{CANNOT}controller_command runs {program}, which is missing."
+    reason = f"{CANNOT_START_REASON}controller_command runs {program}, which is missing."
     wait_for("its reason", lambda: published_priority(member) == (0, reason), 10)
     assert "to=acquiring" not in member.log_text()
-    away.rename(program)
+    moved.rename(program)
     group.wait_leader(10)
     wait_for("the controller", group.observer.spans, 5)
     program.unlink()

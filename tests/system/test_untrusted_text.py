@@ -14,16 +14,16 @@ from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
-ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
-HOSTILE = "\x9b\u202e" + ASCII
-TEXTS = (
+HOSTILE_ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
+HOSTILE = "\x9b\u202e" + HOSTILE_ASCII
+TEXT_COLUMNS_SQL = (
     "SELECT table_name, column_name, character_maximum_length, character_set_name "
     "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
     "AND table_name IN ('lease', 'member', 'request', 'event') AND column_name NOT IN ('lease', 'name')"
 )
 
 
-def assert_text(where, text):
+def assert_escaped(where, text):
     """Its bytes were UTF-8, or decoding them would have failed."""
     wrong = [c for c in text if c != "\n" and unicodedata.category(c) in ("Cc", "Cf")]
     assert not wrong and "\nforged" not in text, f"{where}: {text!r}"
@@ -54,9 +54,9 @@ def insert_hostile_rows(group, node):
         "request": "lease = %s AND epoch = 99",
         "event": "lease = %s AND epoch = 99",
     }
-    for table, column, length, charset in node.query(TEXTS):
+    for table, column, length, charset in node.query(TEXT_COLUMNS_SQL):
         if table != "lease" or charset != "ascii":  # those names decide who leads
-            text = (ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
+            text = (HOSTILE_ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
             node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows[table]}", (text, lease))
     node.query(
         f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0", (lease,)
@@ -80,11 +80,11 @@ def test_every_output_escapes_database_text(group):
         for verb in ("list", "status", "history", "check"):
             for flags in ([], ["--json"]):
                 done = m.cli(verb, *flags)
-                assert_text(verb, done.stdout + done.stderr)
+                assert_escaped(verb, done.stdout + done.stderr)
                 assert verb == "status" or "forged" in done.stdout
                 assert not flags or json.loads(done.stdout)
         for path in ("/status", "/status.json", "/metrics"):
-            assert_text(path, fetch(m, path).body)
+            assert_escaped(path, fetch(m, path).body)
         shown = json.loads(fetch(m, "/status.json").body)
         assert len(shown["alarms"]) == 5
         assert [e["page"] for e in shown["members"] if e["name"] == "m9"] == [""]
@@ -92,9 +92,9 @@ def test_every_output_escapes_database_text(group):
             ["promtool", "check", "metrics"], input=fetch(m, "/metrics").body, text=True, check=True
         )
         notified = (m.dir / "notified").read_bytes().decode()
-        assert_text("the notify hook", notified)
+        assert_escaped("the notify hook", notified)
         assert "$(id)" in notified
-        assert_text("the log", m.log.read_bytes().decode())
+        assert_escaped("the log", m.log.read_bytes().decode())
         assert "forged" not in re.sub(r'"(\\.|[^"\\])*"', "", m.log_text())  # it never leaves its quotes
     finally:
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))

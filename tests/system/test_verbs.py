@@ -52,7 +52,7 @@ def test_every_verb_is_in_this_table():
     assert verbs_in_help() == set(VERBS) | SYSTEMD_VERBS
 
 
-def call(member, verb, *extra):
+def run_json(member, verb, *extra):
     """(exit code, answer as JSON or None, stderr, seconds)"""
     started = time.monotonic()
     if VERBS[verb] is None:
@@ -70,40 +70,40 @@ def call(member, verb, *extra):
     return done.returncode, json.loads(done.stdout) if done.stdout else None, done.stderr, took
 
 
-def test_every_verb_answers_in_json(three):
+def test_every_verb_answers_in_json(running_group):
     """The verbs run in an order that gives each of them work to do."""
-    leader = three.leader()
-    follower, other = (m for m in three.members if m is not leader)
+    leader = running_group.leader()
+    follower, other = (m for m in running_group.members if m is not leader)
     # the member row is written after the lease
     wait_for("the leader in the list", lambda: follower.cli("list").returncode == OK, 5)
     for verb in ("version", "run", "list", "status", "history"):
-        code, answer, stderr, _ = call(follower, verb)
+        code, answer, stderr, _ = run_json(follower, verb)
         assert code == OK and answer, (verb, code, stderr)
-    code, answer, stderr, _ = call(follower, "check")
+    code, answer, stderr, _ = run_json(follower, "check")
     assert (code, answer["exit"]) == (1, 1), answer  # the endpoints use no TLS
-    code, answer, stderr, _ = call(leader, "init", "--socket", str(leader.node.socket))
-    assert code == OK and answer["lease"] == three.lease, stderr
-    code, answer, stderr, _ = call(other, "hold")
+    code, answer, stderr, _ = run_json(leader, "init", "--socket", str(leader.node.socket))
+    assert code == OK and answer["lease"] == running_group.lease, stderr
+    code, answer, stderr, _ = run_json(other, "hold")
     assert (
         code == OK
         and answer["done"]
         and answer["member"] == leader.name
         and answer["outcome"].startswith("done")
     ), stderr
-    code, answer, stderr, _ = call(other, "unhold")
+    code, answer, stderr, _ = run_json(other, "unhold")
     assert code == OK and answer["done"], stderr
-    code, answer, stderr, _ = call(other, "unhold")
+    code, answer, stderr, _ = run_json(other, "unhold")
     assert code == FAILED and not answer["done"] and "there is no hold to end" in answer["outcome"]
-    code, answer, stderr, _ = call(other, "alarm ack")
+    code, answer, stderr, _ = run_json(other, "alarm ack")
     assert code == FAILED and not answer["done"] and "no open alarm" in answer["outcome"]
-    code, answer, stderr, _ = call(other, "release")
+    code, answer, stderr, _ = run_json(other, "release")
     assert code == FAILED and answer is None and "use step-down" in stderr
-    code, answer, stderr, _ = call(other, "switchover", "--to", follower.name)
+    code, answer, stderr, _ = run_json(other, "switchover", "--to", follower.name)
     assert code == OK and answer["done"], stderr
-    wait_for("the member that was named", lambda: three.leader() is follower, 10)
-    code, answer, stderr, _ = call(leader, "step-down", "--no-wait")
+    wait_for("the member that was named", lambda: running_group.leader() is follower, 10)
+    code, answer, stderr, _ = run_json(leader, "step-down", "--no-wait")
     assert code == OK and answer["request"] > 0 and answer["outcome"] is None, stderr
-    three.wait_leader(15, other_than=follower)
+    running_group.wait_leader(15, other_than=follower)
 
 
 def database_verbs():
@@ -111,7 +111,7 @@ def database_verbs():
 
 
 def assert_fails_quickly(member, verb, limit, code, text, *extra):
-    got, answer, stderr, took = call(member, verb, *extra)
+    got, answer, stderr, took = run_json(member, verb, *extra)
     if verb == "check":
         assert got == CHECK_FAIL and answer["result"] == "FAIL", (verb, got, stderr)
     else:
@@ -169,10 +169,10 @@ def test_every_verb_times_out_on_silent_database(group):
 
 
 @pytest.mark.deep
-def test_timeout_leaves_request_write_uncertain(three):
+def test_timeout_leaves_request_write_uncertain(running_group):
     """The server freezes while it waits for a lock. The request may still be written, so it is not
     "refused"."""
-    member = next(m for m in three.members if m is not three.leader())
+    member = next(m for m in running_group.members if m is not running_group.leader())
     with member.node.connect() as lock, lock.cursor() as cursor:
         cursor.execute("LOCK TABLES galera_lease.request WRITE")  # ends with the connection
         client = subprocess.Popen(
@@ -335,34 +335,34 @@ NOT_LEADER_REASONS = {
 
 def test_status_gives_reason_for_not_leading(group):
     """status gives one sentence, in every role that lasts long enough to query."""
-    one = group.add(1, promote_budget="10s")
-    hook = one.dir / "slow"
+    first = group.add(1, promote_budget="10s")
+    hook = first.dir / "slow"
     hook.write_text(
         '#!/bin/sh\nwhile [ -e "$GALERA_LEASE_STATEDIR/slow" ]; do sleep 0.05; done\n'
-        f"exec {one.hook['promote']}\n"
+        f"exec {first.hook['promote']}\n"
     )
     hook.chmod(0o755)
-    one.hook = one.hook | {"promote": str(hook), "demote": str(hook)}
-    slow = one.state / "slow"
+    first.hook = first.hook | {"promote": str(hook), "demote": str(hook)}
+    slow = first.state / "slow"
     group.add(2)
     group.init()
     slow.touch()
 
     def status_in_role(member, role):
-        code, answer, stderr, _ = call(member, "status")
+        code, answer, stderr, _ = run_json(member, "status")
         # Until the sidecar has written its status file, status asks the database, which may already know the
         # member.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
 
-    one.start()
-    booting = wait_for("its boot", lambda: status_in_role(one, "boot"), 5)
+    first.start()
+    booting = wait_for("its boot", lambda: status_in_role(first, "boot"), 5)
     assert booting["why_not_leader"] == "It is making sure that its controller is stopped."
     slow.unlink()
     wait_for(
-        "the end of the boot", lambda: one.role() in ("follower", "acquiring", "promoting", "leader"), 10
+        "the end of the boot", lambda: first.role() in ("follower", "acquiring", "promoting", "leader"), 10
     )
     group.wait_leader(15)
-    assert status_in_role(one, "leader")["why_not_leader"] == ""
+    assert status_in_role(first, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
     wait_for("a follower", lambda: other.role() == "follower", 10)
     wait_for(
@@ -373,26 +373,27 @@ def test_status_gives_reason_for_not_leading(group):
     line = re.search(r"^not leader: +(.+)$", other.cli("status").stdout, re.M)
     assert line and line[1] == NOT_LEADER_REASONS["follower"]
     slow.touch()
-    one.cli("step-down", "--no-wait")
+    first.cli("step-down", "--no-wait")
     assert (
-        wait_for("demoting", lambda: status_in_role(one, "demoting"), 5)["why_not_leader"]
+        wait_for("demoting", lambda: status_in_role(first, "demoting"), 5)["why_not_leader"]
         == NOT_LEADER_REASONS["demoting"]
     )
     slow.unlink()
     # if the hook has exceeded its budget, the guardian stops the controller
-    group.wait_leader(30, other_than=one)
+    group.wait_leader(30, other_than=first)
     wait_for(
         "its back-off",
         lambda: (
-            "backs off" in (status_in_role(one, "follower") or {}).get("why_not_leader", "")
-            or (status_in_role(one, "follower") or {}).get("why_not_leader") == NOT_LEADER_REASONS["follower"]
+            "backs off" in (status_in_role(first, "follower") or {}).get("why_not_leader", "")
+            or (status_in_role(first, "follower") or {}).get("why_not_leader")
+            == NOT_LEADER_REASONS["follower"]
         ),
         10,
     )
     # Without a sidecar, status reads the database.
     other.signal(signal.SIGKILL)
     other.process.wait()
-    code, answer, stderr, _ = call(other, "status")
+    code, answer, stderr, _ = run_json(other, "status")
     assert code == NO_LEADER and answer["source"] == "database" and "no sidecar" in stderr
 
 
@@ -417,11 +418,11 @@ def test_old_member_rows_do_not_hide_live_members(group):
     other = next(m for m in group.members if m is not leader)
 
     def listed():
-        code, answer, stderr, _ = call(other, "list")
+        code, answer, stderr, _ = run_json(other, "list")
         return {m["name"]: m["state"] for m in answer["members"] if not m["name"].startswith("gone")}
 
     wait_for("both in the list", lambda: listed() == {leader.name: "l", other.name: "f"}, 10)
-    code, answer, stderr, _ = call(other, "switchover", "--to", other.name)
+    code, answer, stderr, _ = run_json(other, "switchover", "--to", other.name)
     assert code == OK and answer["done"], stderr
 
 
@@ -429,11 +430,11 @@ def test_old_member_rows_do_not_hide_live_members(group):
 
 
 @pytest.mark.deep
-def test_watch_continues_after_endpoint_loss(three):
+def test_watch_continues_after_endpoint_loss(running_group):
     """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C
     ends the watch."""
-    member = three.leader()
-    follower = next(m for m in three.members if m is not member)
+    member = running_group.leader()
+    follower = next(m for m in running_group.members if m is not member)
     follower.endpoints = [f"unix:{follower.node.socket}", f"unix:{member.node.socket}"]
     follower.write_config()
     out = open(follower.dir / "watched", "a+")  # not "w+": the offset is shared, and reading would move it
@@ -457,7 +458,7 @@ def test_watch_continues_after_endpoint_loss(three):
         wait_for("three more", lambda: len(blocks()) > count + 3, 20)
         last = blocks()[-2]
         assert re.match(
-            rf"{re.escape(three.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ", last
+            rf"{re.escape(running_group.lease)} at \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d \(UTC\)\nS VERSION ", last
         ), last
         assert "Total: 3 controller(s)" in last and "\033" not in last
         watch.send_signal(signal.SIGINT)
@@ -467,13 +468,14 @@ def test_watch_continues_after_endpoint_loss(three):
             watch.kill()
 
 
-def test_watch_redraws_on_terminal(three):
-    wait_for("three rows", lambda: "Total: 3 controller(s)" in three.members[0].cli("list").stdout, 5)
+def test_watch_redraws_on_terminal(running_group):
+    wait_for("three rows", lambda: "Total: 3 controller(s)" in running_group.members[0].cli("list").stdout, 5)
     done = subprocess.run(
         [
             "script",
             "-qec",
-            f"timeout -s INT 2 {BINARY} list --watch --interval 300ms --config {three.members[0].config}",
+            f"timeout -s INT 2 {BINARY} list --watch --interval 300ms "
+            f"--config {running_group.members[0].config}",
             "/dev/null",
         ],
         stdin=subprocess.DEVNULL,

@@ -22,7 +22,7 @@ def sinks():
         sink.end()
 
 
-def hook(url, **extra):
+def webhook(url, **extra):
     settings = " ".join(
         f"{k} = {json.dumps(v) if not isinstance(v, tuple) else '(' + ', '.join(map(json.dumps, v)) + ')'};"
         for k, v in ({"url": url} | extra).items()
@@ -34,7 +34,7 @@ def webhooks(*hooks):
     return Raw(f"( {', '.join(hooks)} )")
 
 
-def counts(member, number):
+def delivery_counts(member, number):
     return next((r for r in member.status().get("receivers", []) if r["name"] == f"webhook{number}"), {})
 
 
@@ -52,9 +52,9 @@ def test_notices_arrive_signed_and_in_order(group, sinks):
     secret.write_text("geheim and long\n")
     secret.chmod(0o600)
     m.options["webhooks"] = webhooks(
-        hook(sink.url("/ok/all"), secret_file=str(secret)),
-        hook(sink.url("/ok/alarms"), events=("alarm",)),
-        hook(sink.url("/ok/named"), events=("acquired", "released")),
+        webhook(sink.url("/ok/all"), secret_file=str(secret)),
+        webhook(sink.url("/ok/alarms"), events=("alarm",)),
+        webhook(sink.url("/ok/named"), events=("acquired", "released")),
     )
     group.init().start()
     group.wait_leader(15)
@@ -100,7 +100,7 @@ def test_alarms_reach_the_webhook(group, sinks):
     m, other = group.add(1), group.add(2)
     sink = WebhookSink(group.dir, other.node)
     sinks.append(sink)
-    other.options |= {"priority": 0, "webhooks": webhooks(hook(sink.url("/ok"), events=("alarm",)))}
+    other.options |= {"priority": 0, "webhooks": webhooks(webhook(sink.url("/ok"), events=("alarm",)))}
     group.init().start()
     assert group.wait_leader(15) is m
     # a booting member would stop the rogue silently
@@ -128,26 +128,31 @@ def test_only_temporary_failures_are_retried(group, sinks):
     m = group.add(1)
     authority = Authority(group.dir / "ca")
     other_ca = Authority(group.dir / "stranger", "stranger")
-    pair = group.dir / "certificate", group.dir / "key"
-    authority.issue(*pair, "receiver", address="127.0.0.1")
-    sink, tls_sink = WebhookSink(group.dir, m.node), WebhookSink(group.dir, m.node, *pair)
+    tls_files = group.dir / "certificate", group.dir / "key"
+    authority.issue(*tls_files, "receiver", address="127.0.0.1")
+    sink, tls_sink = WebhookSink(group.dir, m.node), WebhookSink(group.dir, m.node, *tls_files)
     sinks.extend((sink, tls_sink))
     one_event = {"events": ("acquired",)}  # one notice each
     m.options["webhooks"] = webhooks(
-        hook(sink.url("/flaky/503/2"), **one_event),
-        hook(sink.url("/flaky/429/1"), **one_event),
-        hook(sink.url("/status/410"), **one_event),
-        hook("http://127.0.0.1:1/", tries=2, **one_event),
-        hook(sink.url("/redirect"), **one_event),
-        hook(tls_sink.url("/ok"), ca_file=str(authority.certificate), **one_event),
-        hook(tls_sink.url("/ok/stranger"), ca_file=str(other_ca.certificate), tries=1, **one_event),
-        hook(sink.url("/hang"), timeout="60s"),
+        webhook(sink.url("/flaky/503/2"), **one_event),
+        webhook(sink.url("/flaky/429/1"), **one_event),
+        webhook(sink.url("/status/410"), **one_event),
+        webhook("http://127.0.0.1:1/", tries=2, **one_event),
+        webhook(sink.url("/redirect"), **one_event),
+        webhook(tls_sink.url("/ok"), ca_file=str(authority.certificate), **one_event),
+        webhook(tls_sink.url("/ok/stranger"), ca_file=str(other_ca.certificate), tries=1, **one_event),
+        webhook(sink.url("/hang"), timeout="60s"),
     )
     group.init().start()
     group.wait_leader(15)
-    wait_for("all outcomes", lambda: all(counts(m, n).get("waiting") == 0 for n in range(1, 8)), 20)
+    wait_for("all outcomes", lambda: all(delivery_counts(m, n).get("waiting") == 0 for n in range(1, 8)), 20)
     outcome = {
-        n: (counts(m, n)["delivered"], counts(m, n)["failed"], counts(m, n)["retries"]) for n in range(1, 8)
+        n: (
+            delivery_counts(m, n)["delivered"],
+            delivery_counts(m, n)["failed"],
+            delivery_counts(m, n)["retries"],
+        )
+        for n in range(1, 8)
     }
     assert outcome == {
         1: (1, 0, 2),
@@ -161,11 +166,11 @@ def test_only_temporary_failures_are_retried(group, sinks):
     assert len({r["body"] for r in sink.requests("/flaky/503/2")}) == 1  # the same notice, each time
     at = [r["at"] for r in sink.requests("/flaky/503/2")]
     assert at[1] - at[0] > 0.9 and at[2] - at[1] > 1.9  # pauses that double
-    assert counts(m, 3)["error"] == "it answered 410"
-    assert "redirects are not followed" in counts(m, 5)["error"]
+    assert delivery_counts(m, 3)["error"] == "it answered 410"
+    assert "redirects are not followed" in delivery_counts(m, 5)["error"]
     assert not sink.requests("/ok")
-    assert "certificate" in counts(m, 7)["error"] and not tls_sink.requests("/ok/stranger")
-    stuck = counts(m, 8)
+    assert "certificate" in delivery_counts(m, 7)["error"] and not tls_sink.requests("/ok/stranger")
+    stuck = delivery_counts(m, 8)
     assert (
         stuck["delivered"] == 0 and stuck["waiting"] == stuck["put"] >= 3 and len(sink.requests("/hang")) == 1
     )
