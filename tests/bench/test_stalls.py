@@ -12,7 +12,7 @@ from default_config import TTL_S, wait_settled
 from lease_row import alarms, wait_marked, wait_renewals
 from table import RUNS, SHORT, row_with_aim, sleep_random_phase
 
-KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "apart")
+KINDS = (pytest.param("alter", marks=pytest.mark.alone), "flow-control", "huge-transaction", "lagging-ddl")
 STALL_S = 12 if SHORT else 30
 LONG_STALL_S = 15 if SHORT else 30 * RUNS
 CHECK_EVERY_S = 60
@@ -47,7 +47,7 @@ def max_member_threads(node):
 def can_log_in(node):
     try:
         with pymysql.connect(unix_socket=str(node.socket), user="application", read_timeout=5) as connection:
-            connection.query("SELECT COUNT(*) FROM stall.witness")
+            connection.query("SELECT COUNT(*) FROM stall.probe")
     except pymysql.MySQLError:
         return False
     return True

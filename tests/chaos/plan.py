@@ -106,7 +106,13 @@ KINDS = (
 # A stall begins its round, and outlasts the ttl. The other faults come at any time during it.
 STALLS = tuple(
     Kind(f"stall.{name}", weight, 8, 16)
-    for name, weight in (("ddl", 4), ("apart", 5), ("flow-control", 4), ("huge-transaction", 2), ("alter", 1))
+    for name, weight in (
+        ("ddl", 4),
+        ("lagging-ddl", 5),
+        ("flow-control", 4),
+        ("huge-transaction", 2),
+        ("alter", 1),
+    )
 )
 STALL_SHARE = 0.4  # of the rounds
 # These two are prepared before the stall: a node has left, or a member already runs the released build.

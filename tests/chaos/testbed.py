@@ -20,8 +20,8 @@ CREATE TABLE chaos.job (lease VARCHAR(63) NOT NULL, epoch BIGINT NOT NULL, pid I
 CREATE TABLE chaos.applier_block (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB;
 CREATE TABLE chaos.big (id INT PRIMARY KEY, filler CHAR(250) NOT NULL DEFAULT 'x') ENGINE=InnoDB;
 INSERT INTO chaos.big (id) SELECT seq FROM chaos.seq_1_to_60000;
-CREATE USER jobber@localhost;
-GRANT INSERT ON chaos.* TO jobber@localhost
+CREATE USER job_writer@localhost;
+GRANT INSERT ON chaos.* TO job_writer@localhost
 """
 HOOK = """#!/bin/sh
 cd {dir} || exit 1
@@ -51,8 +51,8 @@ class Testbed:
                 options,
             )
         self.group.init()
-        lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO jobber@localhost")
         self.commit_order = CommitOrder(lease)
+        lab.nodes[0].query("GRANT EXECUTE ON PROCEDURE galera_lease.guard TO job_writer@localhost")
         self.observer = Observer(self.group)
 
     def _configure(self, member, options):
@@ -62,7 +62,7 @@ class Testbed:
         hook.chmod(0o755)
         member.hook = dict.fromkeys(member.hook, str(hook))
         member.command = (
-            f"{BUILD}/tests/lib/jobber {member.ticks} {member.dir}/jobs {member.node.socket} "
+            f"{BUILD}/tests/lib/job_writer {member.ticks} {member.dir}/jobs {member.node.socket} "
             f"{self.group.lease} {options}"
         ).strip()
 

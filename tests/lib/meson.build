@@ -1,6 +1,6 @@
 dep_dl = cc.find_library('dl')
 executable('ticker', 'ticker.c')
-executable('jobber', 'jobber.c', dependencies: [dep_mariadb, dep_threads])
+executable('job_writer', 'job_writer.c', dependencies: [dep_mariadb, dep_threads])
 shared_library('wallclock', 'wallclock.c')
 shared_library('noentropy', 'noentropy.c')
 lib_exit_probe = shared_library('exit_probe', 'exit_probe.c')

@@ -26,7 +26,7 @@ def boottime_ns():
 
 SCALED_FROM_S = 5  # A timeout of this length only waits for an event, and does not check speed.
 # Multiplies such timeouts, for busy machines. It is 1 where they should expire.
-timeout_factor = int(os.environ.get("PATIENCE", 3))
+timeout_factor = int(os.environ.get("TIMEOUT_FACTOR", 3))
 # Delays each controller's first tick, so that a test that checks too early fails.
 LATE_MS = int(os.environ.get("LATE_MS", 0))
 closest_wait = {"used": 0.0, "what": ""}  # This test's successful wait that came closest to its timeout.

@@ -1,8 +1,8 @@
-"""Write stalls of a chosen length on the lab's cluster. Witnesses prove that commits stood still.
+"""Write stalls of a chosen length on the lab's cluster. Probes prove that commits stood still.
 
     with write_stall.Ddl(lab, 15) as stall:  # enters when commits hang
         ...                                  # stall.left_s() is the rest
-    # leaves when commits work again; fails if a witness could commit during the stall
+    # leaves when commits work again; fails if a probe could commit during the stall
 
 start() and finish() do the same without a block. A stall ends by itself, at a fixed time of day: a node that
 restarts does not repeat it. Only Alter needs CPU, and its threads get the lowest priority.
@@ -34,10 +34,10 @@ def prepare(lab):
     """Creates the tables, once for each cluster."""
     first = running_nodes(lab)[0]
     if not first.causal(
-        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'stall' AND table_name = 'witness'"
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'stall' AND table_name = 'probe'"
     ):
         first.query_retry("CREATE DATABASE IF NOT EXISTS stall")
-        for table in ("lock_target", "huge", "witness"):
+        for table in ("lock_target", "huge", "probe"):
             first.query_retry(
                 f"CREATE TABLE IF NOT EXISTS stall.{table} (id BIGINT PRIMARY KEY AUTO_INCREMENT)"
             )
@@ -77,7 +77,7 @@ END
 """
 
 
-class Witness(threading.Thread):
+class CommitProbe(threading.Thread):
     """An application that commits on one node all the time, until stop() or its first error."""
 
     def __init__(self, node):
@@ -92,7 +92,7 @@ class Witness(threading.Thread):
         with contextlib.suppress(*CONNECTION_ERRORS), self.connection:
             while not self.stopping:
                 self.sent = time.monotonic()
-                self.connection.query("INSERT INTO stall.witness VALUES ()")
+                self.connection.query("INSERT INTO stall.probe VALUES ()")
                 self.commits.append(time.monotonic())
                 self.sent = None
                 time.sleep(0.01)
@@ -117,21 +117,21 @@ class Stall:
         self.stalled_nodes = self.nodes
         self.threads = []
         self.errors = []
-        self.witnesses = []
+        self.probes = []
         self.began = self.ends = None  # time.monotonic()
         prepare(lab)
 
     def start(self):
-        self.witnesses = [Witness(node) for node in self.stalled_nodes]
+        self.probes = [CommitProbe(node) for node in self.stalled_nodes]
         self._inject()
-        for witness in self.witnesses:
-            witness.start()
+        for probe in self.probes:
+            probe.start()
         try:
             self._await(
-                "hanging commits", lambda: self._is_blocked() and all(w.hangs() for w in self.witnesses)
+                "hanging commits", lambda: self._is_blocked() and all(probe.hangs() for probe in self.probes)
             )
         finally:
-            self._spawn(self._stop_witnesses)
+            self._spawn(self._stop_probes)
         self.began = time.monotonic()
         return self
 
@@ -141,9 +141,9 @@ class Stall:
     def commits(self):
         """The commits that succeeded during the stall so far: (node, seconds after its start)."""
         return [
-            (w.node.name, round(at - self.began, 2))
-            for w in self.witnesses
-            for at in w.commits
+            (probe.node.name, round(at - self.began, 2))
+            for probe in self.probes
+            for at in probe.commits
             if self.began < at < self.ends - EARLY_S
         ]
 
@@ -151,7 +151,7 @@ class Stall:
         """Waits for the end. Pass prove=False after a fault that may have ended the stall early."""
         time.sleep(self.left_s())
         wait_for(
-            "the end of the stall", lambda: not any(t.is_alive() for t in self.threads + self.witnesses), 30
+            "the end of the stall", lambda: not any(t.is_alive() for t in self.threads + self.probes), 30
         )
         if prove:
             assert not self.commits(), f"commits during the stall: {self.commits()[:5]} {self.errors}"
@@ -174,10 +174,10 @@ class Stall:
         self.ends = time.monotonic() + self.seconds
         return time.time() + self.seconds
 
-    def _stop_witnesses(self):
+    def _stop_probes(self):
         time.sleep(self.left_s())
-        for witness in self.witnesses:
-            witness.stop()
+        for probe in self.probes:
+            probe.stop()
 
     def _await(self, what, condition):
         while not condition():
@@ -207,7 +207,7 @@ def threads_running(node, statement):
     ]
 
 
-class DdlFinishedApart(Stall):
+class LaggingDdl(Stall):
     """NODE finishes a DDL statement at once, and the others lag. NODE commits until flow control stops it."""
 
     def __init__(self, lab, seconds, node=None):
@@ -267,7 +267,7 @@ class Alter(Stall):
 
 
 class FlowControl(Stall):
-    """A table lock blocks the applier of NODE. The witnesses fill its queue, and it pauses the cluster."""
+    """A table lock blocks the applier of NODE. The probes fill its queue, and it pauses the cluster."""
 
     def _inject(self):
         self._lock_table([self.node])
@@ -316,5 +316,5 @@ KINDS = {
     "alter": Alter,
     "flow-control": FlowControl,
     "huge-transaction": HugeTransaction,
-    "apart": DdlFinishedApart,
+    "lagging-ddl": LaggingDdl,
 }

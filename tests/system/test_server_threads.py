@@ -147,7 +147,7 @@ def full_only(*values):
         full_only("ddl", "twice", "10s"),
         full_only("ddl", "socket", "1s"),
         full_only("flow-control", "twice", "2s"),
-        full_only("apart", "each", "2s"),
+        full_only("lagging-ddl", "each", "2s"),
         full_only("donor", "twice", "2s"),
     ],
 )
@@ -204,7 +204,7 @@ def test_writable_node_is_found(group, lab):
     try:
         for node in lab.nodes[:2]:
             node.query("SET GLOBAL wsrep_desync = ON")
-        with write_stall.DdlFinishedApart(lab, 18, working) as stall:
+        with write_stall.LaggingDdl(lab, 18, working) as stall:
             time.sleep(6)
             member.kill()  # the next sidecar meets refusals, not timeouts
             member.start()

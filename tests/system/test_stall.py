@@ -42,13 +42,13 @@ def test_controller_survives_short_stall(running_group, lab):
 @pytest.mark.parametrize(
     "kind, index",
     [
-        ("apart", 2),
+        ("lagging-ddl", 2),
         pytest.param("alter", 2, marks=[pytest.mark.full, pytest.mark.alone]),
         *(
             pytest.param(*case, marks=pytest.mark.full)
             for case in (
                 ("ddl", 1),
-                ("apart", 1),
+                ("lagging-ddl", 1),
                 ("flow-control", 1),
                 ("flow-control", 2),
                 ("huge-transaction", 1),

@@ -63,7 +63,9 @@ def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
 
 @pytest.mark.full
 @pytest.mark.parametrize(
-    "index, kind", [(1, "ddl"), (1, "apart"), (2, "ddl")], ids=["leader-ddl", "leader-apart", "follower-ddl"]
+    "index, kind",
+    [(1, "ddl"), (1, "lagging-ddl"), (2, "ddl")],
+    ids=["leader-ddl", "leader-lagging-ddl", "follower-ddl"],
 )
 def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
     with pulsing(group, write_stall.KINDS[kind]):
@@ -75,7 +77,7 @@ def test_controller_stops_when_host_is_cut_off(group, leader, lab, kind, index):
 @pytest.mark.full
 def test_lease_recovers_when_lagging_node_is_cut_off(group, leader, lab):
     """The third node commits until flow control stops it. So the leader may renew there, or stop."""
-    with pulsing(group, write_stall.DdlFinishedApart):
+    with pulsing(group, write_stall.LaggingDdl):
         lab.nodes[1].cut()
     wait_renewals(group)
     wait_for("a controller", lambda: group.leader() and group.observer.watched, 3 * TTL)
@@ -136,7 +138,7 @@ def test_lease_recovers_when_node_joins(group, leader, lab):
     joiner = lab.nodes[2]
     joiner.stop()
     wait_renewals(group, 15)  # the leader takes a roster once a ttl
-    with pulsing(group, write_stall.DdlFinishedApart, lab.nodes[1], more_s=3 * TTL):
+    with pulsing(group, write_stall.LaggingDdl, lab.nodes[1], more_s=3 * TTL):
         joiner.start()
     lab.wait_complete()
     wait_renewals(group)

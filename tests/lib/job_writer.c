@@ -2,7 +2,7 @@
  * A stand-in controller that works: beside the ticks of ticker.c, which go on while the database hangs, two
  * connections to its own host's node write rows of its epoch, guarded.
  *
- *     jobber TICKS JOBS SOCKET LEASE [--unguarded]
+ *     job_writer TICKS JOBS SOCKET LEASE [--unguarded]
  *
  * TICKS gets "BOOTTIME_NS PID EPOCH" every 10 ms. JOBS gets "BOOTTIME_NS PID EPOCH WRITER SEQ WHAT ERROR" for
  * every transaction: "send" before its COMMIT is handed over, then "ok", "refused" (1213: certainly rolled
@@ -76,7 +76,7 @@ static bool job_connect(struct job *j)
     mysql_options(j->connection, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
     mysql_options(j->connection, MYSQL_OPT_READ_TIMEOUT, &silence_s);
     mysql_options(j->connection, MYSQL_OPT_WRITE_TIMEOUT, &silence_s);
-    return mysql_real_connect(j->connection, NULL, "jobber", NULL, NULL, 0, j->socket, 0) != NULL;
+    return mysql_real_connect(j->connection, NULL, "job_writer", NULL, NULL, 0, j->socket, 0) != NULL;
 }
 
 static void job_disconnect(struct job *j)
