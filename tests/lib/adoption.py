@@ -1,4 +1,4 @@
-"""A controller that runs without a lease, and asks to be adopted."""
+"""A controller that runs without a lease, and the request for its adoption."""
 
 import os
 import pathlib

@@ -63,7 +63,7 @@ def applier_held(lab, index):
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
         assert node.query(waiting, ())[0][0] == 1, (
-            "the applier was not held all the time: this test has shown nothing"
+            "the applier was not held all the time: this test proves nothing"
         )
     finally:
         locker.connection.close()
@@ -113,7 +113,7 @@ class LatencyProbe(threading.Thread):
         with self.node.connect() as connection, connection.cursor() as cursor:
             while not self.ended.is_set():
                 self.started = time.monotonic()
-                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict is an answer, too
+                with contextlib.suppress(pymysql.err.OperationalError):  # a conflict also ends the wait
                     cursor.execute("INSERT INTO app.written VALUES ()")
                 self.longest = max(self.longest, time.monotonic() - self.started)
                 self.rows += 1

@@ -99,8 +99,8 @@ class SingleNodeCluster(ExtraServer):
 
 @pytest.fixture
 def start_cluster(lab):
-    """Uses a separate directory, because processes left in the test's directory are blamed on the
-    sidecars."""
+    """Uses a separate directory, because processes left in the test's directory count as leftovers of
+    the sidecars."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="gl-server-"))
     directory.chmod(0o755)
     server = SingleNodeCluster(lab, directory / "server")

@@ -1,13 +1,13 @@
 /*
- * A stand-in controller that works: beside the ticks of ticker.c, which go on while the database hangs, two
- * connections to its own host's node write rows of its epoch, guarded.
+ * A stand-in controller that writes to the database. It ticks like ticker.c, also while the database hangs.
+ * Two connections to its own host's node insert rows with its epoch, in guarded transactions.
  *
  *     job_writer TICKS JOBS SOCKET LEASE [--unguarded]
  *
  * TICKS gets "BOOTTIME_NS PID EPOCH" every 10 ms. JOBS gets "BOOTTIME_NS PID EPOCH WRITER SEQ WHAT ERROR" for
- * every transaction: "send" before its COMMIT is handed over, then "ok", "refused" (1213: certainly rolled
- * back) or "unknown" (any other error). A "send" that nothing follows is unknown too. What failed before its
- * COMMIT is not in the file and must not be in the table. The row is (LEASE, EPOCH, PID, WRITER, SEQ) in
+ * every transaction: "send" before its COMMIT is sent, then "ok", "refused" (1213: certainly rolled back) or
+ * "unknown" (any other error). A "send" without a later line is unknown too. A transaction that failed before
+ * its COMMIT is not in the file, and must not be in the table. The row is (LEASE, EPOCH, PID, WRITER, SEQ) in
  * chaos.job.
  *
  * The second writer holds its transactions open for a while between guard and COMMIT.
@@ -85,7 +85,7 @@ static void job_disconnect(struct job *j)
     j->connection = NULL;
 }
 
-/* A procedure answers with more than one result; the error may be in the last. */
+/* A procedure returns more than one result; the error may be in the last. */
 static bool query(struct job *j, const char *sql)
 {
     int more;

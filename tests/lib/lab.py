@@ -396,7 +396,7 @@ class Lab:
             apply(";".join(part for part in TUNED_TIMEOUTS.split(";") if "inactive_check" not in part))
 
     def is_complete(self):
-        """All nodes are synced and see each other. A thawed node reports "synced" before it learns that the
+        """All nodes are synced and see each other. A thawed node reports "synced" for a moment, although the
         others have evicted it."""
         return all(node.synced() and node.cluster_size() == len(self.nodes) for node in self.nodes)
 

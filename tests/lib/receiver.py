@@ -6,10 +6,10 @@
     /ok                   200
     /status/503           503
     /flaky/503/2          503 twice, then 200
-    /hang                 takes the request and never answers
-    /drip                 answers, and its body has no end
+    /hang                 reads the request and never answers
+    /drip                 200 with an endless body
     /redirect             302 to /ok
-    /file/PATH            what PATH says: "503", "200 a text", "hang"; 404 when there is no such file
+    /file/PATH            the content of PATH: "503", "200 a text", "hang"; 404 when there is no such file
 
 LOG gets a line of JSON for each request: path, method, headers (in lower case), body.
 """

@@ -6,6 +6,7 @@ import time
 import pymysql
 import pytest
 
+# MariaDB error numbers.
 DEADLOCK, NO_REFERENCED_ROW, LOCK_WAIT, SIGNAL, RECORD_CHANGED, READ_ONLY = 1213, 1452, 1205, 1644, 1020, 1792
 
 

@@ -1,6 +1,6 @@
 /*
  * A stand-in controller: every 10 ms it appends "BOOTTIME_NS PID EPOCH" to its file. An observer outside the
- * sidecars reads who acted when.
+ * sidecars reads which controller ran when.
  *
  *     ticker FILE [--late MS] [--daemonize] [--exit-after MS] [--ends-after MS]
  *

@@ -1,7 +1,7 @@
-"""Write stalls of a chosen length on the lab's cluster. Probes prove that commits stood still.
+"""Write stalls of a chosen length on the lab's cluster. Probes prove that nothing commits.
 
     with write_stall.Ddl(lab, 15) as stall:  # enters when commits hang
-        ...                                  # stall.left_s() is the rest
+        ...                                  # stall.left_s() is the remaining time
     # leaves when commits work again; fails if a probe could commit during the stall
 
 start() and finish() do the same without a block. A stall ends by itself, at a fixed time of day: a node that
@@ -107,7 +107,7 @@ class CommitProbe(threading.Thread):
 
 
 class Stall:
-    """What all kinds share. The constructor prepares the stall; all running nodes must be synced."""
+    """The base class of all kinds. The constructor prepares the stall; all running nodes must be synced."""
 
     def __init__(self, lab, seconds, node=None):
         self.nodes = running_nodes(lab)
@@ -166,7 +166,7 @@ class Stall:
         raise NotImplementedError
 
     def _is_blocked(self):
-        """Whether the server names this stall's cause. A busy machine also makes commits hang."""
+        """Whether the server reports this stall's cause. A busy machine also makes commits hang."""
         raise NotImplementedError
 
     def _set_end(self):

@@ -164,11 +164,12 @@ def check_events(group, node, lines):
 
 @pytest.fixture
 def running_group(group):
+    """Three running members: a leader with its controller, and two followers."""
     for index in (1, 2, 3):
         group.add(index)
     group.init().start()
     group.wait_leader(10)
-    # The others may still be settling a lost claim. Faults must come after that.
+    # The others may still be handling a lost claim. Faults must come after that.
     wait_for(
         "two followers",
         lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],

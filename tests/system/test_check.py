@@ -50,7 +50,7 @@ def test_check_reports_wrong_check_hook_result(healthy_group):
 
 
 def test_check_reports_hook_config_errors(group):
-    """check shows the hook's own verdict on its configuration file, before the host has to lead."""
+    """check shows the errors that the hook finds in its configuration file, before the host has to lead."""
     member = group.add(1)
     group.init()
     use_sockets(member)

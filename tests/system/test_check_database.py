@@ -321,5 +321,5 @@ def test_check_reports_dropped_schema_objects(group, lab):
             drop,
             report.text,
         )
-    # No sidecar runs here, so nobody leads.
+    # No sidecar runs here, so no member leads.
     assert {f["topic"] for f in CheckReport(member).findings if f["level"] == "FAIL"} == {"members"}

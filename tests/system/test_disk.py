@@ -125,7 +125,7 @@ def test_fence_does_not_wait_for_hung_log_disk(group, member_with_log_disk):
 
 @expect_events(UNDISTURBED)
 def test_sidecar_exits_if_state_dir_is_read_only(group, small_disk_member):
-    """Without the lock, another sidecar may be running here. So the sidecar exits and says why."""
+    """Without the lock, another sidecar may be running here. So the sidecar exits and logs why."""
     group.init()
     small_disk_member.write_config()
     (small_disk_member.state / "lock").touch()

@@ -7,7 +7,7 @@ from sidecars import wait_for
 from sql_session import DEADLOCK, NO_REFERENCED_ROW, SIGNAL, Session, assert_blocked
 
 DUPLICATE_KEY = 1062
-FREEZE_TIMESTAMP = "SET timestamp = 1700000000.5"  # all statements now look like one
+FREEZE_TIMESTAMP = "SET timestamp = 1700000000.5"  # all statements now have the same stamp
 ISOLATION_LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED", "SERIALIZABLE")
 HAS_RECEIPT = "SELECT @galera_lease_stamp IS NOT NULL"
 

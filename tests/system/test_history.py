@@ -273,8 +273,8 @@ def test_release_refuses_leader_without_heartbeat(group, last_role):
 
 @expect_events(MISSES_DEADLINE)
 def test_history_is_flushed_at_exit_after_outage(group):
-    """No node takes writes until the leader has stopped. Then writes work again, and the sidecar is told to
-    exit at once. At that moment its unsent events are waiting for a retry."""
+    """No node takes writes until the leader has stopped. Then writes work again, and the sidecar gets
+    SIGTERM at once. At that moment its unsent events are waiting for a retry."""
     leader = group.add(1)
     group.init().start()
     group.wait_leader(10)

@@ -73,6 +73,7 @@ def test_hold_survives_sidecar_restart(running_group):
 
 @pytest.fixture
 def two_member_group(group):
+    """A running leader and a follower."""
     for index in (1, 2):
         group.add(index)
     group.init().start().wait_leader(10)

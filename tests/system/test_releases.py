@@ -126,7 +126,7 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, c
     wait_for("the end of the stall", lambda: "event=stall-ended" in new.log_text(), 10)
     assert group.leader() is new and len(group.observer.spans()) == 1
     new.kill()
-    group.wait_leader(3 * TTL_S)  # the follower has learnt to take a marked row
+    group.wait_leader(3 * TTL_S)  # the follower can now take a marked row
 
 
 def test_released_member_works_on_new_schema(group, lab, mixed_members):

@@ -43,7 +43,7 @@ BLOCKING_EDITS = {
         "epoch, counter, state, holder, target, ttl_ms, mark",
     ),
 }
-# The members recover from these by themselves.
+# The members recover from these edits without an operator.
 HARMLESS_EDITS = {
     "epoch_below_the_limit": f"epoch = {LIMIT - 1}",
     "held_without_a_nonce": "state = 'handover'",

@@ -1,4 +1,5 @@
-"""Galera replays a commit whose locks an applier needs. It is replicated, but keeps the session's GTID."""
+"""init proves with a write that the schema is replicated. Galera replays that commit if an applier needs its
+locks. The commit is then replicated, but the session's GTID does not change."""
 
 import concurrent.futures
 

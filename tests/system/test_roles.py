@@ -102,7 +102,7 @@ ROLES = ("boot", "follower", "acquiring", "promoting", "leader", "demoting", "fe
     }
 )
 def test_sigterm_ends_sidecar_in_every_role(group, role, slow_claims):
-    """The sidecar exits cleanly: none of its processes is left, its row says so, and the other member
+    """The sidecar exits cleanly: none of its processes is left, its row is "ended", and the other member
     leads."""
     member = enter_role(group, role, slow_claims)
     assert member.terminate(15) == 0
@@ -159,7 +159,7 @@ def test_lease_recovers_from_kill_in_every_role(group, role, after_ttl, slow_cla
 @pytest.mark.deep
 @pytest.mark.parametrize("first", ("sidecar", "guardian"))
 def test_first_thawed_process_stops_controller(group, first):
-    """No process can fence in time, which is outside the promise. But the first process that thaws stops the
+    """No process can fence in time, so an overlap is allowed. But the first process that thaws stops the
     old controller. The guardian does so at once. A sidecar gives its guardian the time of a fence, then
     starts another guardian."""
     group.sabotaged = True  # the test checks the spans itself; an overlap is expected

@@ -304,7 +304,7 @@ def test_forget_removes_only_dead_member(running_group, lab):
 
 def test_forget_refuses_member_with_higher_epoch(initialized_member, group, lab):
     """forget refuses a member that remembers a higher epoch than the lease: commits were lost, and the next
-    epoch must be higher still. It also refuses a live member whose clock differs."""
+    epoch must be higher still."""
     root = lab.nodes[0].connect()
     execute(
         root,

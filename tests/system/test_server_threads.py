@@ -16,7 +16,7 @@ THREADS_MAX, WAITING_MAX = 8, 3
 
 
 class ThreadSampler(threading.Thread):
-    """The most threads that the member had on one node. A thread counts if two samples in a row show it."""
+    """Records the member's peak of threads on one node. A thread counts if two samples in a row show it."""
 
     def __init__(self, lab):
         super().__init__(daemon=True)
@@ -206,7 +206,7 @@ def test_writable_node_is_found(group, lab):
             node.query("SET GLOBAL wsrep_desync = ON")
         with write_stall.LaggingDdl(lab, 18, working) as stall:
             time.sleep(6)
-            member.kill()  # the next sidecar meets refusals, not timeouts
+            member.kill()  # the next sidecar gets refusals, not timeouts
             member.start()
             time.sleep(1)
             wait_renewal(member, 5, working)

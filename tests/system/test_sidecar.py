@@ -288,7 +288,7 @@ def test_hung_demote_is_fenced_before_release(group):
     LEADS + "; L demoting step-down 1; L lost lost 1; L fenced lost *; L fence ordered 1; L stopped lost *"
 )
 def test_step_down_reports_lost_lease(group):
-    """Another member takes the row before the stop is confirmed. The outcome must not say that the lease was
+    """Another member takes the row before the stop is confirmed. The outcome must not report the lease as
     released."""
     leader = group.add(1)
     leader.hook["demote"] = hook_script(leader, "demote", '[ "$GALERA_LEASE_REASON" = start ] || sleep 600\n')

@@ -53,7 +53,7 @@ def port_blocked(node, port):
 
 
 def test_lease_fails_over_when_blocked_node_is_cut_off(group, leader):
-    """The cut ends the stall for the others. They take over while the leader's node still says Primary."""
+    """The cut ends the stall for the others. They take over while the leader's node still reports Primary."""
     with pulsing(group, write_stall.FlowControl, leader.node):
         leader.node.cut()
         wait_stopped(group, TTL)

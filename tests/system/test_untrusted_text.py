@@ -1,4 +1,4 @@
-"""Text from the database stays text, wherever it is shown or used."""
+"""Text from the database is escaped wherever it is shown or used."""
 
 import json
 import re
@@ -95,7 +95,7 @@ def test_every_output_escapes_database_text(group):
         assert_escaped("the notify hook", notified)
         assert "$(id)" in notified
         assert_escaped("the log", m.log.read_bytes().decode())
-        assert "forged" not in re.sub(r'"(\\.|[^"\\])*"', "", m.log_text())  # it never leaves its quotes
+        assert "forged" not in re.sub(r'"(\\.|[^"\\])*"', "", m.log_text())  # it is always quoted
     finally:
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
 

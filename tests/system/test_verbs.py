@@ -23,8 +23,7 @@ def verbs_in_help():
     return {line[2:13].strip() for line in text.splitlines() if line.startswith("  ") and line[2] != " "}
 
 
-# The arguments that each verb needs. The verbs that are skipped on a cluster without a leader are listed
-# below.
+# The arguments that each verb needs. None: the verb takes no configuration.
 VERBS = {
     "run": ["--check-config"],
     "init": [],
@@ -350,8 +349,8 @@ def test_status_gives_reason_for_not_leading(group):
 
     def status_in_role(member, role):
         code, answer, stderr, _ = run_json(member, "status")
-        # Until the sidecar has written its status file, status asks the database, which may already know the
-        # member.
+        # Until the sidecar has written its status file, status reads the database, which may already have the
+        # member's row.
         return answer if answer and answer.get("role") == role and answer["source"] == "sidecar" else None
 
     first.start()
