@@ -33,7 +33,7 @@ DDL_COUNT = (
 )
 
 
-def create_brake(node):
+def create_lock_target(node):
     """Creates the table that applier_held() locks."""
     for sql in CREATE_LOCK_TARGET:
         node.query(sql)

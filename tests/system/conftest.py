@@ -42,7 +42,7 @@ from sql_leases import held_lease, lease, protected_lease  # noqa: F401
 
 STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 # Above this share of CPU pressure, a delay in the kernel or below it may hit a sidecar and miss the canary.
-HIGH_PRESSURE, CROWDED_STALL_MAX = 0.25, 0.1
+HIGH_PRESSURE, BUSY_STALL_MAX = 0.25, 0.1
 
 
 def pytest_sessionfinish(session):
@@ -142,7 +142,7 @@ def group(lab, tmp_path, request):
     if stalls:
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
-    bound = (CROWDED_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
+    bound = (BUSY_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
     assert all(s <= bound for s in stalls.values()), (
         f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
     )

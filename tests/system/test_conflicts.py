@@ -6,7 +6,7 @@ import time
 import pymysql
 import pytest
 
-from db_faults import applier_held, create_brake
+from db_faults import applier_held, create_lock_target
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
@@ -164,7 +164,7 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
 def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]
-    create_brake(local)
+    create_lock_target(local)
     ((alarm,),) = local.query("SELECT id FROM galera_lease.event WHERE lease = %s", (lease_name,))
     unrecorded = []
     for call, lock, write, proof in REPLAYED_CALLS:

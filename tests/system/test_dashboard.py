@@ -25,7 +25,7 @@ def states(entries):
     return {e["name"]: e["state"] for e in entries}
 
 
-def test_page_allows_only_its_own_script(group):
+def test_dashboard_allows_only_its_own_script(group):
     """The page's policy allows only its own script and style. Health checks can still send OPTIONS for /."""
     m = start_three_with_http(group).members[0]
     page = fetch(m, "/")

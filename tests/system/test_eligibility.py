@@ -5,7 +5,7 @@ import shutil
 import time
 
 import pytest
-from db_faults import applier_held, create_brake, global_variable
+from db_faults import applier_held, create_lock_target, global_variable
 from expected_events import LEADS, UNDISTURBED, expect_events, stop_sequences
 from member_steps import hook_script
 from sidecars import wait_for
@@ -46,7 +46,7 @@ def test_own_old_heartbeats_are_not_a_duplicate(group, lab):
     leader.start()
     group.wait_leader(10)
     member.start()
-    create_brake(lab.nodes[0])
+    create_lock_target(lab.nodes[0])
     lagging = lab.nodes[1]
     wait_for("its heartbeat everywhere", lambda: heartbeat(lagging, member)[1] > 0, 10)
     with global_variable(lagging, "wsrep_desync", 1):

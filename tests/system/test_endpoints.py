@@ -205,7 +205,7 @@ def test_verbs_write_through_writable_endpoint(group):
 
 
 @expect_events(UNDISTURBED)
-def test_member_leads_when_first_endpoint_is_full(group, lab):
+def test_member_skips_endpoint_at_max_connections(group, lab):
     member = group.add(1)
     member.endpoints = [f"unix:{member.node.socket}"] + [f"{n.address}:3306" for n in lab.nodes[1:]]
     member.options["controller_endpoint"] = member.endpoints[1]
@@ -229,7 +229,7 @@ def test_member_leads_when_first_endpoint_is_full(group, lab):
 @pytest.mark.deep
 @pytest.mark.full
 @expect_events(UNDISTURBED)
-def test_leader_stays_when_its_node_is_full(group):
+def test_leader_stays_at_max_connections(group):
     """The leader's connections to its node are killed. The node accepts no new ones, even when the leader
     tries to return."""
     member = group.add(1)

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from db_faults import applier_held, create_brake
+from db_faults import applier_held, create_lock_target
 from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, UNDISTURBED, expect_events
 from member_steps import assert_exits_within
 from observer import spans, wait_stopped, wait_watched
@@ -70,13 +70,13 @@ def disable_pulses(group):
 
 
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
-def test_controller_stops_in_long_flow_control(running_group, lab):
+def test_flow_control_stops_leader_without_pulses(running_group, lab):
     """Flow control blocks writes on every endpoint. The leader steps down cleanly, and a member leads
     afterwards."""
     leader = disable_pulses(running_group)
     wait_watched(running_group)
     other = next(n for n in lab.nodes if n is not leader.node)
-    create_brake(lab.nodes[0])
+    create_lock_target(lab.nodes[0])
     with applier_held(lab, other.index):
         # A few dozen write sets fill the queue. Then no node can commit.
         filler = subprocess.Popen(
@@ -127,7 +127,7 @@ def long_ddl(node, seconds):
 @pytest.mark.deep
 @pytest.mark.full
 @expect_events(LEADS + "; L demoting deadline 1; * acquired * 2; * promoting * 2")
-def test_controller_stops_in_long_ddl(running_group, lab):
+def test_long_ddl_stops_leader_without_pulses(running_group, lab):
     """The controller stops in time, no controllers overlap, and a member leads again without help."""
     leader = disable_pulses(running_group)
     wait_watched(running_group)

@@ -105,7 +105,7 @@ def test_guard_survives_rollback_to_savepoint(lease, lab):
     assert lease.committed_work() == []
 
 
-def test_late_acquire_does_not_reopen_epoch(lease, lab):
+def test_late_claim_does_not_reopen_epoch(lease, lab):
     """A claim for epoch 2 goes to a lagging node. Meanwhile others take epochs 2 and 3 through another
     node."""
     late = Session(lab.nodes[1])

@@ -105,7 +105,7 @@ def test_receipt_ends_with_replayed_commit(protected_lease, lab):
 
 
 @pytest.mark.deep
-def test_commit_with_own_gtid_leaves_no_receipt(protected_lease, lab):
+def test_stale_write_is_fenced_after_commit_with_own_gtid(protected_lease, lab):
     assert (
         protected_lease.root[1](f"CALL galera_lease.allow_writer('root', '{protected_lease.name}', 'm2')")
         == ()

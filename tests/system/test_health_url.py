@@ -81,7 +81,7 @@ def test_unhealthy_controller_is_restarted_then_released(health_url_group, answe
     assert time.monotonic() - start < 6
 
 
-def test_single_failure_is_tolerated(health_url_group):
+def test_failures_below_limit_are_tolerated(health_url_group):
     first = health_url_group.members[0]
     first.options |= {"check_failures": 100}
     first.start()

@@ -263,7 +263,7 @@ def test_busy_port_does_not_affect_lease(group):
     assert http_request(m.node, ("127.0.0.1", HTTP_PORT), "/leader").status == 200
 
 
-def test_reports_follow_a_switchover(group):
+def test_status_metrics_and_redirects_follow_switchover(group):
     """Status, metrics and redirects of three members, through a switchover."""
     start_three_with_http(group)
     leader = group.leader()

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from db_faults import create_brake
+from db_faults import create_lock_target
 from lab import DEFAULT_TIMEOUTS
 from sidecars import wait_for
 
@@ -36,7 +36,7 @@ def test_leader_stays_when_another_node_dies(group, lab, ttl, timeouts, min_stal
         group.add(index, ttl=ttl, check_interval="5s").derived_times = True
     group.init().start()
     leader = group.wait_leader(20)
-    create_brake(lab.nodes[0])
+    create_lock_target(lab.nodes[0])
     spare, third = [n for n in lab.nodes if n is not leader.node]
     with lab.galera_timeouts(timeouts) if timeouts else contextlib.nullcontext():
         time.sleep(2)

@@ -141,7 +141,7 @@ def test_account_with_old_password_is_reported(installation, verb):
 
 
 @pytest.mark.parametrize("printed", [False, True])
-def test_change_leaves_other_logins_alone(installation, printed):
+def test_password_change_skips_unrelated_accounts(installation, printed):
     run = installation.run_printed_sql if printed else installation.init
     installation.init()
     with plugin(installation.node, "auth_ed25519"):

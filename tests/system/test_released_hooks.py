@@ -98,7 +98,7 @@ def test_new_sidecar_resumes_released_controller(group, release):
     stop_restart_and_fence(group, member)
 
 
-def test_orphan_kills_released_controller_by_its_session(group):
+def test_orphan_mode_kills_released_controller_by_session(group):
     """No record names its cgroup, so the stop is not proved."""
     member = add_released(group, released.LATEST, cgroup="off")
     member.command = f"env -i GALERA_LEASE_EPOCH=1 {TICKER} {member.ticks}"

@@ -167,7 +167,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote_group):
     assert answer["gap_ms"] == (start - stop) // datetime.timedelta(milliseconds=1)
 
 
-def test_switchover_back_does_not_wait_for_heartbeat(group):
+def test_former_leader_publishes_priority_at_once(group):
     first, second = (group.add(index, ttl="8s", renew="2s") for index in (1, 2))
     # its heartbeats are 20 s apart
     first.options |= {"ttl": "60s", "renew": "20s", "poll": "200ms", "demote_budget": "2s"}

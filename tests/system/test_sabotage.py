@@ -119,8 +119,8 @@ ROWS = [
     row(test_cluster.test_lease_recovers_after_cluster_restart, sabotage.stop_does_nothing, NOT_STOPPED),
     row(test_faults.test_controller_stops_without_quorum, sabotage.stop_does_nothing, NOT_STOPPED),
     row(test_faults.test_leader_stays_when_commit_outcome_is_unknown, sabotage.own_node_only, LEADER_CHANGED),
-    row(test_faults.test_controller_stops_in_long_flow_control, sabotage.stop_does_nothing, NOT_STOPPED),
-    row(test_faults.test_controller_stops_in_long_ddl, sabotage.stop_does_nothing, NOT_STOPPED),
+    row(test_faults.test_flow_control_stops_leader_without_pulses, sabotage.stop_does_nothing, NOT_STOPPED),
+    row(test_faults.test_long_ddl_stops_leader_without_pulses, sabotage.stop_does_nothing, NOT_STOPPED),
     row(
         test_manual_edits.test_controller_stops_when_schema_is_dropped,
         sabotage.stop_does_nothing,
@@ -235,9 +235,9 @@ ROWS = [
         error=1047,
     ),
     row(
-        test_endpoints.test_member_leads_when_first_endpoint_is_full, sabotage.first_endpoint_only, NO_LEADER
+        test_endpoints.test_member_skips_endpoint_at_max_connections, sabotage.first_endpoint_only, NO_LEADER
     ),
-    row(test_endpoints.test_leader_stays_when_its_node_is_full, sabotage.own_node_only, "another endpoint"),
+    row(test_endpoints.test_leader_stays_at_max_connections, sabotage.own_node_only, "another endpoint"),
     row(
         test_endpoints.test_leader_stays_through_password_rotation,
         sabotage.keeps_old_password,

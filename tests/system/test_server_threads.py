@@ -151,7 +151,7 @@ def full_only(*values):
         full_only("donor", "twice", "2s"),
     ],
 )
-def test_threads_are_bounded(group, lab, kind, layout, ttl):
+def test_threads_are_bounded_in_stall(group, lab, kind, layout, ttl):
     """Monitoring verbs run, and the sidecar restarts twice."""
     member = start_leader_with_hold(group, endpoints_of(lab, layout), ttl)
     period_s = max(2, int(ttl[:-1]))
@@ -166,7 +166,7 @@ def test_threads_are_bounded(group, lab, kind, layout, ttl):
     wait_renewal(member, 3 * period_s)
 
 
-def test_commands_leave_one_thread(group, lab):
+def test_verbs_leave_one_thread_in_stall(group, lab):
     member = group.add(1)
     member.endpoints = endpoints_of(lab, "only-twice")
     init_with_socket_account(group)
@@ -176,7 +176,7 @@ def test_commands_leave_one_thread(group, lab):
 
 
 @pytest.mark.parametrize("layout", ["socket", full_only("twice")])
-def test_connections_stay_open(group, lab, layout):
+def test_connections_stay_open_in_stall(group, lab, layout):
     member = start_leader_with_hold(group, endpoints_of(lab, layout))
     with write_stall.Ddl(lab, 14) as stall:
         time.sleep(8)
@@ -193,7 +193,7 @@ def test_connections_stay_open(group, lab, layout):
 
 
 @pytest.mark.full
-def test_writable_node_is_found(group, lab):
+def test_leader_renews_on_only_writable_node(group, lab):
     """Two nodes lag. Without flow control, the third one commits."""
     member = start_leader_with_hold(group)
     working = lab.nodes[2]
@@ -218,7 +218,7 @@ def test_writable_node_is_found(group, lab):
             node.query("SET GLOBAL wsrep_desync = OFF")
 
 
-def test_full_server_keeps_its_leader(group, lab):
+def test_leader_renews_at_max_connections(group, lab):
     """The applications have taken all connections, and keep them after the stall."""
     member = start_leader_with_hold(group)
     with contextlib.ExitStack() as stack:

@@ -113,7 +113,7 @@ def test_leader_stays_when_follower_restarts(group, leader):
 
 
 @pytest.mark.full
-def test_leader_gives_up_when_controller_crashes(group, leader):
+def test_leadership_ends_when_controller_crashes(group, leader):
     with pulsing(group):
         os.kill(spans(group)[0][1], signal.SIGKILL)
         wait_for("the end of its role", lambda: leader.role() != "leader", TTL, strict=True)

@@ -108,7 +108,7 @@ def test_heartbeats_avoid_donor(group):
 
 
 @pytest.mark.deep
-def test_stall_does_not_make_members_look_dead(group):
+def test_members_are_not_reported_dead_in_stall(group):
     """With one endpoint there are no pulses."""
     m1, m2, _ = start_http_members(group, local_only=True)
     with write_stall.FlowControl(group.lab, 14):

@@ -47,7 +47,7 @@ OFFLINE = ("run", "replay", "version")  # need no database
 SYSTEMD_VERBS = {"enable", "disable"}  # see tests/fleet
 
 
-def test_every_verb_is_in_this_table():
+def test_verb_table_matches_help():
     assert verbs_in_help() == set(VERBS) | SYSTEMD_VERBS
 
 
@@ -168,7 +168,7 @@ def test_every_verb_times_out_on_silent_database(group):
 
 
 @pytest.mark.deep
-def test_timeout_leaves_request_write_uncertain(running_group):
+def test_timed_out_request_is_reported_as_unknown(running_group):
     """The server freezes while it waits for a lock. The request may still be written, so it is not
     "refused"."""
     member = next(m for m in running_group.members if m is not running_group.leader())
