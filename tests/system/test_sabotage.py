@@ -259,7 +259,7 @@ ROWS = [
         "is full",
     ),
     row(
-        test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-it-is-remembered", "is None)"
+        test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-epoch-is-on-disk", "is None)"
     ),
     row(test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED),
     row(

@@ -305,7 +305,7 @@ static void test_table_with_wrong_columns_is_ignored(void **state)
     assert_int_equal(json_array_size(json_object_get(rendered, "members")), 1);
 }
 
-static void test_stall_needs_pulses_for_a_leader(void **state)
+static void test_holder_leads_in_stall_only_with_pulses(void **state)
 {
     (void)state;
     dashboard.members.table.rows = 0;
@@ -340,7 +340,7 @@ static void test_stale_member_table_marks_no_member_as_silent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_stall_needs_pulses_for_a_leader, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_holder_leads_in_stall_only_with_pulses, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stale_member_table_marks_no_member_as_silent, setup, teardown),
         cmocka_unit_test_setup_teardown(test_state_follows_the_holder, setup, teardown),
         cmocka_unit_test_setup_teardown(test_health_code_names_the_fault, setup, teardown),

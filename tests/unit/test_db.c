@@ -23,7 +23,7 @@
 #include "db/table.h"
 #include "db/version.h"
 
-static void test_versions_below_their_floor_are_old(void **state)
+static void test_versions_below_minimum_are_too_old(void **state)
 {
     static const struct {
         const char *text;
@@ -75,7 +75,7 @@ static void test_versions_below_their_floor_are_old(void **state)
                         "Percona XtraDB Cluster");
 }
 
-static void test_only_zero_and_off_are_writable(void **state)
+static void test_server_is_writable_only_with_read_only_off(void **state)
 {
     static const char *const read_only[] = {"1", "ON", "NO_LOCK", "NO_LOCK_NO_ADMIN", "2", "3", "00", ""};
 
@@ -316,7 +316,7 @@ static void test_quote_escapes_and_truncates(void **state)
     assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
-static void test_write_needs_a_valid_successor(void **state)
+static void test_write_statement_needs_valid_next_version(void **state)
 {
     struct lease_version free_version = {.epoch = 4, .counter = 9}, ours = {.epoch = 5, .counter = 10};
     struct lease_row wanted = {.ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "n1"};
@@ -475,14 +475,14 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_zero_and_off_are_writable),
+        cmocka_unit_test(test_server_is_writable_only_with_read_only_off),
         cmocka_unit_test(test_uncertain_write_errors_are_unknown),
-        cmocka_unit_test(test_versions_below_their_floor_are_old),
+        cmocka_unit_test(test_versions_below_minimum_are_too_old),
         cmocka_unit_test(test_malformed_lease_row_is_rejected),
         cmocka_unit_test(test_members_and_requests_are_checked_and_sanitised),
         cmocka_unit_test(test_abandon_names_each_unfinished_request),
         cmocka_unit_test(test_quote_escapes_and_truncates),
-        cmocka_unit_test(test_write_needs_a_valid_successor),
+        cmocka_unit_test(test_write_statement_needs_valid_next_version),
         cmocka_unit_test(test_malformed_endpoints_are_rejected),
         cmocka_unit_test(test_password_needs_a_private_text_file),
         cmocka_unit_test(test_refusing_endpoints_cause_no_retry_loop),

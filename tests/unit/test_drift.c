@@ -111,7 +111,7 @@ static void test_nul_bytes_are_hashed(void **state)
     assert_string_equal(file_hash(patterns, 1), first);
 }
 
-static void test_unusable_file_gets_a_word_instead_of_a_hash(void **state)
+static void test_unusable_file_gives_reason_instead_of_hash(void **state)
 {
     char *big = calloc(1, DRIFT_SIZE_MAX + 1);
 
@@ -240,7 +240,7 @@ int main(void)
         cmocka_unit_test(test_line_ends_and_ignored_lines_do_not_change_the_hash),
         cmocka_unit_test(test_hash_matches_sha256sum),
         cmocka_unit_test(test_nul_bytes_are_hashed),
-        cmocka_unit_test(test_unusable_file_gets_a_word_instead_of_a_hash),
+        cmocka_unit_test(test_unusable_file_gives_reason_instead_of_hash),
         cmocka_unit_test(test_digest_is_sorted_by_path),
         cmocka_unit_test(test_invalid_pattern_is_rejected),
         cmocka_unit_test(test_one_hash_covers_a_pattern_or_directory),

@@ -44,7 +44,7 @@ static void test_only_a_recent_pulse_is_evidence(void **state)
     }
 }
 
-static void test_handover_is_not_leading(void **state)
+static void test_pulse_is_no_evidence_during_handover(void **state)
 {
     struct lease_row row = held;
 
@@ -97,7 +97,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_a_recent_pulse_is_evidence),
-        cmocka_unit_test(test_handover_is_not_leading),
+        cmocka_unit_test(test_pulse_is_no_evidence_during_handover),
         cmocka_unit_test(test_busy_node_is_not_blocked),
         cmocka_unit_test(test_stall_does_not_count_as_member_silence),
     };

@@ -165,7 +165,7 @@ static void send_signal(void *userdata)
     kill(getpid(), SIGUSR1);
 }
 
-static void test_after_function_follows_timers_and_signals(void **state)
+static void test_after_callback_runs_after_timers_and_signals(void **state)
 {
     struct context ctx = {0}, after = {0};
 
@@ -257,7 +257,7 @@ int main(void)
         cmocka_unit_test(test_inexact_timer_shares_wake_up),
         cmocka_unit_test(test_unwatched_descriptor_is_not_reported),
         cmocka_unit_test(test_signal_is_delivered),
-        cmocka_unit_test(test_after_function_follows_timers_and_signals),
+        cmocka_unit_test(test_after_callback_runs_after_timers_and_signals),
         cmocka_unit_test(test_own_stall_excludes_cpu_wait),
     };
 

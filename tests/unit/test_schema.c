@@ -25,7 +25,7 @@
         (text), sizeof(text) - 1                                                                             \
     }
 
-static void test_parts_are_ordered_and_fit_a_worker(void **state)
+static void test_parts_are_ordered_and_within_size_limit(void **state)
 {
     unsigned kinds[SCHEMA_PART_ROWS + 1] = {0};
     enum schema_file file = SCHEMA_FILE_LOCK;
@@ -165,7 +165,7 @@ static void test_printed_sql_hides_the_password(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_parts_are_ordered_and_fit_a_worker),
+        cmocka_unit_test(test_parts_are_ordered_and_within_size_limit),
         cmocka_unit_test(test_printed_sql_hides_the_password),
         cmocka_unit_test(test_grant_is_found_in_show_grants),
         cmocka_unit_test(test_privilege_is_found_through_roles_and_patterns),

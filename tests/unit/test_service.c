@@ -20,7 +20,7 @@ static const char *receive(int fd)
     return text;
 }
 
-static void test_ready_is_sent_again(void **state)
+static void test_ready_is_sent_again_after_full_queue(void **state)
 {
     _cleanup_(closep) int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -46,7 +46,7 @@ static void test_ready_is_sent_again(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ready_is_sent_again)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ready_is_sent_again_after_full_queue)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@ static void test_only_stdout_is_read(void **state)
     assert_string_equal(output, "/\n");
 }
 
-static void test_silent_program_is_killed(void **state)
+static void test_program_is_killed_after_timeout(void **state)
 {
     char output[8];
 
@@ -41,7 +41,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_exit_status_is_returned),
         cmocka_unit_test(test_only_stdout_is_read),
-        cmocka_unit_test(test_silent_program_is_killed),
+        cmocka_unit_test(test_program_is_killed_after_timeout),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -397,7 +397,7 @@ static void assert_name_count(const char *const *names, unsigned count)
     assert_null(names[count]);
 }
 
-static void test_every_enum_value_has_a_word(void **state)
+static void test_every_enum_value_has_a_name(void **state)
 {
     (void)state;
     assert_name_count(lease_reason_names, LEASE_REASONS);
@@ -425,7 +425,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test(test_states_round_trip),
         cmocka_unit_test(test_parsed_line_prints_the_same),
         cmocka_unit_test(test_bad_line_reports_column_and_error),
-        cmocka_unit_test(test_every_enum_value_has_a_word),
+        cmocka_unit_test(test_every_enum_value_has_a_name),
     };
 
     seed = argc > 1 ? strtoull(argv[1], NULL, 10) : (uint64_t)time(NULL);

@@ -86,7 +86,7 @@ static void test_short_list_omits_seen_column(void **state)
                         "Total: 2 controller(s)\n");
 }
 
-static void test_silent_and_changing_members_do_not_lead(void **state)
+static void test_silent_or_promoting_member_is_not_listed_as_leader(void **state)
 {
     const struct listing l = {.lease = "cmon", .row = &held_row, .members = irregular_members, .count = 4};
 
@@ -290,7 +290,7 @@ int cli_list(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_long_list_has_seen_column),
         cmocka_unit_test(test_short_list_omits_seen_column),
-        cmocka_unit_test(test_silent_and_changing_members_do_not_lead),
+        cmocka_unit_test(test_silent_or_promoting_member_is_not_listed_as_leader),
         cmocka_unit_test(test_only_a_seen_holder_is_active_or_stopping),
         cmocka_unit_test(test_empty_list_prints_total),
         cmocka_unit_test(test_free_row_has_no_leader),

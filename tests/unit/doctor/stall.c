@@ -68,7 +68,7 @@ static void assert_unprotected(const char *cause, const char *remedy)
     fixture_reset();
 }
 
-static void test_missing_stall_protection_does_not_change_exit_code(void **state)
+static void test_missing_stall_protection_is_only_a_notice(void **state)
 {
     (void)state;
     fixture_reset();
@@ -123,7 +123,7 @@ int doctor_stall_tests(void)
         cmocka_unit_test(test_stall_with_pulses_is_one_warning),
         cmocka_unit_test(test_stall_without_pulses_fails),
         cmocka_unit_test(test_forget_is_advised_only_after_long_silence),
-        cmocka_unit_test(test_missing_stall_protection_does_not_change_exit_code),
+        cmocka_unit_test(test_missing_stall_protection_is_only_a_notice),
         cmocka_unit_test(test_mark_that_prevents_a_takeover_fails),
     };
 

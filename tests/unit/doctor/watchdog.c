@@ -106,7 +106,7 @@ static void assert_finding(enum finding_level level, const char *text, const cha
 }
 
 /* After an upgrade, the running sidecar still accepts the device. */
-static void test_check_warns_before_the_restart(void **state)
+static void test_check_reports_watchdog_that_fails_after_restart(void **state)
 {
     (void)state;
     fixture_reset();
@@ -120,7 +120,7 @@ static void test_check_warns_before_the_restart(void **state)
 }
 
 /* Only the guardian has opened the device. */
-static void test_check_reports_the_sidecars_fault(void **state)
+static void test_check_reports_watchdog_error_of_running_sidecar(void **state)
 {
     (void)state;
     fixture_reset();
@@ -148,8 +148,8 @@ int doctor_watchdog_tests(void)
         cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
         cmocka_unit_test(test_advice_names_margin_and_ttl_that_fit),
         cmocka_unit_test(test_softdog_is_advised_when_no_times_fit),
-        cmocka_unit_test(test_check_warns_before_the_restart),
-        cmocka_unit_test(test_check_reports_the_sidecars_fault),
+        cmocka_unit_test(test_check_reports_watchdog_that_fails_after_restart),
+        cmocka_unit_test(test_check_reports_watchdog_error_of_running_sidecar),
     };
 
     return cmocka_run_group_tests_name("watchdog", tests, NULL, NULL);

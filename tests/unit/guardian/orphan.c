@@ -76,7 +76,7 @@ static void test_orphan_kills_recorded_cgroup_as_root(void **state)
 }
 
 /* Without a cgroup, only a check hook can confirm the stop. */
-static void test_orphan_fails_without_proof(void **state)
+static void test_orphan_fails_without_confirmed_stop(void **state)
 {
     (void)state;
     prepare_guardian();
@@ -95,7 +95,7 @@ int orphan_tests(void)
 {
     const struct CMUnitTest tests[] = {
         FIXTURE_TEST(test_orphan_kills_recorded_cgroup_as_root),
-        FIXTURE_TEST(test_orphan_fails_without_proof),
+        FIXTURE_TEST(test_orphan_fails_without_confirmed_stop),
     };
 
     return cmocka_run_group_tests_name("orphan", tests, NULL, NULL);

@@ -86,7 +86,7 @@ static void test_hanging_fence_part_uses_only_its_share(void **state)
 }
 
 /* If the last script fails or times out, the processes of earlier scripts are killed too. */
-static void test_failed_promote_leaves_nothing(void **state)
+static void test_failed_promote_leaves_no_process(void **state)
 {
     static const struct {
         const char *last;
@@ -253,7 +253,7 @@ int termination_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_timeout_kills_all_processes),
         cmocka_unit_test(test_hanging_fence_part_uses_only_its_share),
-        cmocka_unit_test(test_failed_promote_leaves_nothing),
+        cmocka_unit_test(test_failed_promote_leaves_no_process),
         cmocka_unit_test(test_successful_promote_keeps_children),
         cmocka_unit_test(test_hook_dies_with_its_parent),
         cmocka_unit_test(test_stuck_hooks_block_new_ones),

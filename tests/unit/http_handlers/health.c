@@ -3,7 +3,7 @@
 
 #include "fixture.h"
 
-static void test_leader_answers_as_leader(void **state)
+static void test_leader_answers_200_on_leader_path(void **state)
 {
     (void)state;
     assert_response("/leader", 200, "leader\n");
@@ -14,7 +14,7 @@ static void test_leader_answers_as_leader(void **state)
 }
 
 /* D+K+M before the deadline, to the nanosecond; whether the loop lives or not. */
-static void test_leader_answers_as_leader_until_demote_point(void **state)
+static void test_leader_answers_200_until_demote_point(void **state)
 {
     uint64_t left = view.lead_until_fast_ns - now.clocks.fast_ns;
 
@@ -39,7 +39,7 @@ static void test_fenced_or_leaving_leader_answers_503(void **state)
     assert_int_equal(get("/leader"), 503);
 }
 
-static void test_follower_answers_as_follower(void **state)
+static void test_follower_answers_200_on_follower_path(void **state)
 {
     (void)state;
     assert_response("/follower", 200, "follower\n");
@@ -81,7 +81,7 @@ static void test_empty_view_answers_503(void **state)
     assert_int_equal(get("/leader/"), 404);
 }
 
-static void test_page_has_a_strict_policy(void **state)
+static void test_dashboard_has_strict_content_security_policy(void **state)
 {
     (void)state;
     assert_int_equal(get("/"), 200);
@@ -96,13 +96,13 @@ static void test_page_has_a_strict_policy(void **state)
 int health_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_leader_answers_as_leader, make_leader),
-        cmocka_unit_test_setup(test_leader_answers_as_leader_until_demote_point, make_leader),
+        cmocka_unit_test_setup(test_leader_answers_200_on_leader_path, make_leader),
+        cmocka_unit_test_setup(test_leader_answers_200_until_demote_point, make_leader),
         cmocka_unit_test_setup(test_fenced_or_leaving_leader_answers_503, make_leader),
-        cmocka_unit_test_setup(test_follower_answers_as_follower, make_follower),
+        cmocka_unit_test_setup(test_follower_answers_200_on_follower_path, make_follower),
         cmocka_unit_test_setup(test_health_fails_on_a_hung_loop_or_silent_database, make_leader),
         cmocka_unit_test_setup(test_empty_view_answers_503, make_leader),
-        cmocka_unit_test_setup(test_page_has_a_strict_policy, make_leader),
+        cmocka_unit_test_setup(test_dashboard_has_strict_content_security_policy, make_leader),
     };
 
     return cmocka_run_group_tests_name("health", tests, NULL, NULL);
