@@ -15,6 +15,7 @@ pytest.register_assert_rewrite(
     "db_faults",
     "disks",
     "extra_servers",
+    "fault_fixtures",
     "member_http",
     "member_steps",
     "mixed_versions",
@@ -36,6 +37,7 @@ from adoption import adoptable_controller  # noqa: F401
 from check_report import healthy_group  # noqa: F401
 from disks import small_disk_member  # noqa: F401
 from extra_servers import initialized_cluster, plain_server, start_cluster  # noqa: F401
+from fault_fixtures import change_password, proxied_member, set_schema_version, slow_claims  # noqa: F401
 from mixed_versions import current_tree, mixed_members, release, released_tree  # noqa: F401
 from scheduler_hook import event_schema  # noqa: F401
 from sql_leases import held_lease, lease, protected_lease  # noqa: F401
@@ -160,6 +162,16 @@ def check_events(group, node, lines):
     for sequence in sequences or ():
         missing = first_missing(sequence, lines)
         assert missing is None, f"{missing} is missing or out of order:\n" + "\n".join(lines)
+
+
+@pytest.fixture
+def two_member_group(group):
+    """A running leader and a follower."""
+    for index in (1, 2):
+        group.add(index)
+    group.init().start().wait_leader(10)
+    wait_for("a follower", lambda: "follower" in [m.role() for m in group.members], 10)
+    return group
 
 
 @pytest.fixture

@@ -1,9 +1,6 @@
 """Faulty endpoints, while leading and while following. The group fixture checks overlap and epochs."""
 
 import contextlib
-import pathlib
-import subprocess
-import sys
 import time
 
 import pymysql
@@ -15,29 +12,6 @@ from member_steps import assert_exits_within
 from sidecars import boottime_ns, wait_for
 
 TTL = 6.0
-PROXY = pathlib.Path(__file__).resolve().parents[1] / "lib/faulty_proxy.py"
-
-
-@pytest.fixture
-def proxied_member(group):
-    """The first member. It reaches its own node through a faulty proxy, and the other nodes directly."""
-    member = group.add(1)
-    mode = group.dir / "mode"
-    mode.write_text("pass")
-    proxy = subprocess.Popen(
-        [*member.node.inside(), sys.executable, str(PROXY), "3399", str(member.node.socket), str(mode)],
-        stdout=subprocess.PIPE,
-        text=True,
-    )
-    assert proxy.stdout.readline() == "ready\n"
-    member.endpoints = ["127.0.0.1:3399"] + [f"{n.address}:3306" for n in group.lab.nodes[1:]]
-    member.options["controller_endpoint"] = member.endpoints[1]
-    member.set_mode = mode.write_text
-    group.init()
-    yield member
-    group.end()  # stop the sidecars while the proxy is still in its last mode
-    proxy.kill()
-    proxy.wait()
 
 
 def endpoints_in_use(member):
@@ -251,17 +225,6 @@ def test_leader_stays_at_max_connections(group):
         finally:
             for connection in connections:
                 connection.close()
-
-
-def set_password(lab, password):
-    for host in ("%", "localhost"):
-        lab.nodes[0].query("ALTER USER IF EXISTS sidecar@%s IDENTIFIED BY %s", (host, password))
-
-
-@pytest.fixture
-def change_password(lab):
-    yield lambda password: set_password(lab, password)
-    set_password(lab, "secret")
 
 
 @pytest.mark.deep

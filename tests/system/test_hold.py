@@ -71,16 +71,6 @@ def test_hold_survives_sidecar_restart(running_group):
     assert read_lease_row(running_group)[4].endswith(": new sidecar")
 
 
-@pytest.fixture
-def two_member_group(group):
-    """A running leader and a follower."""
-    for index in (1, 2):
-        group.add(index)
-    group.init().start().wait_leader(10)
-    wait_for("a follower", lambda: "follower" in [m.role() for m in group.members], 10)
-    return group
-
-
 @pytest.mark.deep
 @pytest.mark.full
 @expect_events(LEADS + "; L hold hold 1; L demoting shutdown 1; L stopped shutdown 1" + THEN_RESUMES)

@@ -37,19 +37,6 @@ def test_controller_stops_when_schema_is_dropped(running_group, lab):
     wait_for("the next controller", lambda: len(spans(running_group)) == 2, 10)
 
 
-@pytest.fixture
-def set_schema_version(lab):
-    """Sets the schema's version on every node. Restores it afterwards."""
-
-    def set_version(version):
-        lab.nodes[0].query("UPDATE galera_lease.schema_version SET version = %s", (version,))
-        for node in lab.nodes:
-            assert node.causal("SELECT MAX(version) FROM galera_lease.schema_version") == ((version,),)
-
-    yield set_version
-    set_version(1)
-
-
 @expect_events(UNDISTURBED)
 def test_sidecar_exits_on_unknown_schema_version(group, set_schema_version):
     """Waiting cannot fix this, so the sidecar prints one line and exits with the code for a bad

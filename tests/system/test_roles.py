@@ -32,19 +32,6 @@ SLOW_HOOKS = {  # how to make a role last: which hook sleeps, and when
 }
 
 
-@pytest.fixture
-def slow_claims(group):
-    """Yields a function that delays every claim of the group's lease in the database."""
-    node = group.lab.nodes[0]
-    yield lambda: node.query(
-        "CREATE TRIGGER galera_lease.slow_claims BEFORE UPDATE ON galera_lease.lease "
-        f"FOR EACH ROW IF NEW.name = '{group.lease}' AND OLD.state = 'free' "
-        "AND NEW.state = 'held' THEN DO SLEEP(1.2); END IF"
-    )
-    group.end()
-    node.query("DROP TRIGGER IF EXISTS galera_lease.slow_claims")
-
-
 def enter_role(group, role, slow_claims):
     """Brings the first member into ROLE, with a second member beside it. Only the first has slow hooks."""
     first = group.add(1, priority=200, demote_budget="2500ms")

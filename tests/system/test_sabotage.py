@@ -29,10 +29,6 @@ import test_sidecar
 from expected_events import FAULT_MODULES
 from mutant import Mutants
 from sidecars import wait_for
-from test_endpoints import change_password, proxied_member
-from test_hold import two_member_group
-from test_manual_edits import set_schema_version
-from test_roles import slow_claims
 
 pytestmark = pytest.mark.deep
 
