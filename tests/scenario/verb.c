@@ -11,6 +11,7 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
 {
     static const char *const answers[] = {"row",     "mismatch",    "no-row", "refused",
                                           "unknown", "non-primary", "denied", NULL};
+    enum { NON_PRIMARY = LEASE_RESULT_UNKNOWN + 1, DENIED }; /* the first answers are those of the core */
     int a = count > 0 ? verb_choose(words[0], answers) : -1;
     bool applied = count == 2 && strcmp(words[1], "applied") == 0;
 
@@ -21,11 +22,11 @@ static int verb_answer(struct play *p, char *words[], unsigned count, const char
         return verb_error("no statement is pending", ret_error);
     if (applied)
         play_apply(p); /* applied, but the answer was lost */
-    if (a == 6)
+    if (a == DENIED)
         play_feed(p, &(struct lease_event){.type = LEASE_EVENT_WRITE,
                                            .write = {p->lease.op.id, LEASE_RESULT_REFUSED, .denied = true}});
     else
-        play_answer(p, a == 5 ? LEASE_RESULT_REFUSED : (enum lease_result)a, a == 5);
+        play_answer(p, a == NON_PRIMARY ? LEASE_RESULT_REFUSED : (enum lease_result)a, a == NON_PRIMARY);
     return 0;
 }
 
@@ -112,20 +113,21 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 static int verb_request(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", NULL};
+    enum { STEP_DOWN, SWITCHOVER, HOLD, UNHOLD };
     int kind = count > 0 ? verb_choose(words[0], kinds) : -1;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.id = 1, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (kind < 0 || count != (kind == 1 || kind == 2 ? 2 : 1))
+    if (kind < 0 || count != (kind == SWITCHOVER || kind == HOLD ? 2 : 1))
         return verb_error("step-down, switchover MEMBER, hold TIME or unhold", ret_error);
-    if (kind == 1) {
+    if (kind == SWITCHOVER) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
         snprintf(e.request.target, sizeof e.request.target, "%s", words[1]);
     }
-    if (kind == 2 && parse_duration_ns(words[1], &e.request.hold_ns) < 0)
+    if (kind == HOLD && parse_duration_ns(words[1], &e.request.hold_ns) < 0)
         return verb_error("hold needs a time", ret_error);
-    if (kind >= 2)
-        e.request.kind = kind == 2 ? LEASE_REQUEST_HOLD : LEASE_REQUEST_UNHOLD;
+    if (kind == HOLD || kind == UNHOLD)
+        e.request.kind = kind == HOLD ? LEASE_REQUEST_HOLD : LEASE_REQUEST_UNHOLD;
     play_feed(p, &e);
     return 0;
 }

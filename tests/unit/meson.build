@@ -43,6 +43,7 @@ unit_tests = {
     'sources': ['http_handlers/main.c', 'http_handlers/fixture.c', 'http_handlers/health.c',
       'http_handlers/redirect.c', 'http_handlers/status.c', 'http_handlers/metrics.c']},
   'log': {'deps': [loop_dep]},
+  'log_line': {'deps': [util_dep]},
   'loop': {'deps': [loop_dep]},
   'scan': {'deps': [controller_dep]},
   'page': {'deps': [page_dep, dep_threads]},

@@ -1,4 +1,4 @@
-/* Small files and the log line. */
+/* Reads and replaces small files. */
 #include <errno.h>
 #include <sys/stat.h>
 #include <setjmp.h>
@@ -13,7 +13,6 @@
 #include <cmocka.h>
 
 #include "util/fsio.h"
-#include "util/log.h"
 
 static char dir[] = "/tmp/galera-lease-fsio-XXXXXX";
 static char path[128], tmp[136];
@@ -93,42 +92,12 @@ static void test_mkdir_p_creates_parents(void **state)
     assert_int_equal(fsio_mkdir_p(inner, 0700), -ENOTDIR);
 }
 
-static char logged[4096];
-static unsigned emitted;
-
-static bool capture_line(enum log_level level, const char *event, const char *message)
-{
-    snprintf(logged, sizeof logged, "%d %s %s", (int)level, event, message);
-    emitted++;
-    return true;
-}
-
-static void test_log_line_is_sanitised_and_filtered(void **state)
-{
-    char quoted[16];
-
-    (void)state;
-    log_set_backend(capture_line);
-    log_info("role", "Text", "Act", "lease=%s text=%s", "cmon", "a\nlevel=error");
-    assert_string_equal(logged, "2 role lease=cmon text=a?level=error msg=\"Text\" hint=\"Act\"");
-    log_debug("role", "Text", NULL, "too quiet");
-    assert_int_equal(emitted, 1);
-    log_set_level(LOG_LEVEL_DEBUG);
-    log_debug("role", "Text", NULL, "heard");
-    assert_int_equal(emitted, 2);
-    log_set_level(LOG_LEVEL_INFO);
-    log_set_backend(NULL);
-    assert_string_equal(log_quote("a\"b\\\x1b", quoted, sizeof quoted), "\"a\\\"b\\\\?\"");
-    assert_string_equal(log_quote("0123456789abcdefgh", quoted, sizeof quoted), "\"0123456789ab\"");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replaced_file_is_read_back),
         cmocka_unit_test(test_failed_replace_keeps_old_content),
         cmocka_unit_test(test_mkdir_p_creates_parents),
-        cmocka_unit_test(test_log_line_is_sanitised_and_filtered),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

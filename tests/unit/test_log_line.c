@@ -1,0 +1,48 @@
+/* The format of a log line, and its level. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "util/log.h"
+
+static char logged[4096];
+static unsigned emitted;
+
+static bool capture_line(enum log_level level, const char *event, const char *message)
+{
+    snprintf(logged, sizeof logged, "%d %s %s", (int)level, event, message);
+    emitted++;
+    return true;
+}
+
+static void test_log_line_is_sanitised_and_filtered(void **state)
+{
+    char quoted[16];
+
+    (void)state;
+    log_set_backend(capture_line);
+    log_info("role", "Text", "Act", "lease=%s text=%s", "cmon", "a\nlevel=error");
+    assert_string_equal(logged, "2 role lease=cmon text=a?level=error msg=\"Text\" hint=\"Act\"");
+    log_debug("role", "Text", NULL, "too quiet");
+    assert_int_equal(emitted, 1);
+    log_set_level(LOG_LEVEL_DEBUG);
+    log_debug("role", "Text", NULL, "heard");
+    assert_int_equal(emitted, 2);
+    log_set_level(LOG_LEVEL_INFO);
+    log_set_backend(NULL);
+    assert_string_equal(log_quote("a\"b\\\x1b", quoted, sizeof quoted), "\"a\\\"b\\\\?\"");
+    assert_string_equal(log_quote("0123456789abcdefgh", quoted, sizeof quoted), "\"0123456789ab\"");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_log_line_is_sanitised_and_filtered),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
