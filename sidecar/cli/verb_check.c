@@ -134,7 +134,7 @@ static void check_hooks(const struct config *c, struct findings *f)
     if (sandbox_is_outdated(c))
         findings_add(
             f, FINDING_WARN, "hooks", NULL, "run galera-lease enable again, then restart the sidecar",
-            "a hook, command or folder does not fit the sidecar's sandbox, so it may not start again");
+            "a hook, command or directory does not fit the sidecar's sandbox, so it may not start again");
 }
 
 /* Hooks, password file, certificates: as this user sees them. */

@@ -52,7 +52,7 @@ static void check_host(const struct config *c, struct config_errors *errors)
     if (sandbox_is_outdated(c))
         config_errors_add(
             errors, CONFIG_WARNING,
-            "%s: warning: a hook, command or folder does not fit the sandbox of the sidecar's unit, so "
+            "%s: warning: a hook, command or directory does not fit the sandbox of the sidecar's unit, so "
             "the sidecar may not start. Run galera-lease enable again before you restart it",
             c->file);
     config_watchdog_check(c, errors);

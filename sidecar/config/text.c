@@ -143,7 +143,7 @@ static void find_include(struct config_reader *r, const struct source *s, const 
         return;
     config_report(
         r, CONFIG_WARNING, location(s),
-        "@include \"%s\": there is no %s, so the one in the working folder is read: write its full path",
+        "@include \"%s\": there is no %s, so the one in the working directory is read: write its full path",
         name, ret);
     snprintf(ret, size, "%s", name);
 }

@@ -87,7 +87,7 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
              "hook-end", "The hook ended", NULL, "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s",
              n->config->name, hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
              hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
-             n->hooks.run.mixed ? " why=\"one part of the folder says running, another stopped\"" : "",
+             n->hooks.run.mixed ? " why=\"one part of the directory says running, another stopped\"" : "",
              is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
     if (is_check)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
@@ -165,8 +165,8 @@ static const char *start_error_text(const struct hook_run *run, int r, char buf[
         return strerror(-r);
     snprintf(
         buf, HOOK_LINE_MAX,
-        "the folder holds %s, which is named like a backup, without its original: rename it if it is the "
-        "hook, else move it out of the folder",
+        "the directory holds %s, which is named like a backup, without its original: rename it if it is the "
+        "hook, else move it out of the directory",
         run->backup);
     return buf;
 }

@@ -116,8 +116,8 @@ static bool warn_needs_restart(struct reload *r, size_t i)
 static void log_warnings(const struct reload *r)
 {
     for (size_t i = 0; i < r->errors.nonfatal_count; i++)
-        log_warning("reload", "The configuration has a flaw", "Fix it and reload", "lease=%s mistake=%s",
-                    r->config->name, LOG_QUOTE(r->errors.nonfatal[i]));
+        log_warning("reload", "The configuration has a non-fatal error", "Fix it and reload",
+                    "lease=%s mistake=%s", r->config->name, LOG_QUOTE(r->errors.nonfatal[i]));
 
     for (size_t i = 0; i < r->errors.warning_count; i++)
         log_warning("reload", "The configuration has a suspicious value", "Fix it, unless it is intended",

@@ -51,7 +51,7 @@ static bool test_write_fails(const char *option, const char *directory, struct s
     case EPERM:
     case ENOENT:
     case EIO:
-        return start_problem_set(ret, "%s %s cannot be written: %s\nrepair that folder", option, directory,
+        return start_problem_set(ret, "%s %s cannot be written: %s\nrepair that directory", option, directory,
                                  strerror(-r));
     default: return false;
     }

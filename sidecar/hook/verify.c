@@ -43,7 +43,7 @@ static int verify_dir(const char *path, char *reason, unsigned size)
     if (stat(path, &st) == 0 && has_trusted_owner(&st) &&
         (!(st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid == 0 && (st.st_mode & S_ISVTX))))
         return HOOK_GOOD;
-    return refuse(reason, size, "the folder %s can be written by others", path);
+    return refuse(reason, size, "the directory %s can be written by others", path);
 }
 
 /* Prepends the target of the link @path to @todo, the rest of the walk. */
@@ -126,10 +126,10 @@ static int verify_part(const char *dir, const char *name, char *reason, unsigned
     if (!fsio_exists(FSIO_PATH(dir, original)))
         return refuse(reason, size,
                       "%s is named like a backup, and there is no %s: rename it if it is the hook, "
-                      "else move it out of the folder",
+                      "else move it out of the directory",
                       path, original);
     snprintf(reason, size,
-             "%s is named like a backup of %s, so it does not run: delete it or move it out of the folder",
+             "%s is named like a backup of %s, so it does not run: delete it or move it out of the directory",
              path, original);
     return HOOK_HAS_BACKUP;
 }
@@ -162,7 +162,8 @@ static int verify_parts(const char *dir, char *reason, unsigned size)
     }
     free(parts);
     if (severity[r] < UNUSABLE && (hooks == 0 || hooks > HOOK_STEPS_MAX))
-        return refuse(reason, size, "the folder %s holds %s", dir, hooks == 0 ? "no hook" : "too many hooks");
+        return refuse(reason, size, "the directory %s holds %s", dir,
+                      hooks == 0 ? "no hook" : "too many hooks");
     return r;
 }
 

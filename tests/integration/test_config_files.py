@@ -111,16 +111,16 @@ HOOKS = [
     (hook_world_writable, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_of_another_user, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
     (hook_not_executable, "DIR/hook", "DIR/hook is not an executable file"),
-    (hook_in_writable_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_in_directory_of_another_user, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_below_writable_directory, "DIR/open/safe/hook", "the folder DIR/open can be written by others"),
+    (hook_in_writable_directory, "DIR/open/hook", "the directory DIR/open can be written by others"),
+    (hook_in_directory_of_another_user, "DIR/open/hook", "the directory DIR/open can be written by others"),
+    (hook_below_writable_directory, "DIR/open/safe/hook", "the directory DIR/open can be written by others"),
     (hook_link_to_writable_file, "DIR/hook", f"DIR/hook {OWNER_RULE}"),
-    (hook_link_in_writable_directory, "DIR/open/hook", "the folder DIR/open can be written by others"),
-    (hook_link_through_writable_directory, "DIR/hook", "the folder DIR/open can be written by others"),
+    (hook_link_in_writable_directory, "DIR/open/hook", "the directory DIR/open can be written by others"),
+    (hook_link_through_writable_directory, "DIR/hook", "the directory DIR/open can be written by others"),
     (
         hook_directory_link_in_writable_directory,
         "DIR/open/dir-link/hook",
-        "the folder DIR/open can be written by others",
+        "the directory DIR/open can be written by others",
     ),
     (
         hook_foreign_link_in_sticky_directory,
@@ -130,14 +130,14 @@ HOOKS = [
     (hook_dangling, "DIR/hook", "DIR/hook: No such file or directory"),
     (hook_loop, "DIR/hook", "DIR/hook: Too many levels of symbolic links"),
     (hook_fifo, "DIR/hook", "DIR/hook is not an executable file"),
-    (hook_empty_directory, "DIR/hook", "the folder DIR/hook holds no hook"),
+    (hook_empty_directory, "DIR/hook", "the directory DIR/hook holds no hook"),
     (hook_directory_with_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
     (hook_directory_with_backup_and_writable_file, "DIR/hook", f"DIR/hook/20-bad {OWNER_RULE}"),
     (
         hook_directory_with_only_a_backup,
         "DIR/hook",
         "DIR/hook/10-hook (copy) is named like a backup, and there is no 10-hook: "
-        "rename it if it is the hook, else move it out of the folder",
+        "rename it if it is the hook, else move it out of the directory",
     ),
 ]
 
@@ -177,7 +177,7 @@ def test_safe_hooks_are_accepted(directory):
         assert check(directory, config_text(check=f'"{path}"')) == (0, []), path
 
 
-SKIPPED_ADVICE = "so it does not run: delete it or move it out of the folder"
+SKIPPED_ADVICE = "so it does not run: delete it or move it out of the directory"
 BACKUPS = [
     "10-hook~",
     "10-hook.bak",

@@ -262,7 +262,7 @@ def test_include_is_relative_to_the_including_file(directory):
         0,
         [
             'conf/inner/a.conf:2: warning: @include "b.conf": there is no conf/inner/b.conf, '
-            "so the one in the working folder is read: write its full path"
+            "so the one in the working directory is read: write its full path"
         ],
     )
     (directory / "b.conf").unlink()

@@ -262,11 +262,11 @@ MISREAD = {  # the hook, a line after its valid file, and the error of check-con
     "blanks": ("process", 'LOG = "DIR/log"', BLANKS),
     "blanks_and_a_login": ("event-scheduler", "DEFAULTS_FILE = DIR/my.cnf", BLANKS),
     "log_empty": ("process", "LOG=", "LOG is empty: name a file, or /dev/null"),
-    "log_is_a_directory": ("process", "LOG=DIR", "LOG: DIR is a folder: name a file in it"),
+    "log_is_a_directory": ("process", "LOG=DIR", "LOG: DIR is a directory: name a file in it"),
     "log_in_missing_directory": (
         "process",
         "LOG=DIR/no/log",
-        "LOG: the folder of DIR/no/log: No such file or directory",
+        "LOG: the directory of DIR/no/log: No such file or directory",
     ),
     "in_a_comment": ("process", 'LOG="DIR/voilà" # “the”\u00a0LOG=', None),
 }

@@ -175,7 +175,7 @@ static void test_one_hash_covers_a_pattern_or_directory(void **state)
         assert_string_not_equal(pattern_hash(all[i]), before);
         unlink(strcat(strcpy(inner, directory), "/d/c.cnf"));
         assert_string_equal(pattern_hash(all[i]), before);
-        write_named_file("d/e/x", "in a folder");
+        write_named_file("d/e/x", "in a directory");
         assert_int_equal(strcmp(pattern_hash(all[i]), before) == 0, i == 0);
         unlink(strcat(strcpy(inner, directory), "/d/e/x"));
     }
