@@ -68,7 +68,7 @@ int session_open_endpoint(const struct cli_options *options, const struct config
 
 /*
  * For verbs that act on a member's silence. Returns CLI_OK if the node's rows are current. Otherwise prints
- * the reason and @consequence on stderr, and returns CLI_FAILED.
+ * the reason on stderr, in a stall with @consequence, and returns an exit code.
  */
 int session_require_fresh(struct blocking *db, const struct config *config, const char *consequence);
 

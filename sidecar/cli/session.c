@@ -116,14 +116,15 @@ int session_open_endpoint(const struct cli_options *o, const struct config *c, s
 
 int session_require_fresh(struct blocking *db, const struct config *c, const char *consequence)
 {
-    struct blocking_error error;
+    struct blocking_error error = {0};
     struct lease_row row;
     char text[FRESHNESS_TEXT_SIZE];
     bool found = false;
     int r = blocking_read_lease(db, false, c->name, &row, &found, &error);
 
-    if (!found)
-        return CLI_OK;           /* the caller's next statement reports this */
+    if (!found) /* without a row, the caller's next statement reports that */
+        return r == BLOCKING_OK ? CLI_OK
+                                : session_report("cannot tell whether writes are stalled", r, &error);
     if (r == BLOCKING_MALFORMED) /* its holder may still lead by pulses */
         row = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX, .holder = "the holder"};
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);

@@ -54,6 +54,7 @@ unit_tests = {
   'sandbox': {'deps': [cli_dep]},
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},
+  'session': {'deps': [cli_dep], 'link_args': ['-Wl,--wrap=blocking_read_lease']},
   'setup': {'deps': [cli_dep]},
   'quick_check': {'deps': [hook_dep],
     'env': {'LAUNCHER': launcher, 'LIBEXEC': build_libexecdir, 'HOOKS': build_hooksdir},
