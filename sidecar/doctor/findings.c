@@ -1,7 +1,9 @@
 #include "doctor/findings.h"
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "util/utf8.h"
 
@@ -11,13 +13,22 @@ static void copy_sanitised(char *buf, size_t size, const char *text)
     utf8_sanitise(buf);
 }
 
+/* A full list drops its first finding of a lower level, so that failures are always shown. */
+static bool make_room(struct findings *f, enum finding_level level)
+{
+    for (size_t i = 0; f->count == FINDINGS_MAX && i < f->count; i++)
+        if (f->list[i].level < level)
+            memmove(&f->list[i], &f->list[i + 1], (--f->count - i) * sizeof f->list[0]);
+    return f->count < FINDINGS_MAX;
+}
+
 void findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
                   const char *fix, const char *format, ...)
 {
     va_list args;
 
     f->counts[level]++;
-    if (f->count == FINDINGS_MAX)
+    if (!make_room(f, level))
         return;
     struct finding *finding = &f->list[f->count++];
 

@@ -316,6 +316,19 @@ static void test_findings_are_sanitised_and_bounded(void **state)
     assert_string_equal(findings.list[0].fix, "b?");
 }
 
+static void test_failure_is_listed_when_the_list_is_full(void **state)
+{
+    (void)state;
+    memset(&findings, 0, sizeof findings);
+    findings_add(&findings, FINDING_FAIL, "first", NULL, NULL, "text");
+    for (size_t i = 0; i < FINDINGS_MAX; i++)
+        findings_add(&findings, FINDING_OK, "passed", NULL, NULL, "text");
+    findings_add(&findings, FINDING_FAIL, "last", NULL, NULL, "text");
+    assert_int_equal(findings.count, FINDINGS_MAX);
+    assert_string_equal(findings.list[0].topic, "first");
+    assert_string_equal(findings.list[FINDINGS_MAX - 1].topic, "last");
+}
+
 int doctor_findings_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -323,6 +336,7 @@ int doctor_findings_tests(void)
         cmocka_unit_test(test_each_fault_has_its_finding_and_fix),
         cmocka_unit_test(test_older_schema_is_only_a_notice),
         cmocka_unit_test(test_findings_are_sanitised_and_bounded),
+        cmocka_unit_test(test_failure_is_listed_when_the_list_is_full),
     };
 
     return cmocka_run_group_tests_name("verdicts", tests, NULL, NULL);
