@@ -112,7 +112,6 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
 static void handle_release(struct lease *l, struct lease_commands *out)
 {
     lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
-    l->election.released_fast_ns = l->now.fast_ns;
     l->abandoned.nonce = NO_NONCE;
     lease_clear_holding(l);
     watch_forget_held_ttl(l);

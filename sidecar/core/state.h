@@ -265,8 +265,7 @@ struct lease_election {
     bool fit;     /* as the shell last reported */
     bool drifted; /* our own row says that our files differ from the last leader's */
     uint64_t poll_fast_ns, quick_until_fast_ns;
-    uint64_t backoff_fast_ns;  /* do not compete before */
-    uint64_t released_fast_ns; /* when we gave the lease away; 0: never */
+    uint64_t backoff_fast_ns; /* do not compete before */
 };
 
 struct lease {

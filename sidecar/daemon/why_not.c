@@ -101,6 +101,6 @@ const char *why_not_action(const struct node *n, char *buf, size_t size)
     if (status == LEASE_STATUS_RETIRED)
         return bar_retired_advice(&n->lease.row, buf, size);
     return check_hook_misbehaves(n)
-               ? "run the check hook by hand (galera-lease check --hooks), and mend what it says"
+               ? "run the check hook by hand (galera-lease check --hooks), and fix what it reports"
                : "";
 }

@@ -26,7 +26,7 @@
 
 /* A reading of a server's clock, between two readings of our clock. */
 struct doctor_sample {
-    uint64_t before_ns, after_ns; /* our CLOCK_MONOTONIC */
+    uint64_t before_ns, after_ns; /* clocks_boot_ns() */
     int64_t wall_us;              /* our wall clock, half way */
     int64_t server_us;            /* the server's wall clock, some time in between */
 };
@@ -38,7 +38,7 @@ struct doctor_sample {
 struct doctor_view {
     bool steady;             /* Primary, Synced, empty queue, and equal in both readings */
     uint64_t conf_id, size;  /* wsrep_cluster_conf_id (counts membership changes); node count */
-    uint64_t from_ns, to_ns; /* our CLOCK_MONOTONIC */
+    uint64_t from_ns, to_ns; /* clocks_boot_ns() */
 };
 
 struct doctor_node {

@@ -21,7 +21,8 @@
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
     "AND table_name = 'schema_lock')"
 
-/* No lease has this name, so the foreign key must refuse it. No row of a real lease is locked. */
+/* No lease has this name, so the foreign key must refuse it (1452: ER_NO_REFERENCED_ROW_2). No row of a
+ * real lease is locked. */
 #define GUARD_PROOF                                                                                          \
     "BEGIN NOT ATOMIC DECLARE refused INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR 1452 SET refused = 1; "    \
     "START TRANSACTION; CALL galera_lease.guard('', 1); ROLLBACK; SELECT refused; END"

@@ -4,8 +4,7 @@
 
 #include "trace/fields.h"
 #include "util/macro.h"
-
-#define MS UINT64_C(1000000)
+#include "util/clocks.h"
 
 static void add_times(struct strbuf *line, const struct lease_timing *t)
 {
@@ -28,7 +27,7 @@ static void add_times(struct strbuf *line, const struct lease_timing *t)
 
     for (size_t i = 0; i < ARRAY_SIZE(times); i++)
         if (times[i].value != times[i].defaults)
-            strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].value / MS);
+            strbuf_add(line, " %s=%" PRIu64 "ms", times[i].name, times[i].value / NS_PER_MS);
 }
 
 int trace_config_print(const struct lease_config *c, char *buf, size_t size)
@@ -39,19 +38,19 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
     strbuf_add(&line,
                "config member=%s ttl=%" PRIu64
                "ms priority=%u restarts=%u check_failures=%u restart_window=%" PRIu64 "ms incarnation=",
-               c->member, c->timing.ttl_ns / MS, c->priority, c->restarts, c->check_failures,
-               c->restart_window_ns / MS);
+               c->member, c->timing.ttl_ns / NS_PER_MS, c->priority, c->restarts, c->check_failures,
+               c->restart_window_ns / NS_PER_MS);
     strbuf_add_hex(&line, c->incarnation.bytes, LEASE_NONCE_SIZE);
     strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "", c->require_match ? " require_match" : "",
                c->has_health_url ? " has_health_url" : "");
     if (c->start_timeout_ns != 0)
-        strbuf_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / MS);
+        strbuf_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / NS_PER_MS);
     if (c->stop_timeout_ns != 0)
-        strbuf_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / MS);
+        strbuf_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / NS_PER_MS);
     if (c->endpoint_count != 0)
         strbuf_add(&line, " endpoints=%u", c->endpoint_count);
     if (c->stall_timeout_ns != 0)
-        strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / MS);
+        strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / NS_PER_MS);
     add_times(&line, &c->timing);
     return strbuf_end(&line);
 }

@@ -178,7 +178,7 @@ static void skip(struct field_parser *p, size_t length)
     p->at += strspn(p->at, " ");
 }
 
-/* Does @word come next, followed by one of @ends or the end of the line? */
+/* Does @word come next, followed by one of @terminators or the end of the line? */
 static bool next_is(const struct field_parser *p, const char *word, const char *terminators)
 {
     return !p->failed && starts_with(p->at, word) && strchr(terminators, p->at[strlen(word)]);

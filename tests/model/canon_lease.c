@@ -130,8 +130,7 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
     canon_age(&l->role_since_fast_ns, fast, t->ttl_ns + slack);
     canon_age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + slack);
     canon_age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + slack);
-    l->watch.read_fast_ns = 0;        /* the next step is later */
-    l->election.released_fast_ns = 0; /* only for reports */
+    l->watch.read_fast_ns = 0; /* the next step is later */
 }
 
 /* Clears the fields that are not read before their next write. */
