@@ -97,11 +97,11 @@ static int run_init(void *context)
 static bool needs_init(const struct cli_options *o, const struct config *c, struct blocking *db)
 {
     struct setup_logins logins = setup_compare_logins(db, c->user, c->password_file);
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     return (o->change_password && (logins.all == 0 || logins.same < logins.all)) ||
            (o->accept_cluster && cluster_is_other(db, accepted)) ||
-           (o->account_host && login_compare(db, c->user, o->account_host, NULL) == LOGIN_NONE);
+           (o->account_host && login_compare_account(db, c->user, o->account_host, NULL) == LOGIN_NONE);
 }
 
 int enable_options_plan_init(struct plan *plan, struct cli_options *o, const struct config *c,

@@ -203,7 +203,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
     }
     if (l->bar)
         print_bar(l, f);
-    if (member_status_mark_blocks(CONTEXT(l), l->members, l->count))
+    if (member_status_blocked_by_mark(CONTEXT(l), l->members, l->count))
         fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
     if (l->unusable_reason)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->unusable_reason);
@@ -270,7 +270,7 @@ static json_t *crash_loop_json(const struct crash_loop *loop)
         return json_null();
     return json_pack("{s:i, s:s, s:I, s:s, s:I}", "crashes", (int)loop->crashes, "member", loop->member,
                      "epoch", (json_int_t)loop->epoch, "reason", loop->reason, "age_ms",
-                     (json_int_t)loop->age_ms);
+                     (json_int_t)loop->last_age_ms);
 }
 
 static json_t *alarms_json(const struct listing *l)
@@ -314,7 +314,7 @@ int listing_print_json(const struct listing *l, FILE *f)
                              "obstacle", l->unusable_reason, "why_not_leader", l->local_reason, "action",
                              l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
                              view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
-                             member_status_mark_blocks(CONTEXT(l), l->members, l->count));
+                             member_status_blocked_by_mark(CONTEXT(l), l->members, l->count));
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));

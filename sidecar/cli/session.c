@@ -75,9 +75,9 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
                                 .run_dir = c->run_dir,
                                 .tls = &tls,
                                 .limit_ns = o->timeout_ns,
-                                .lease_rules = true,
+                                .require_lease_support = true,
                                 .standalone = c->standalone,
-                                .writes = writes,
+                                .prefer_writable = writes,
                                 .errors = errors};
     struct blocking_error error = {0};
 
@@ -90,7 +90,7 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     }
     if (session_read_password(o, c, &k.password) != CLI_OK)
         return CLI_USAGE;
-    k.local = access_first_socket(endpoints, c->endpoint_count);
+    k.local_socket = access_first_socket(endpoints, c->endpoint_count);
     config_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 

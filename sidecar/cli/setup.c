@@ -127,7 +127,7 @@ static bool probe_node(const struct config *c, const char *text, const char *clu
                                 .user = c->user,
                                 .password = password,
                                 .limit_ns = PROBE_NS,
-                                .lease_rules = true};
+                                .require_lease_support = true};
 
     config_tls(c, &tls);
     if (access_endpoint_parse(text, &endpoint) != ACCESS_OK ||

@@ -40,7 +40,7 @@ struct first_host {
     struct config *config;
     struct blocking *db; /* as the administrator */
     struct setup setup;
-    char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_SIZE];
+    char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_UUID_SIZE];
     bool made_password;
 };
 

@@ -75,10 +75,11 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
         return logins;
     for (size_t i = 0; i < t->rows; i++) {
-        enum login login = login_compare(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
+        enum login login =
+            login_compare_account(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
 
         logins.same += login == LOGIN_SAME;
-        logins.other += login == LOGIN_OTHER;
+        logins.other += login == LOGIN_DIFFERS;
     }
     explicit_bzero(password, sizeof password);
     return logins;
@@ -129,7 +130,7 @@ static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
 static int check_cluster(const struct cli_options *o, struct blocking *db)
 {
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     return o->accept_cluster || !cluster_is_other(db, accepted) ? CLI_OK : admin_refuse_cluster(db, accepted);
 }

@@ -6,7 +6,7 @@
 
 static int report_refusal(const struct cli_options *o, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && answer_no_procedure(error->error))
+    if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, "forget",
                                 "the schema in the database is from an earlier version, or this account is "
                                 "not an operator: run galera-lease init once, then repeat this");

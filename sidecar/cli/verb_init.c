@@ -81,13 +81,13 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     switch (r) {
     case SCHEMA_TOO_NEW:
         return output_fail(CLI_FAILED, "the database has a schema of a newer version: nothing was changed");
-    case SCHEMA_FOREIGN:
+    case SCHEMA_FOREIGN_ACCOUNT:
         return output_fail(CLI_FAILED,
                            "account %s already exists, with rights that are not the sidecar's: init would "
                            "change its password to the one in password_file. Nothing was changed; give the "
                            "sidecar an account of its own (user in the configuration)",
                            step);
-    case SCHEMA_OTHER_LOGIN:
+    case SCHEMA_LOGIN_DIFFERS:
         if (o->units[0] || o->command) /* enable prints the advice */
             return output_fail(CLI_FAILED, "account %s has a password that differs from this host's", step);
         return output_fail(
@@ -137,7 +137,7 @@ static int report_guard_failure(const struct blocking_error *error)
 static int apply_schema(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
 {
     json_auto_t *repairs = o->json ? json_array() : NULL;
-    char old_cluster[WORKER_CLUSTER_SIZE], new_cluster[WORKER_CLUSTER_SIZE], step[128] = "";
+    char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE], step[128] = "";
     struct blocking_error error = {0};
 
     plan->on_change = report_repair;

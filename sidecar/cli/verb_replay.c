@@ -137,7 +137,8 @@ static enum outcome replay_files(struct trace_reader *r, const char *path)
     }
     if (outcome == AS_RECORDED)
         outcome = outcome_of(replay_end(&r->replay, &r->error));
-    return outcome == AS_RECORDED && r->replay.other_core == r->replay.segments ? OTHER_CORE : outcome;
+    return outcome == AS_RECORDED && r->replay.other_core_segments == r->replay.segments ? OTHER_CORE
+                                                                                         : outcome;
 }
 
 /* ------------------------------------------------------------------ output */
@@ -160,12 +161,12 @@ static void print_as_recorded(const struct replay *p, const char *path)
     printf(": all as recorded\n");
     if (p->dropped > 0)
         printf("  %" PRIu64 " step%s could not be recorded\n", p->dropped, plural(p->dropped));
-    if (p->cut_short > 0)
-        printf("  %" PRIu64 " run%s did not finish: killed, or still running\n", p->cut_short,
-               plural(p->cut_short));
-    if (p->other_core > 0)
-        printf("  %" PRIu64 " segment%s by another core: not replayed\n", p->other_core,
-               plural(p->other_core));
+    if (p->runs_cut_short > 0)
+        printf("  %" PRIu64 " run%s did not finish: killed, or still running\n", p->runs_cut_short,
+               plural(p->runs_cut_short));
+    if (p->other_core_segments > 0)
+        printf("  %" PRIu64 " segment%s by another core: not replayed\n", p->other_core_segments,
+               plural(p->other_core_segments));
 }
 
 static void print_location(const struct trace_reader *r)
@@ -195,7 +196,7 @@ static void print_outcome(const struct trace_reader *r, enum outcome outcome, co
         print_location(r);
         fprintf(stderr, "%s (step %" PRIu64 ")\n", r->error.what, p->steps);
         print_untrusted("recorded:", r->error.recorded);
-        print_untrusted("now:     ", r->error.now);
+        print_untrusted("now:     ", r->error.replayed);
         break;
     case DAMAGED:
         print_location(r);
@@ -222,10 +223,10 @@ static json_t *edges_json(const struct replay *p)
 
     for (enum lease_role from = 0; from < LEASE_ROLES; from++)
         for (enum lease_role to = 0; to < LEASE_ROLES; to++)
-            if (p->edges[from][to] > 0)
+            if (p->role_changes[from][to] > 0)
                 json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "from", lease_role_name(from), "to",
                                                       lease_role_name(to), "count",
-                                                      (json_int_t)p->edges[from][to]));
+                                                      (json_int_t)p->role_changes[from][to]));
     return list;
 }
 
@@ -247,8 +248,8 @@ static void print_json(const struct trace_reader *r, enum outcome outcome)
         json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o}", "result", names[outcome], "steps",
                   (json_int_t)p->steps, "segments", (json_int_t)p->segments, "gaps", (json_int_t)p->gaps,
                   "steps_missing", (json_int_t)p->dropped, "runs", (json_int_t)p->starts, "runs_cut_short",
-                  (json_int_t)p->cut_short, "segments_by_another_core", (json_int_t)p->other_core, "edges",
-                  edges_json(p), "reasons", reasons_json(p));
+                  (json_int_t)p->runs_cut_short, "segments_by_another_core",
+                  (json_int_t)p->other_core_segments, "edges", edges_json(p), "reasons", reasons_json(p));
 
     if (outcome == DIFFERS || outcome == DAMAGED) {
         json_object_set_new(o, "file", json_string(r->path));

@@ -119,7 +119,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
                            request->lease, action_specs[request->action].verb);
     if (action_specs[request->action].hands_over)
         successor_await_candidate(db, config, &row, o);
-    r = blocking_submit(db, request, ret_request, &error);
+    r = blocking_submit_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
     if (error.answer == LEASE_RESULT_UNKNOWN)
@@ -200,8 +200,8 @@ int verb_request(const struct cli_options *o)
             a->verb, "--i-stopped-it",
             "another member starts its controller as soon as the lease is free; give this option only after "
             "you have stopped the old one yourself (host off, network off, process gone)");
-    if (a->needs_reason && (!o->reason || !o->reason[0]))
-        return report_missing(a->verb, "--reason TEXT", a->needs_reason);
+    if (a->why_reason_required && (!o->reason || !o->reason[0]))
+        return report_missing(a->verb, "--reason TEXT", a->why_reason_required);
     /* A switchover without a name is a step-down. */
     return run_request(o, o->action == ACTION_SWITCHOVER && !o->to ? ACTION_STEP_DOWN : o->action);
 }

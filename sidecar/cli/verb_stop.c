@@ -33,7 +33,7 @@ static void job_deinit(struct job *job)
 
 static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_FAILED && answer_no_procedure(error->error))
+    if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, job->verb,
                                 "nothing was changed. The schema is from an earlier version, or this account "
                                 "is not an operator: run galera-lease init once, then repeat this");
@@ -59,7 +59,7 @@ static int call_procedure(struct job *job, const char *reason)
     strbuf_add(&s, "CALL galera_lease.%s('%s'", job->verb, job->config->name);
     if (reason) {
         strbuf_add(&s, ", ");
-        statement_quote(&s, reason, ROWS_TEXT_MAX);
+        statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
     }
     strbuf_add(&s, ")");
     do /* renewals write the same row */
@@ -189,7 +189,7 @@ static void warn_about_legacy_members(const struct job *job)
     for (size_t i = 0; i < listing.count; i++) {
         const struct rows_member *m = &listing.members[i];
 
-        if (m->pulse_column && !m->member.reads_pulse && listing_state_char(&listing, m) != '-')
+        if (m->has_pulse_column && !m->member.reads_pulse && listing_state_char(&listing, m) != '-')
             fprintf(stderr,
                     "galera-lease stop: %s runs an earlier version. It starts no controller, but may not "
                     "stop one that a package or a person starts there: upgrade it\n",

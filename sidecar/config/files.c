@@ -13,7 +13,7 @@ static void check_secret(struct config_reader *r, const struct option_row *o, co
     char secret[ACCESS_PASSWORD_MAX + 1];
     const char *path = config_field(r->base, o);
     const char *warning;
-    int result = access_password_check(path, secret, &warning);
+    int result = access_password_read_and_check(path, secret, &warning);
 
     explicit_bzero(secret, sizeof secret);
     if (result != ACCESS_OK)

@@ -184,24 +184,24 @@ static void flush_writes(struct node *n)
 {
     uint64_t started = clocks_boot_ns(), retried = 0;
 
-    while (!client_idle(n->client)) {
+    while (!client_queue_is_empty(n->client)) {
         uint64_t now = clocks_boot_ns();
 
         if (now - started >= (client_connected(n->client) ? FLUSH_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
-            client_flush(n->client);
+            client_retry_now(n->client);
             retried = now;
         }
         poll(&(struct pollfd){.fd = client_fd(n->client), .events = POLLIN}, 1, FLUSH_POLL_MS);
         client_dispatch(n->client);
     }
-    if (client_pending_count(n->client) > 0)
+    if (client_unstored_count(n->client) > 0)
         log_warning("history",
                     "The sidecar ends before the database has stored all history entries, alarms and "
                     "outcomes of requests. The lease is not affected",
                     "Read them in the log above", "lease=%s dropped=%zu", n->config->name,
-                    client_pending_count(n->client));
+                    client_unstored_count(n->client));
 }
 
 /* Cleans up. The lease does not depend on any of this. */

@@ -40,7 +40,7 @@ static void execute_command(struct node *n, const struct lease_command *c)
 {
     switch (c->type) {
     case LEASE_COMMAND_READ:
-        if (client_read(n->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
+        if (client_read_lease(n->client, c->read.op, c->read.causal, c->read.controller_endpoint) < 0)
             queue_refusal(n, c->read.op, false);
         break;
     case LEASE_COMMAND_WRITE:
@@ -49,8 +49,8 @@ static void execute_command(struct node *n, const struct lease_command *c)
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
         counters_write_sent(&n->counters, c->write.kind, clocks_boot_ns());
-        if (client_write(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
-                         requests_hold_reason(n, &c->write.wanted)) < 0)
+        if (client_write_lease(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
+                               requests_hold_reason(n, &c->write.wanted)) < 0)
             queue_refusal(n, c->write.op, true);
         break;
     case LEASE_COMMAND_CANCEL:

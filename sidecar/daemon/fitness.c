@@ -96,7 +96,7 @@ void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
     else if (fitness_remedy(n))
-        snprintf(buf, size, ROWS_CANNOT_START "%s.", f->start_problem.reason);
+        snprintf(buf, size, ROWS_CANNOT_START_PREFIX "%s.", f->start_problem.reason);
     else if (start_blocked(n))
         snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else

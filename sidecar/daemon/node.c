@@ -164,7 +164,7 @@ static void stop_if_schema_foreign(struct node *n, const struct client_answer *a
     if (a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_NO_ROW ||
         a->answer == LEASE_RESULT_MISMATCH)
         n->schema_known = true;
-    if (a->error != WORKER_ERROR_SCHEMA || n->schema_known || n->schema_foreign)
+    if (a->error != WORKER_ERROR_SCHEMA_VERSION || n->schema_known || n->schema_foreign)
         return;
     n->schema_foreign = n->exiting = true;
     log_error("schema", "The schema version is unknown, so this sidecar ends and does not lead",
@@ -262,16 +262,16 @@ static void on_answer(const struct client_answer *a, void *userdata)
         if (ok)
             requests_on_read(n, a);
         break;
-    case CLIENT_UNFINISHED:
+    case CLIENT_UNFINISHED_REQUESTS:
         if (ok)
             requests_on_unfinished(n, a);
         break;
-    case CLIENT_CLAIM: requests_on_claim(n, a); break;
-    case CLIENT_FINISH:
+    case CLIENT_CLAIM_REQUEST: requests_on_claim(n, a); break;
+    case CLIENT_FINISH_REQUEST:
     case CLIENT_EVENT: history_on_answer(n, a); break;
     case CLIENT_PRUNE: history_on_pruned(n, a); break;
     case CLIENT_HEARTBEAT:
-    case CLIENT_ABANDON: break;
+    case CLIENT_ABANDON_REQUESTS: break;
     }
     run_steps(n); /* one dispatch may bring several answers */
     stall_status_on_answer(n, a);

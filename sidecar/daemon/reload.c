@@ -37,7 +37,7 @@ static void *read_file(void *userdata)
 {
     struct reload *r = userdata;
 
-    backoff_retry_now(r->config->run_dir); /* a reload never changes run_dir */
+    backoff_end_all_pauses(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
     eventfd_write(r->fd, 1);
     return NULL;

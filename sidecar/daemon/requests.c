@@ -44,7 +44,7 @@ static const struct rows_request *next_request(const struct node *n, const struc
 
 static void finish(struct node *n, const char *outcome)
 {
-    client_finish(n->client, n->requests.id, outcome);
+    client_finish_request(n->client, n->requests.id, outcome);
     n->requests.id = 0;
 }
 
@@ -111,7 +111,7 @@ static void poll_requests(void *userdata)
     struct node *n = userdata;
 
     if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claiming)
-        n->requests.claiming = client_claim(n->client, n->requests.id) == 0;
+        n->requests.claiming = client_claim_request(n->client, n->requests.id) == 0;
     if (n->requests.id != 0)
         finish_unconfirmed_hold(n);
     if (n->requests.id != 0)
@@ -128,7 +128,7 @@ void requests_on_read(struct node *n, const struct client_answer *a)
 
     if (q && q->action == ACTION_STEP_DOWN)
         members_read(n); /* before the claim, so that has_successor() sees current rows */
-    if (!q || client_claim(n->client, q->id) < 0)
+    if (!q || client_claim_request(n->client, q->id) < 0)
         return;
     n->requests.id = q->id;
     n->requests.released = false;
@@ -321,7 +321,7 @@ void requests_on_unfinished(struct node *n, const struct client_answer *a)
         if (a->requests[i].id != n->requests.id)
             ids[count++] = a->requests[i].id;
     n->requests.none_unfinished = count == 0;
-    if (count == 0 || client_abandon(n->client, ids, count, UNFINISHED_OUTCOME) < 0)
+    if (count == 0 || client_abandon_requests(n->client, ids, count, UNFINISHED_OUTCOME) < 0)
         return;
     log_info("request", "Closing the requests that the previous sidecar left open", NULL,
              "lease=%s count=%zu first=%llu outcome=\"%s\"", n->config->name, count,

@@ -108,7 +108,7 @@ void tracing_tick(struct tracing *t, const char *lease)
 
 void tracing_end(struct tracing *t)
 {
-    trace_writer_end(t->trace_writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(t->trace_writer, END_TIMEOUT_NS);
     t->trace_writer = NULL;
 }
 

@@ -81,7 +81,7 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
 
 const char *why_not_action(const struct node *n, char *buf, size_t size)
 {
-    const char *advice = client_advice(n->client);
+    const char *advice = client_unusable_advice(n->client);
     enum lease_status status = lease_status(&n->lease);
 
     if (!advice && (status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT ||

@@ -113,7 +113,7 @@ bool access_endpoint_is_remote(const struct access_endpoint *endpoint)
 #define BUFFER_MAX (sizeof BOM - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
 /* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
-static bool has_invisible(const char *text)
+static bool has_invisible_char(const char *text)
 {
     for (size_t step; *text; text += step) {
         step = utf8_printable_length(text);
@@ -123,7 +123,7 @@ static bool has_invisible(const char *text)
     return false;
 }
 
-static bool in_quotes(const char *text, size_t length)
+static bool is_quoted(const char *text, size_t length)
 {
     static const char *const pairs[][2] = {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"„", "“"}, {"‘", "’"}};
 
@@ -146,9 +146,9 @@ static const char *password_warning(const char *password, const char *rest)
         return "has more than one line: only the first is used";
     if (password[0] == ' ' || password[length - 1] == ' ')
         return "begins or ends with a space: the space counts as part of the password";
-    if (in_quotes(password, length))
+    if (is_quoted(password, length))
         return "has quotes around the password: they count as part of it";
-    if (has_invisible(password))
+    if (has_invisible_char(password))
         return "has a character that is invisible or not UTF-8: it counts as part of the password";
     return NULL;
 }
@@ -184,7 +184,7 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     return ACCESS_OK;
 }
 
-int access_password_check(const char *path, char *ret_password, const char **ret_warning)
+int access_password_read_and_check(const char *path, char *ret_password, const char **ret_warning)
 {
     char buffer[BUFFER_MAX];
     /* O_NONBLOCK: do not hang if the path is a FIFO. */
@@ -202,7 +202,7 @@ int access_password_read(const char *path, char *ret_password)
 {
     const char *ignored;
 
-    return access_password_check(path, ret_password, &ignored);
+    return access_password_read_and_check(path, ret_password, &ignored);
 }
 
 const char *access_result_text(int result)

@@ -55,7 +55,7 @@ bool access_endpoint_is_remote(const struct access_endpoint *endpoint);
 int access_password_read(const char *path, char *ret_password);
 
 /* The same, and sets @ret_warning to a warning about a likely typo, or to NULL. */
-int access_password_check(const char *path, char *ret_password, const char **ret_warning);
+int access_password_read_and_check(const char *path, char *ret_password, const char **ret_warning);
 
 /* A sentence for an operator; never NULL. */
 const char *access_result_text(int result);

@@ -20,8 +20,8 @@ struct lane {
     uint64_t age_s; /* of the statement that occupies it */
 };
 
-void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
-                   enum admission_lane lane)
+void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
+                          enum admission_lane lane)
 {
     char name[2 * LEASE_NAME_MAX + 16];
 
@@ -33,7 +33,7 @@ void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char 
  * The server hides the statement of a "Busy" thread for a moment. A thread that writes to a dead client does
  * not wait for the cluster.
  */
-static struct lane lane_state(const struct table *threads, const struct worker_config *config)
+static struct lane find_lane_occupant(const struct table *threads, const struct worker_config *config)
 {
     struct lane lane = {0};
 
@@ -56,8 +56,8 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
 {
     _cleanup_(table_freep) struct table *threads = NULL;
 
-    if (link_query(link, "SHOW PROCESSLIST", result, &threads)) {
-        *ret = lane_state(threads, link->config);
+    if (link_run_auxiliary(link, "SHOW PROCESSLIST", result, &threads)) {
+        *ret = find_lane_occupant(threads, link->config);
         return true;
     }
     /* A conflict can hit any statement: repeat the query. */
@@ -71,24 +71,24 @@ static bool wait_expired(const struct link *link, const struct lane *lane, uint6
     uint64_t limit_ns = link->config->admission_wait_ns;
 
     return limit_ns != 0 &&
-           (waited_ns >= limit_ns || (!link->stalled && lane->age_s > limit_ns / LEASE_NS_PER_S));
+           (waited_ns >= limit_ns || (!link->admission_refused && lane->age_s > limit_ns / LEASE_NS_PER_S));
 }
 
 bool admission_wait(struct link *link, bool writes, struct worker_result *result)
 {
-    uint64_t started_ns = clocks_boot_ns(), pause_ns = link->stalled ? POLL_MAX_NS : POLL_MIN_NS;
+    uint64_t started_ns = clocks_boot_ns(), pause_ns = link->admission_refused ? POLL_MAX_NS : POLL_MIN_NS;
     struct lane lane;
 
     if (!link->config->tag[0] || (writes && started_ns < link->admitted_until_ns))
         return true;
     while (read_lane(link, result, &lane)) {
         if (!lane.occupied) {
-            link->stalled = false;
+            link->admission_refused = false;
             return true;
         }
         if (wait_expired(link, &lane, clocks_boot_ns() - started_ns)) {
-            link->stalled = true;
-            return link_refuse(
+            link->admission_refused = true;
+            return link_set_refused(
                 result, WORKER_ERROR_STALLED,
                 "writes are stalled on this node: an earlier statement still waits for the cluster");
         }
@@ -98,7 +98,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
     return false;
 }
 
-void admission_on_write(struct link *link, bool succeeded)
+void admission_record_write(struct link *link, bool succeeded)
 {
     link->admitted_until_ns = succeeded ? clocks_boot_ns() + link->config->admission_valid_ns : 0;
 }

@@ -18,7 +18,7 @@
  *
  * GET_LOCK() would be atomic. But any account could take that lock, and a dead connection could keep it.
  *
- * Thread: the worker's. Any thread may call admission_tag().
+ * Thread: the worker's. Any thread may call admission_format_tag().
  */
 #include <stdbool.h>
 
@@ -31,8 +31,8 @@ enum admission_lane {
     ADMISSION_OTHER, /* the background queue, the controller's endpoint, and commands */
 };
 
-void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
-                   enum admission_lane lane);
+void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
+                          enum admission_lane lane);
 
 /*
  * Call before a write or a causal read. Waits until the lane is free. False: the statement must not be sent,
@@ -41,4 +41,4 @@ void admission_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char 
 bool admission_wait(struct link *link, bool writes, struct worker_result *result);
 
 /* Call after each write. */
-void admission_on_write(struct link *link, bool succeeded);
+void admission_record_write(struct link *link, bool succeeded);

@@ -66,7 +66,7 @@ static const struct {
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {ER_ACCOUNT_HAS_BEEN_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " ADVICE_RELEASE},
-    {WORKER_ERROR_PASSWORD, "password_file must belong to root or the sidecar's user, mode 600"},
+    {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL, "use a Galera cluster of MariaDB " VERSION_MINIMUM " or later"},
     {WORKER_ERROR_CLEAR_TCP,
      "use the server's unix socket, or set tls_ca, or install Connector/C 3.3 or later"},

@@ -6,27 +6,27 @@
 #include "util/macro.h"
 
 enum {
-    REFUSED = 1 << 0,   /* a write was not applied and never will be */
-    USABLE = 1 << 1,    /* the connection may be used again */
-    PERMANENT = 1 << 2, /* see answer_permanent() */
-    FULL = 1 << 3,      /* see answer_server_full() */
-    LOGIN = 1 << 4,     /* see answer_login_refused() */
+    REFUSED = 1 << 0,           /* a write was not applied and never will be */
+    CONNECTION_USABLE = 1 << 1, /* the connection may be used again */
+    PERMANENT = 1 << 2,         /* see answer_permanent() */
+    SERVER_FULL = 1 << 3,       /* see answer_server_full() */
+    LOGIN_REFUSED = 1 << 4,     /* see answer_login_refused() */
 
-    ROLLED_BACK = REFUSED | USABLE,
-    INVALID = REFUSED | USABLE | PERMANENT,
+    ROLLED_BACK = REFUSED | CONNECTION_USABLE,
+    INVALID = REFUSED | CONNECTION_USABLE | PERMANENT,
     UNCERTAIN = 0,
 };
 
 /* This table lists only what is certain. Any other error is UNCERTAIN, such as a network error. */
 static const struct {
     unsigned error, flags;
-} answers[] = {
+} known_errors[] = {
     /* conflicts and limits: the statement was rolled back before its commit */
     {ER_LOCK_DEADLOCK, ROLLED_BACK}, /* also a lost certification */
     {ER_LOCK_WAIT_TIMEOUT, ROLLED_BACK},
     {ER_STATEMENT_TIMEOUT, ROLLED_BACK},
     {ER_CHECKREAD, ROLLED_BACK},
-    {ER_USER_LIMIT_REACHED, ROLLED_BACK | FULL}, /* checked before the statement */
+    {ER_USER_LIMIT_REACHED, ROLLED_BACK | SERVER_FULL}, /* checked before the statement */
     {WORKER_ERROR_STALLED, ROLLED_BACK},
     /* the statement never ran, or broke a rule: privileges, names, syntax, constraints */
     {ER_DBACCESS_DENIED_ERROR, INVALID},
@@ -56,17 +56,17 @@ static const struct {
     {ER_MUST_CHANGE_PASSWORD, REFUSED},
     {ER_READ_ONLY_MODE, REFUSED},
     /* the server does not let us in */
-    {ER_ACCESS_DENIED_ERROR, LOGIN | REFUSED},
-    {ER_ACCESS_DENIED_NO_PASSWORD_ERROR, LOGIN | REFUSED}, /* wrong OS user */
-    {ER_HOST_IS_BLOCKED, LOGIN},
-    {ER_HOST_NOT_PRIVILEGED, LOGIN},
-    {ER_PLUGIN_IS_NOT_LOADED, LOGIN},
-    {ER_MUST_CHANGE_PASSWORD_LOGIN, LOGIN},
-    {ER_SECURE_TRANSPORT_REQUIRED, LOGIN},
-    {ER_USER_IS_BLOCKED, LOGIN},
-    {ER_ACCOUNT_HAS_BEEN_LOCKED, LOGIN},
-    {ER_CON_COUNT_ERROR, FULL},
-    {ER_TOO_MANY_USER_CONNECTIONS, FULL},
+    {ER_ACCESS_DENIED_ERROR, LOGIN_REFUSED | REFUSED},
+    {ER_ACCESS_DENIED_NO_PASSWORD_ERROR, LOGIN_REFUSED | REFUSED}, /* wrong OS user */
+    {ER_HOST_IS_BLOCKED, LOGIN_REFUSED},
+    {ER_HOST_NOT_PRIVILEGED, LOGIN_REFUSED},
+    {ER_PLUGIN_IS_NOT_LOADED, LOGIN_REFUSED},
+    {ER_MUST_CHANGE_PASSWORD_LOGIN, LOGIN_REFUSED},
+    {ER_SECURE_TRANSPORT_REQUIRED, LOGIN_REFUSED},
+    {ER_USER_IS_BLOCKED, LOGIN_REFUSED},
+    {ER_ACCOUNT_HAS_BEEN_LOCKED, LOGIN_REFUSED},
+    {ER_CON_COUNT_ERROR, SERVER_FULL},
+    {ER_TOO_MANY_USER_CONNECTIONS, SERVER_FULL},
     /* may be applied, now or seconds later: never mark these as refused */
     {ER_ERROR_DURING_COMMIT, UNCERTAIN}, /* one of two such writes had committed (measured) */
     {ER_QUERY_INTERRUPTED, UNCERTAIN},   /* KILL QUERY does not stop a waiting commit */
@@ -76,9 +76,9 @@ static const struct {
 
 static bool has_flag(unsigned error, unsigned flag)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(answers); i++)
-        if (answers[i].error == error)
-            return answers[i].flags & flag;
+    for (size_t i = 0; i < ARRAY_SIZE(known_errors); i++)
+        if (known_errors[i].error == error)
+            return known_errors[i].flags & flag;
     return false;
 }
 
@@ -105,7 +105,7 @@ bool answer_disconnected(unsigned error)
 
 bool answer_must_close(unsigned error)
 {
-    return error != 0 && !has_flag(error, USABLE);
+    return error != 0 && !has_flag(error, CONNECTION_USABLE);
 }
 
 bool answer_barred(unsigned error, const char *text)
@@ -117,10 +117,10 @@ bool answer_barred(unsigned error, const char *text)
 
 bool answer_server_full(unsigned error)
 {
-    return has_flag(error, FULL);
+    return has_flag(error, SERVER_FULL);
 }
 
 bool answer_login_refused(unsigned error)
 {
-    return has_flag(error, LOGIN);
+    return has_flag(error, LOGIN_REFUSED);
 }

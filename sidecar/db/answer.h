@@ -17,11 +17,11 @@
 
 /* The errors that a worker adds. Neither the server nor the connector uses these numbers. */
 enum {
-    WORKER_ERROR_SCHEMA = 65001,         /* the schema has an unknown version */
+    WORKER_ERROR_SCHEMA_VERSION = 65001, /* the schema has an unknown version */
     WORKER_ERROR_MALFORMED = 65002,      /* the answer has an unexpected format */
     WORKER_ERROR_NOT_GALERA = 65003,     /* the server is not in a Galera cluster */
     WORKER_ERROR_TLS = 65004,            /* the server does not use TLS, or a certificate was rejected */
-    WORKER_ERROR_PASSWORD = 65005,       /* the password file cannot be used */
+    WORKER_ERROR_PASSWORD_FILE = 65005,  /* the password file cannot be used */
     WORKER_ERROR_PARTIAL_SCHEMA = 65006, /* the schema exists but has no version: it is incomplete */
     WORKER_ERROR_NOT_REPLICATED = 65007, /* writes through this endpoint are not replicated (replication.h) */
     WORKER_ERROR_ENGINE = 65008,         /* Galera does not replicate the engine of the lease table */
@@ -66,19 +66,19 @@ bool answer_disconnected(unsigned error);
 /* After this error the connection must not be used again. */
 bool answer_must_close(unsigned error);
 
-static inline bool answer_no_table(unsigned error)
+static inline bool answer_table_missing(unsigned error)
 {
     return error == ER_BAD_DB_ERROR || error == ER_NO_SUCH_TABLE;
 }
 
 /* The statement names a column that the schema lacks, or that the account may not use. */
-static inline bool answer_no_column(unsigned error)
+static inline bool answer_column_missing(unsigned error)
 {
     return error == ER_BAD_FIELD_ERROR || error == ER_COLUMNACCESS_DENIED_ERROR;
 }
 
 /* An account with few privileges is also denied a procedure that does not exist. */
-static inline bool answer_no_procedure(unsigned error)
+static inline bool answer_procedure_missing(unsigned error)
 {
     return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;
 }

@@ -8,7 +8,7 @@
 
 #define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
 #define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
-#define RESERVED       8                        /* slots that low-priority entries may not use */
+#define RESERVED_SLOTS 8                        /* slots that low-priority entries may not use */
 
 void background_queue_init(struct background_queue *queue, struct route *route, client_callback callback,
                            void *userdata)
@@ -27,7 +27,7 @@ static struct background_queue_entry take_first(struct background_queue *queue)
 
     memmove(queue->entries, queue->entries + 1, --queue->count * sizeof(first));
     queue->entries[queue->count] = (struct background_queue_entry){};
-    queue->sent = false;
+    queue->first_sent = false;
     return first;
 }
 
@@ -37,7 +37,7 @@ static struct background_queue_entry take_first(struct background_queue *queue)
  */
 static void insert(struct background_queue *queue, const struct background_queue_entry *entry, bool again)
 {
-    size_t at = queue->sent ? 1 : 0;
+    size_t at = queue->first_sent ? 1 : 0;
 
     while (at < queue->count && (!queue->entries[at].low_priority || (entry->low_priority && !again)))
         at++;
@@ -47,13 +47,13 @@ static void insert(struct background_queue *queue, const struct background_queue
 
 static bool is_read(enum client_kind kind)
 {
-    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED ||
+    return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
            kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP;
 }
 
-static bool is_unique(enum client_kind kind)
+static bool is_queued_only_once(enum client_kind kind)
 {
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON || is_read(kind);
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
 }
 
 /* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
@@ -71,22 +71,22 @@ static int replace_sql(struct background_queue_entry *entry, const char *sql)
 int background_queue_push(struct background_queue *queue, enum client_kind kind, uint64_t request,
                           bool causal, const char *sql)
 {
-    struct background_queue_entry entry = {.kind = kind,
-                                           .request = request,
-                                           .causal = causal,
-                                           .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE ||
-                                                           kind == CLIENT_ABANDON || kind == CLIENT_HISTORY ||
-                                                           kind == CLIENT_CRASH_LOOP};
+    struct background_queue_entry entry = {
+        .kind = kind,
+        .request = request,
+        .causal = causal,
+        .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
+                        kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP};
 
-    for (size_t i = 0; is_unique(kind) && i < queue->count; i++) {
+    for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
         if (queue->entries[i].kind != kind)
             continue;
         if (kind != CLIENT_HEARTBEAT)
             return -EALREADY;
-        if (i > 0 || !queue->sent)
+        if (i > 0 || !queue->first_sent)
             return replace_sql(&queue->entries[i], sql);
     }
-    if (queue->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED : 0)) {
+    if (queue->count >= CLIENT_QUEUE_MAX - (entry.low_priority ? RESERVED_SLOTS : 0)) {
         queue->dropped++;
         return -ENOBUFS;
     }
@@ -107,13 +107,14 @@ void background_queue_send(struct background_queue *queue)
 {
     struct background_queue_entry *first = &queue->entries[0];
 
-    if (queue->count == 0 || queue->sent || queue->wait || (first->low_priority && queue->low_priority_wait))
+    if (queue->count == 0 || queue->first_sent || queue->paused ||
+        (first->low_priority && queue->low_priority_paused))
         return;
     int r = route_submit(queue->route, CLIENT_BACKGROUND, 0,
                          is_read(first->kind) ? WORKER_READ : WORKER_WRITE, first->causal, first->sql);
-    queue->sent = r == 0;
+    queue->first_sent = r == 0;
     if (r < 0 && r != -EBUSY)
-        queue->wait = true; /* no thread or descriptor left: retry later */
+        queue->paused = true; /* no thread or descriptor left: retry later */
 }
 
 /* ------------------------------------------------------------------ answers and time */
@@ -136,7 +137,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
             answer->duplicate_address = !ours && row->address[0] ? row->address : NULL;
             answer->drift = ours ? row->drift : NULL;
         }
-        queue->pulse_column = row->pulse_column;
+        queue->has_pulse_column = row->has_pulse_column;
         queue->members[count++] = row->member;
     }
     answer->members = queue->members;
@@ -155,7 +156,7 @@ static size_t decode_requests(struct background_queue *queue, const struct table
 /* Operators will want to read events and outcomes later. */
 static bool must_be_stored(enum client_kind kind)
 {
-    return kind == CLIENT_EVENT || kind == CLIENT_FINISH;
+    return kind == CLIENT_EVENT || kind == CLIENT_FINISH_REQUEST;
 }
 
 /*
@@ -182,16 +183,16 @@ static void complete_first(struct background_queue *queue, size_t endpoint, stru
 
     if (should_retry(&entry, result)) {
         entry.low_priority = true;
-        queue->low_priority_wait = true;
+        queue->low_priority_paused = true;
         insert(queue, &entry, true);
         return;
     }
     free(entry.sql);
-    route_answer_fill(queue->route, endpoint, result, &answer);
+    route_fill_answer(queue->route, endpoint, result, &answer);
     answer.table = &result->table;
     if (result->table && entry.kind == CLIENT_MEMBERS) {
         decode_members(queue, result->table, &answer);
-    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED)) {
+    } else if (result->table && (entry.kind == CLIENT_REQUESTS || entry.kind == CLIENT_UNFINISHED_REQUESTS)) {
         answer.requests = queue->requests;
         answer.request_count = decode_requests(queue, result->table);
     }
@@ -205,25 +206,25 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
         answer_must_close(result->error) && worker_error_scope(result->error) == WORKER_SCOPE_ENDPOINT;
 
     route_record_result(queue->route, endpoint, result);
-    if (answer_no_column(result->error))
-        queue->pulse_column = false;
+    if (answer_column_missing(result->error))
+        queue->has_pulse_column = false;
     if (result->answer == LEASE_RESULT_UNKNOWN || moves) {
-        route_drop(queue->route, CLIENT_BACKGROUND);
-        queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next(queue->route, endpoint);
-        queue->wait = true; /* all endpoints may be down: avoid a reconnect loop */
+        route_close_role(queue->route, CLIENT_BACKGROUND);
+        queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);
+        queue->paused = true; /* all endpoints may be down: avoid a reconnect loop */
     } else if (result->error == WORKER_ERROR_STALLED) {
-        route_stall_move(queue->route, CLIENT_BACKGROUND);
-    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->sent &&
+        route_stall_move_away(queue->route, CLIENT_BACKGROUND);
+    } else if (result->error == ER_LOCK_WAIT_TIMEOUT && queue->first_sent &&
                queue->entries[0].kind == CLIENT_HEARTBEAT) {
         /* A donor or a backup locks the whole node. If we stayed, this member would seem gone. */
         route_stall_set_suspect(queue->route, endpoint);
-        route_stall_move(queue->route, CLIENT_BACKGROUND);
+        route_stall_move_away(queue->route, CLIENT_BACKGROUND);
     }
-    if (queue->sent)
+    if (queue->first_sent)
         complete_first(queue, endpoint, result);
 }
 
-size_t background_queue_pending_count(const struct background_queue *queue)
+size_t background_queue_unstored_count(const struct background_queue *queue)
 {
     size_t count = 0;
 
@@ -237,14 +238,14 @@ void background_queue_tick(struct background_queue *queue)
     struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
     uint64_t silent_ns = queue->route->now_ns - c->since_ns;
 
-    queue->wait = queue->low_priority_wait = false;
-    if (queue->sent && silent_ns > queue->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
+    queue->paused = queue->low_priority_paused = false;
+    if (queue->first_sent && silent_ns > queue->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
         struct worker_result result = worker_timeout_result(!is_read(queue->entries[0].kind));
 
         queue->dropped++;
         route_stall_set_suspect(queue->route, c->endpoint);
         background_queue_on_result(queue, &result);
-        queue->wait = false;
+        queue->paused = false;
     }
     background_queue_send(queue);
 }

@@ -28,14 +28,14 @@ struct background_queue {
     /* The first entry is next or running. Low-priority entries are last. */
     struct background_queue_entry entries[CLIENT_QUEUE_MAX];
     size_t count;
-    bool sent;                                      /* the worker has the first entry */
-    bool wait;                                      /* send nothing until the next tick */
-    bool low_priority_wait;                         /* the same, for low-priority entries only */
+    bool first_sent;                                /* the worker has the first entry */
+    bool paused;                                    /* send nothing until the next tick */
+    bool low_priority_paused;                       /* the same, for low-priority entries only */
     uint64_t dropped;                               /* queue full, or timed out */
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
     struct rows_member member_rows[LEASE_MEMBERS_MAX];
     size_t member_count;
-    bool pulse_column; /* see rows_member; as last read */
+    bool has_pulse_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 
@@ -56,8 +56,8 @@ void background_queue_send(struct background_queue *queue);
 /* Handles a result from the background connection. */
 void background_queue_on_result(struct background_queue *queue, struct worker_result *result);
 
-/* See client_pending_count(). */
-size_t background_queue_pending_count(const struct background_queue *queue);
+/* See client_unstored_count(). */
+size_t background_queue_unstored_count(const struct background_queue *queue);
 
 /* Handles timeouts and retries. */
 void background_queue_tick(struct background_queue *queue);

@@ -14,7 +14,7 @@
 #include "util/hash.h"
 #include "util/macro.h"
 
-#define PREFIX         "backoff."
+#define RECORD_PREFIX  "backoff."
 #define FIRST_PAUSE_NS (250 * LEASE_NS_PER_MS) /* a crash can break a handshake; a restart takes longer */
 #define TRY_MAX_NS     (30 * LEASE_NS_PER_S)   /* the process of a try may end before it records a result */
 #define FAILURES_MAX   20
@@ -30,7 +30,7 @@ struct pause {
     uint64_t files_hash;
     uint32_t failures;
     uint32_t error;
-    uint32_t trying; /* not 0: since_ns is the start of a try */
+    uint32_t try_running; /* not 0: since_ns is the start of a try */
     char text[WORKER_TEXT_MAX + 1];
 };
 
@@ -67,10 +67,10 @@ static int open_record(int dir_fd, const char *name)
 static int open_endpoint_record(const struct worker_config *c)
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    char key[sizeof c->endpoint.text + sizeof c->tls], name[sizeof PREFIX + 16];
+    char key[sizeof c->endpoint.text + sizeof c->tls], name[sizeof RECORD_PREFIX + 16];
 
     snprintf(key, sizeof key, "%s\n%s\n%s\n%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key);
-    snprintf(name, sizeof name, PREFIX "%016" PRIx64, hash_text(key));
+    snprintf(name, sizeof name, RECORD_PREFIX "%016" PRIx64, hash_text(key));
     return open_record(dir_fd, name);
 }
 
@@ -113,7 +113,7 @@ static uint64_t hash_stat(uint64_t hash, const char *path)
 
 static size_t applicable_kind_count(const struct worker_config *config)
 {
-    return config->command ? BACKOFF_LOGIN : BACKOFF_KINDS;
+    return config->for_command ? BACKOFF_LOGIN : BACKOFF_KINDS;
 }
 
 /* A start in the future is from an earlier boot. The difference then wraps, and the pause is over. */
@@ -126,13 +126,13 @@ static bool is_paused(const struct pause *p, size_t kind, uint64_t files, uint64
 
     if (length_ns > pause_max_ns[kind])
         length_ns = pause_max_ns[kind];
-    if (p->trying && length_ns > TRY_MAX_NS)
+    if (p->try_running && length_ns > TRY_MAX_NS)
         length_ns = TRY_MAX_NS;
     return now_ns + slack_ns - p->since_ns < length_ns + slack_ns;
 }
 
-bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct backoff_attempt *ret_attempt,
-                   struct worker_result *result)
+bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
+                       struct backoff_attempt *ret_attempt, struct worker_result *result)
 {
     _cleanup_(closep) int fd = open_endpoint_record(config);
     uint64_t tls = hash_stat(hash_stat(hash_stat(0, config->tls.ca), config->tls.cert), config->tls.key);
@@ -148,10 +148,11 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
 
         if (is_paused(p, kind, ret_attempt->files_hash[kind], now_ns)) {
             store_and_unlock(fd, NULL);
-            return link_refuse(result, p->error, "%s%s", p->text, config->command ? REPEATED_TEXT : "");
+            return link_set_refused(result, p->error, "%s%s", p->text,
+                                    config->for_command ? REPEATED_TEXT : "");
         }
         p->since_ns = now_ns; /* after a failure, only one connection tries at a time */
-        p->trying = true;
+        p->try_running = true;
         p->files_hash = ret_attempt->files_hash[kind];
         ret_attempt->failures[kind] = p->failures;
     }
@@ -159,8 +160,9 @@ bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct b
     return true;
 }
 
-void backoff_end(const struct worker_config *config, uint64_t now_ns, const struct backoff_attempt *attempt,
-                 enum backoff_kind failed, const struct worker_result *result)
+void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
+                           const struct backoff_attempt *attempt, enum backoff_kind failed,
+                           const struct worker_result *result)
 {
     _cleanup_(closep) int fd = open_endpoint_record(config);
     struct record record;
@@ -174,7 +176,7 @@ void backoff_end(const struct worker_config *config, uint64_t now_ns, const stru
         if (p->failures != attempt->failures[kind])
             continue; /* connections that fail together count once */
         p->since_ns = kind == failed ? now_ns : 0;
-        p->trying = false;
+        p->try_running = false;
         if (kind == failed) {
             p->failures += p->failures < FAILURES_MAX;
             p->files_hash = attempt->files_hash[kind];
@@ -201,19 +203,19 @@ static void end_pauses(int record_fd)
     store_and_unlock(fd, &record);
 }
 
-void backoff_on_disconnect(const struct worker_config *config)
+void backoff_allow_one_try(const struct worker_config *config)
 {
     end_pauses(open_endpoint_record(config));
 }
 
-void backoff_retry_now(const char *run_dir)
+void backoff_end_all_pauses(const char *run_dir)
 {
     DIR *dir = opendir(run_dir);
 
     if (!dir)
         return;
     for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir))
-        if (starts_with(entry->d_name, PREFIX))
+        if (starts_with(entry->d_name, RECORD_PREFIX))
             end_pauses(open_record(dirfd(dir), entry->d_name));
     closedir(dir);
 }

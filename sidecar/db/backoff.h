@@ -32,16 +32,17 @@ struct backoff_attempt {
     uint32_t failures[BACKOFF_KINDS];   /* before it began */
 };
 
-/* False: do not connect; @result repeats the last error. True: connect, then call backoff_end(). */
-bool backoff_begin(const struct worker_config *config, uint64_t now_ns, struct backoff_attempt *ret_attempt,
-                   struct worker_result *result);
+/* False: do not connect; @result repeats the last error. True: connect, then call backoff_record_result(). */
+bool backoff_try_begin(const struct worker_config *config, uint64_t now_ns,
+                       struct backoff_attempt *ret_attempt, struct worker_result *result);
 
 /* @failed: BACKOFF_NONE after a success, or after an error that needs no pause. */
-void backoff_end(const struct worker_config *config, uint64_t now_ns, const struct backoff_attempt *attempt,
-                 enum backoff_kind failed, const struct worker_result *result);
+void backoff_record_result(const struct worker_config *config, uint64_t now_ns,
+                           const struct backoff_attempt *attempt, enum backoff_kind failed,
+                           const struct worker_result *result);
 
 /* Allows one try: the server may restart with a new certificate. Call only after a successful login. */
-void backoff_on_disconnect(const struct worker_config *config);
+void backoff_allow_one_try(const struct worker_config *config);
 
 /* Ends the current pauses of all endpoints. */
-void backoff_retry_now(const char *run_dir);
+void backoff_end_all_pauses(const char *run_dir);

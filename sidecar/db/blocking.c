@@ -34,14 +34,14 @@ bool blocking_is_conflict(const struct blocking_error *error)
            error->error == ER_CHECKREAD;
 }
 
-static uint64_t deadline(const struct blocking *db, uint64_t limit_ns)
+static uint64_t deadline_after_ns(const struct blocking *db, uint64_t limit_ns)
 {
     return min_u64(clocks_boot_ns() + limit_ns, db->end_ns);
 }
 
 /* Runs one operation until @end_ns. After BLOCKING_TIMEOUT the worker is abandoned: it may be stuck. */
-static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
-                   struct worker_result *ret_result, struct blocking_error *ret_error)
+static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
+                         const char *sql, struct worker_result *ret_result, struct blocking_error *ret_error)
 {
     *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
     if (!db->worker)
@@ -50,7 +50,7 @@ static int perform(struct blocking *db, uint64_t end_ns, enum worker_kind kind, 
     if (r < 0)
         return r;
     struct pollfd fd = {.fd = worker_fd(db->worker), .events = POLLIN};
-    while (worker_take(db->worker, ret_result) == 0) {
+    while (worker_take_result(db->worker, ret_result) == 0) {
         uint64_t now_ns = clocks_boot_ns();
         if (now_ns >= end_ns) {
             struct worker_result timeout = worker_timeout_result(kind == WORKER_WRITE || kind == WORKER_CALL);
@@ -73,9 +73,9 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
                         struct blocking_error *ret_error)
 {
     struct worker_config wc = {.endpoint = config->endpoints[i],
-                               .local = config->local,
-                               .command = true,
-                               .lease_rules = config->lease_rules,
+                               .local_socket = config->local_socket,
+                               .for_command = true,
+                               .require_lease_support = config->require_lease_support,
                                .standalone = config->standalone,
                                .dirty_reads = config->dirty_reads};
     uint64_t limit_s = config->limit_ns / LEASE_NS_PER_S + 1;
@@ -87,7 +87,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     strcpy(wc.user, config->user);
     strcpy(wc.password, config->password ? config->password : "");
     if (config->lease)
-        admission_tag(wc.tag, config->lease, config->member, ADMISSION_OTHER);
+        admission_format_tag(wc.tag, config->lease, config->member, ADMISSION_OTHER);
     snprintf(wc.backoff_dir, sizeof(wc.backoff_dir), "%s", config->run_dir ? config->run_dir : "");
     if (config->tls)
         wc.tls = *config->tls;
@@ -96,7 +96,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     explicit_bzero(wc.password, sizeof(wc.password));
     if (r < 0)
         return r;
-    r = perform(db, end_ns, WORKER_CONNECT, false, NULL, &result, ret_error);
+    r = run_operation(db, end_ns, WORKER_CONNECT, false, NULL, &result, ret_error);
     if (r != BLOCKING_OK)
         db->worker = worker_abandon(db->worker);
     return r;
@@ -105,7 +105,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
 /* For writes, avoid a node that is read-only or has not caught up. */
 static bool is_suitable(const struct blocking_config *config, const struct worker_facts *facts)
 {
-    return !config->writes || (facts->writable && (facts->synced || !facts->galera));
+    return !config->prefer_writable || (facts->writable && (facts->synced || !facts->galera));
 }
 
 /* Keeps one unsuitable endpoint as a fallback: the first that is writable, or else the first. */
@@ -188,11 +188,11 @@ const char *blocking_endpoint(const struct blocking *db)
     return db->worker ? worker_config(db->worker)->endpoint.text : "";
 }
 
-static int query(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal, const char *sql,
-                 struct table **ret_table, struct blocking_error *ret_error)
+static int run_for_table(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
+                         const char *sql, struct table **ret_table, struct blocking_error *ret_error)
 {
     struct worker_result result = {};
-    int r = perform(db, end_ns, kind, causal, sql, &result, ret_error);
+    int r = run_operation(db, end_ns, kind, causal, sql, &result, ret_error);
 
     if (r == BLOCKING_OK)
         *ret_table = result.table;
@@ -205,7 +205,7 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
     int r;
 
     do /* an applier that needs a lock can abort any statement, even a read */
-        r = query(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
+        r = run_for_table(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
     while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK);
     return r;
 }
@@ -213,10 +213,10 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
                         struct blocking_error *ret_error)
 {
-    return query(db, deadline(db, limit_ns), WORKER_READ, false, sql, ret_table, ret_error);
+    return run_for_table(db, deadline_after_ns(db, limit_ns), WORKER_READ, false, sql, ret_table, ret_error);
 }
 
-struct table *blocking_select(struct blocking *db, const char *format, ...)
+struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
 {
     struct blocking_error error;
     struct table *table = NULL;
@@ -234,10 +234,10 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
                   struct blocking_error *ret_error)
 {
     struct worker_result result = {};
-    int r = perform(db, db->end_ns, WORKER_WRITE, false, sql, &result, ret_error);
+    int r = run_operation(db, db->end_ns, WORKER_WRITE, false, sql, &result, ret_error);
 
     if (r == BLOCKING_OK && ret_changed)
-        *ret_changed = result.changed;
+        *ret_changed = result.changed_rows;
     return r;
 }
 
@@ -245,7 +245,8 @@ int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct bl
 {
     struct worker_result result = {};
 
-    return perform(db, deadline(db, limit_ns), WORKER_LEASE_WRITE, false, "DO 0", &result, ret_error);
+    return run_operation(db, deadline_after_ns(db, limit_ns), WORKER_LEASE_WRITE, false, "DO 0", &result,
+                         ret_error);
 }
 
 int blocking_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret_row,
@@ -254,7 +255,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
     _cleanup_(table_freep) struct table *table = NULL;
     char sql[2048];
 
-    int r = statement_read(sql, sizeof(sql), lease, false);
+    int r = statement_read_lease(sql, sizeof(sql), lease, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
@@ -293,7 +294,7 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
     size_t count = 0;
     char sql[2048];
 
-    int r = statement_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
+    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
@@ -318,7 +319,7 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
     int r;
 
     do /* the procedures of an earlier schema give up at their first conflict */
-        r = query(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
+        r = run_for_table(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
     while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK && --tries > 0);
     if (r != BLOCKING_OK)
         return r;

@@ -25,17 +25,17 @@ struct blocking_config {
     const struct access_endpoint *endpoints;
     size_t endpoint_count;
     const char *user;
-    const char *lease, *member;    /* for the admission tag (admission.h); NULL: no limit */
-    struct access_endpoint local;  /* see struct worker_config */
-    const char *run_dir;           /* for backoff.h; NULL: no back-off */
-    const char *password;          /* NULL: none (unix_socket authentication) */
-    const struct access_tls *tls;  /* NULL: none */
-    uint64_t limit_ns;             /* for everything together: connecting and all queries */
-    bool lease_rules;              /* demand a Galera node with a schema that this program knows */
-    bool standalone;               /* ... but it need not be a Galera node */
-    bool dirty_reads;              /* read also where there is no quorum; what is read may be old */
-    bool writes;                   /* prefer an endpoint that is writable and has caught up */
-    struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
+    const char *lease, *member;          /* for the admission tag (admission.h); NULL: no limit */
+    struct access_endpoint local_socket; /* see struct worker_config */
+    const char *run_dir;                 /* for backoff.h; NULL: no back-off */
+    const char *password;                /* NULL: none (unix_socket authentication) */
+    const struct access_tls *tls;        /* NULL: none */
+    uint64_t limit_ns;                   /* for everything together: connecting and all queries */
+    bool require_lease_support;          /* demand a Galera node with a schema that this program knows */
+    bool standalone;                     /* ... but it need not be a Galera node */
+    bool dirty_reads;                    /* read also where there is no quorum; what is read may be old */
+    bool prefer_writable;                /* prefer an endpoint that is writable and has caught up */
+    struct blocking_error *errors;       /* NULL, or one entry per endpoint: why it failed */
 };
 
 /* The statement lost a conflict with another one, and changed nothing: it may be sent again. */
@@ -75,7 +75,7 @@ int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql,
                         struct blocking_error *ret_error);
 
 /* A plain read whose error is of no interest. NULL: it failed. The caller frees the table. */
-struct table *blocking_select(struct blocking *db, const char *format, ...)
+struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* A procedure that writes, and answers with a row that begins with a number. */
@@ -88,8 +88,8 @@ int blocking_exec(struct blocking *db, const char *sql, uint64_t *ret_changed,
 
 /*
  * Tests whether a lease write through this endpoint would reach the cluster (replication.h). Leaves no rows
- * behind. Needs lease_rules. Waits at most @limit_ns, because commits may hang. If writes are not replicated,
- * returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
+ * behind. Needs require_lease_support. Waits at most @limit_ns, because commits may hang. If writes are not
+ * replicated, returns BLOCKING_FAILED with WORKER_ERROR_NOT_REPLICATED or WORKER_ERROR_ENGINE.
  */
 int blocking_check_replication(struct blocking *db, uint64_t limit_ns, struct blocking_error *ret_error);
 
@@ -110,8 +110,8 @@ struct blocking_request_args {
     uint64_t epoch;     /* for a release: the epoch of the stopped controller */
     const char *reason; /* for all actions except unhold */
 };
-int blocking_submit(struct blocking *db, const struct blocking_request_args *args, uint64_t *ret_request,
-                    struct blocking_error *ret_error);
+int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
+                            uint64_t *ret_request, struct blocking_error *ret_error);
 /* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error);

@@ -8,8 +8,8 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-int blocking_submit(struct blocking *db, const struct blocking_request_args *args, uint64_t *ret_request,
-                    struct blocking_error *ret_error)
+int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
+                            uint64_t *ret_request, struct blocking_error *ret_error)
 {
     const struct action_spec *a = &action_specs[args->action];
     struct strbuf s;
@@ -27,7 +27,7 @@ int blocking_submit(struct blocking *db, const struct blocking_request_args *arg
         strbuf_add(&s, ", %" PRIu64, args->epoch);
     if (a->reason) {
         strbuf_add(&s, ", ");
-        statement_quote(&s, args->reason, ROWS_TEXT_MAX);
+        statement_add_quoted(&s, args->reason, ROWS_TEXT_MAX);
     }
     strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
@@ -44,7 +44,7 @@ int blocking_forget_member(struct blocking *db, const char *lease, const char *m
         return -EINVAL;
     strbuf_init(&s, sql, sizeof(sql));
     strbuf_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
-    statement_quote(&s, reason, ROWS_TEXT_MAX);
+    statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
     strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
 }

@@ -17,9 +17,9 @@
 
 /* ------------------------------------------------------------------ hedged reads */
 
-static bool is_watching_mark(const struct client *client)
+static bool awaits_mark_expiry(const struct client *client)
 {
-    return mark_watched(&client->mark, client->route.now_ns, client->config.silence_ns);
+    return mark_is_stagnant(&client->mark, client->route.now_ns, client->config.silence_ns);
 }
 
 static void hedge_set_timer(struct client *client, uint64_t ns)
@@ -36,10 +36,10 @@ static void hedge_set_timer(struct client *client, uint64_t ns)
  */
 static void hedge_begin(struct client *client)
 {
-    struct row_op *op = &client->op;
+    struct client_lease_op *op = &client->op;
     size_t endpoint = client->route.connections[CLIENT_LEASE].endpoint;
 
-    if (op->is_write || op->causal || op->role != CLIENT_LEASE || is_watching_mark(client) ||
+    if (op->is_write || op->causal || op->role != CLIENT_LEASE || awaits_mark_expiry(client) ||
         client->config.endpoints[endpoint].socket[0])
         return;
     op->hedge = HEDGE_ARMED;
@@ -48,7 +48,7 @@ static void hedge_begin(struct client *client)
 
 static void hedge_send_if_due(struct client *client)
 {
-    struct row_op *op = &client->op;
+    struct client_lease_op *op = &client->op;
     uint64_t count;
 
     if (op->hedge != HEDGE_ARMED || read(client->hedge_fd, &count, sizeof count) < 0)
@@ -83,7 +83,7 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
                                    .requests_known = result->extra_condition_known,
                                    .requests_open = result->extra_condition};
 
-    route_answer_fill(&client->route, endpoint, result, &answer);
+    route_fill_answer(&client->route, endpoint, result, &answer);
     if (!client->op.is_write && result->answer == LEASE_RESULT_OK) {
         if (!result->table || result->table->rows == 0)
             answer.answer = LEASE_RESULT_NO_ROW;
@@ -91,10 +91,10 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
             set_malformed(&answer);
     }
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
-    mark_on_answer(&client->mark, &answer, client->route.now_ns);
+    mark_record_answer(&client->mark, &answer, client->route.now_ns);
     if (answer.kind == CLIENT_READ && answer.answer == LEASE_RESULT_OK) {
-        client->background.pulse_column = answer.row.pulse != 0;
-        client->has_bar_columns = rows_lease_has_bar(result->table);
+        client->background.has_pulse_column = answer.row.pulse != 0;
+        client->has_bar_columns = rows_lease_has_bar_columns(result->table);
     }
     op_end(client);
     client->callback(&answer, client->userdata);
@@ -102,10 +102,10 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
 
 static void op_send(struct client *client)
 {
-    struct row_op *op = &client->op;
+    struct client_lease_op *op = &client->op;
     enum worker_kind kind = op->is_write ? WORKER_LEASE_WRITE : WORKER_READ;
 
-    if (!op->active || op->sent || op->failed)
+    if (!op->active || op->sent || op->submit_failed)
         return;
     /* Connect first: an unsent statement can still use another endpoint. */
     bool ready = route_connected(&client->route, op->role);
@@ -114,10 +114,10 @@ static void op_send(struct client *client)
     if (r == -EBUSY)
         return; /* still connecting; sent when that is over */
     op->sent = ready && r == 0;
-    op->failed = r < 0;
+    op->submit_failed = r < 0;
     if (op->sent)
         hedge_begin(client);
-    if (op->failed)
+    if (op->submit_failed)
         client_wake(client);
 }
 
@@ -130,7 +130,7 @@ static bool should_switch(const struct client *client, const struct worker_resul
     case WORKER_SCOPE_ENDPOINT: return true;
     case WORKER_SCOPE_DATABASE: break;
     }
-    return route_may_switch(&client->route);
+    return route_worth_switching(&client->route);
 }
 
 static void on_lease_result(struct client *client, enum client_connection_role role,
@@ -146,9 +146,9 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     }
     route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
-        reach_on_result(&client->reach, result);
+        reach_record_read(&client->reach, result);
     if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
-        client->route.racing = false;
+        client->route.racing_with_spare = false;
     if (ours && client->op.sent)
         client->outcome_unknown = result->answer == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
@@ -160,9 +160,9 @@ static void on_lease_result(struct client *client, enum client_connection_role r
             route_swap_with_spare(&client->route);
     } else if (should_switch(client, result)) {
         if (role != CLIENT_LEASE)
-            route_drop(&client->route, role);
+            route_close_role(&client->route, role);
         else if (ours || route_connected(&client->route, CLIENT_SPARE))
-            route_switch(&client->route);
+            route_replace_suspect(&client->route);
         else
             route_defer_reconnect(&client->route);
     }
@@ -173,7 +173,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
 static void on_spare_result(struct client *client, struct worker_result *result)
 {
     if (client->op.hedge == HEDGE_SENT && result->id == client->op.id && !result->error) {
-        route_take_spare(&client->route);
+        route_replace_with_spare(&client->route);
         on_lease_result(client, CLIENT_LEASE, result);
     } else if (route_on_spare_result(&client->route, result)) {
         op_send(client);
@@ -183,10 +183,10 @@ static void on_spare_result(struct client *client, struct worker_result *result)
 /* No lease statement runs or has an unknown outcome, and no marked row is being watched (R15). */
 static bool can_switch_safely(const struct client *client)
 {
-    return !client->op.active && !client->outcome_unknown && !is_watching_mark(client);
+    return !client->op.active && !client->outcome_unknown && !awaits_mark_expiry(client);
 }
 
-static void op_report_failure(struct client *client)
+static void op_report_submit_failure(struct client *client)
 {
     struct worker_result result = {.answer = LEASE_RESULT_REFUSED,
                                    .error = CR_OUT_OF_MEMORY,
@@ -206,11 +206,11 @@ int client_dispatch(struct client *client)
     eventfd_read(client->wake_fd, &count);
     for (enum client_connection_role role = 0; role < CLIENT_CONNECTIONS; role++) {
         struct worker *worker = client->route.connections[role].worker;
-        if (!worker || worker_take(worker, &result) == 0)
+        if (!worker || worker_take_result(worker, &result) == 0)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
         if (role == CLIENT_BACKGROUND) {
-            reach_on_background_result(&client->reach, &client->route, &result);
+            reach_record_background_result(&client->reach, &client->route, &result);
             background_queue_on_result(&client->background, &result);
         } else if (role == CLIENT_FAILBACK) {
             route_on_failback_result(&client->route, &result, can_switch_safely(client));
@@ -221,8 +221,8 @@ int client_dispatch(struct client *client)
         }
         worker_result_deinit(&result);
     }
-    if (client->op.active && client->op.failed)
-        op_report_failure(client);
+    if (client->op.active && client->op.submit_failed)
+        op_report_submit_failure(client);
     hedge_send_if_due(client);
     probe_dispatch(&client->probe);
     background_queue_send(&client->background);
@@ -305,7 +305,7 @@ static int op_start(struct client *client, uint32_t id, bool is_write, bool caus
         own->endpoint = client->config.controller;
     }
     client->op.active = true;
-    client->op.sent = client->op.failed = false;
+    client->op.sent = client->op.submit_failed = false;
     client->op.id = id;
     client->op.is_write = is_write;
     client->op.causal = causal;
@@ -313,26 +313,26 @@ static int op_start(struct client *client, uint32_t id, bool is_write, bool caus
     return 0;
 }
 
-int client_read(struct client *client, uint32_t id, bool causal, bool controller_endpoint)
+int client_read_lease(struct client *client, uint32_t id, bool causal, bool controller_endpoint)
 {
     if (client->op.active)
         return -EBUSY;
-    int r = statement_read(client->op.sql, sizeof(client->op.sql), client->config.lease,
-                           client->mark.used && client->has_bar_columns);
+    int r = statement_read_lease(client->op.sql, sizeof(client->op.sql), client->config.lease,
+                                 client->mark.ever_marked && client->has_bar_columns);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 
-int client_write(struct client *client, uint32_t id, enum lease_write kind,
-                 const struct lease_version *expected, const struct lease_row *wanted,
-                 const char *hold_reason)
+int client_write_lease(struct client *client, uint32_t id, enum lease_write kind,
+                       const struct lease_version *expected, const struct lease_row *wanted,
+                       const char *hold_reason)
 {
     if (client->op.active)
         return -EBUSY;
-    client->mark.used = client->mark.used || wanted->marked;
-    unsigned flags =
-        (client->config.standalone ? 0 : STATEMENT_REPLICATED) | (client->mark.used ? STATEMENT_UNMARK : 0);
-    int r = statement_write(client->op.sql, sizeof(client->op.sql), client->config.lease, kind, expected,
-                            wanted, hold_reason, flags);
+    client->mark.ever_marked = client->mark.ever_marked || wanted->marked;
+    unsigned flags = (client->config.standalone ? 0 : STATEMENT_REPLICATED) |
+                     (client->mark.ever_marked ? STATEMENT_UNMARK : 0);
+    int r = statement_write_lease(client->op.sql, sizeof(client->op.sql), client->config.lease, kind,
+                                  expected, wanted, hold_reason, flags);
     return r < 0 ? r : op_start(client, id, true, false, false);
 }
 
@@ -350,13 +350,13 @@ const char *client_cancel(struct client *client, uint32_t id)
     size_t endpoint = client->route.connections[client->op.role].endpoint;
     op_end(client);
     client->outcome_unknown = true;
-    client->mark.admitted_ns = client->route.now_ns;
+    client->mark.last_accepted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
     route_stall_set_suspect(&client->route, endpoint);
     if (client->op.role == CLIENT_LEASE)
-        route_switch(&client->route);
+        route_replace_suspect(&client->route);
     else
-        route_drop(&client->route, client->op.role);
+        route_close_role(&client->route, client->op.role);
     return client->config.endpoints[endpoint].text;
 }
 
@@ -379,16 +379,16 @@ const char *client_unusable_reason(const struct client *client)
     return unusable ? unusable->text : NULL;
 }
 
-const char *client_advice(const struct client *client)
+const char *client_unusable_advice(const struct client *client)
 {
     const struct route_unusable *unusable = route_why_unusable(&client->route);
 
     return unusable ? advice_for(unusable->error) : NULL;
 }
 
-size_t client_pending_count(const struct client *client)
+size_t client_unstored_count(const struct client *client)
 {
-    return background_queue_pending_count(&client->background);
+    return background_queue_unstored_count(&client->background);
 }
 
 void client_get_status(const struct client *client, struct client_status *ret_status)

@@ -12,7 +12,7 @@
  * that node is Primary, Synced and writable. It waits longer each time that the node fails again.
  *
  * The client decides nothing about the lease and never logs. The core runs one lease statement at a time
- * (otherwise client_read and client_write return -EBUSY), and calls client_cancel() on a timeout.
+ * (otherwise client_read_lease and client_write_lease return -EBUSY), and calls client_cancel() on a timeout.
  *
  * Background statements are queued, and client_tick() times them out. Events have the lowest priority and get
  * -ENOBUFS before they can fill the queue. After a temporary error, an event or outcome is retried about once
@@ -64,10 +64,10 @@ enum client_kind {
     CLIENT_HEARTBEAT,
     CLIENT_MEMBERS,
     CLIENT_REQUESTS,
-    CLIENT_CLAIM,
-    CLIENT_FINISH,
-    CLIENT_UNFINISHED,
-    CLIENT_ABANDON,
+    CLIENT_CLAIM_REQUEST,
+    CLIENT_FINISH_REQUEST,
+    CLIENT_UNFINISHED_REQUESTS,
+    CLIENT_ABANDON_REQUESTS,
     CLIENT_EVENT,
     CLIENT_PRUNE,
     CLIENT_HISTORY,
@@ -190,10 +190,10 @@ int client_dispatch(struct client *client);
 int client_tick(struct client *client, uint64_t now_ns);
 
 /* The lease row. 0, -EBUSY, -EINVAL. */
-int client_read(struct client *client, uint32_t id, bool causal, bool controller_endpoint);
-int client_write(struct client *client, uint32_t id, enum lease_write kind,
-                 const struct lease_version *expected, const struct lease_row *wanted,
-                 const char *hold_reason);
+int client_read_lease(struct client *client, uint32_t id, bool causal, bool controller_endpoint);
+int client_write_lease(struct client *client, uint32_t id, enum lease_write kind,
+                       const struct lease_version *expected, const struct lease_row *wanted,
+                       const char *hold_reason);
 
 /*
  * Cancels a lease statement. It gets no callback, and the next statement uses another connection. Unknown ids
@@ -211,23 +211,24 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 int client_send_heartbeat(struct client *client, const struct client_heartbeat *heartbeat);
 int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client);
-int client_claim(struct client *client, uint64_t request); /* before acting on it */
-int client_finish(struct client *client, uint64_t request, const char *outcome);
+int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
+int client_finish_request(struct client *client, uint64_t request, const char *outcome);
 /* Requests that our name has claimed, still without an outcome. A causal read: the claim may have gone
  * through another node. */
 int client_read_unfinished(struct client *client);
 /* Sets @outcome for those @requests that still have none. No retry: check with client_read_unfinished(). */
-int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome);
+int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
+                            const char *outcome);
 int client_send_event(struct client *client, const struct client_event *event);
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
-int client_read_history(struct client *client);                /* for display: see statement_history() */
+int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
-bool client_idle(const struct client *client);
+bool client_queue_is_empty(const struct client *client);
 
 /* Runs pending retries now, because there may be no next tick. */
-void client_flush(struct client *client);
+void client_retry_now(struct client *client);
 
 /* The lease connection is open and idle, so the database seems to be available. */
 bool client_connected(const struct client *client);
@@ -244,10 +245,10 @@ const char *client_unreachable_reason(const struct client *client);
  */
 const char *client_unusable_reason(const struct client *client);
 /* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */
-const char *client_advice(const struct client *client);
+const char *client_unusable_advice(const struct client *client);
 
 /* Entries of the history, and outcomes of requests, that the database does not have yet. */
-size_t client_pending_count(const struct client *client);
+size_t client_unstored_count(const struct client *client);
 
 void client_get_status(const struct client *client, struct client_status *ret_status);
 

@@ -19,76 +19,78 @@ int client_send_heartbeat(struct client *client, const struct client_heartbeat *
     char sql[WORKER_SQL_MAX];
     struct client_heartbeat beat = *heartbeat;
 
-    beat.reads_pulse = client->background.pulse_column;
-    int r = statement_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
-                                &client->config.incarnation, &beat);
+    beat.reads_pulse = client->background.has_pulse_column;
+    int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
+                                      &client->config.incarnation, &beat);
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
 }
 
 int client_read_members(struct client *client, bool causal)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
-                              client->background.pulse_column);
+    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
+                                   client->background.has_pulse_column);
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
 int client_read_requests(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
+    int r = statement_read_requests(sql, sizeof(sql), client->config.lease, "", CLIENT_REQUESTS_MAX);
     return r < 0 ? r : enqueue(client, CLIENT_REQUESTS, 0, false, sql);
 }
 
-int client_claim(struct client *client, uint64_t request)
+int client_claim_request(struct client *client, uint64_t request)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_claim(sql, sizeof(sql), client->config.lease, request, client->config.member);
-    return r < 0 ? r : enqueue(client, CLIENT_CLAIM, request, false, sql);
+    int r = statement_claim_request(sql, sizeof(sql), client->config.lease, request, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_CLAIM_REQUEST, request, false, sql);
 }
 
-int client_finish(struct client *client, uint64_t request, const char *outcome)
+int client_finish_request(struct client *client, uint64_t request, const char *outcome)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_finish(sql, sizeof(sql), client->config.lease, request, client->config.member, outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_FINISH, request, false, sql);
+    int r = statement_finish_request(sql, sizeof(sql), client->config.lease, request, client->config.member,
+                                     outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_FINISH_REQUEST, request, false, sql);
 }
 
 int client_read_unfinished(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_requests(sql, sizeof(sql), client->config.lease, client->config.member,
-                               CLIENT_REQUESTS_MAX);
-    return r < 0 ? r : enqueue(client, CLIENT_UNFINISHED, 0, true, sql);
+    int r = statement_read_requests(sql, sizeof(sql), client->config.lease, client->config.member,
+                                    CLIENT_REQUESTS_MAX);
+    return r < 0 ? r : enqueue(client, CLIENT_UNFINISHED_REQUESTS, 0, true, sql);
 }
 
-int client_abandon(struct client *client, const uint64_t *requests, size_t count, const char *outcome)
+int client_abandon_requests(struct client *client, const uint64_t *requests, size_t count,
+                            const char *outcome)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_abandon(sql, sizeof(sql), client->config.lease, requests, count, client->config.member,
-                              outcome);
-    return r < 0 ? r : enqueue(client, CLIENT_ABANDON, 0, false, sql);
+    int r = statement_abandon_requests(sql, sizeof(sql), client->config.lease, requests, count,
+                                       client->config.member, outcome);
+    return r < 0 ? r : enqueue(client, CLIENT_ABANDON_REQUESTS, 0, false, sql);
 }
 
 int client_send_event(struct client *client, const struct client_event *event)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_event(sql, sizeof(sql), client->config.lease, client->config.member,
-                            &client->config.incarnation, event);
+    int r = statement_insert_event(sql, sizeof(sql), client->config.lease, client->config.member,
+                                   &client->config.incarnation, event);
     return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
 }
 
 int client_prune_events(struct client *client, uint32_t days)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_prune(sql, sizeof(sql), client->config.lease, days);
+    int r = statement_prune_events(sql, sizeof(sql), client->config.lease, days);
     return r < 0 ? r : enqueue(client, CLIENT_PRUNE, 0, false, sql);
 }
 
 int client_read_history(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_history(sql, sizeof(sql), client->config.lease);
+    int r = statement_read_history(sql, sizeof(sql), client->config.lease);
     return r < 0 ? r : enqueue(client, CLIENT_HISTORY, 0, false, sql);
 }
 
@@ -107,13 +109,13 @@ const struct rows_member *client_member_info(const struct client *client, const 
     return NULL;
 }
 
-bool client_idle(const struct client *client)
+bool client_queue_is_empty(const struct client *client)
 {
     return client->background.count == 0;
 }
 
-void client_flush(struct client *client)
+void client_retry_now(struct client *client)
 {
-    client->background.wait = client->background.low_priority_wait = false;
+    client->background.paused = client->background.low_priority_paused = false;
     background_queue_send(&client->background);
 }

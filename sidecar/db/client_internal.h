@@ -9,10 +9,10 @@
 #include "db/route.h"
 
 /* The lease statement under way. */
-struct row_op {
+struct client_lease_op {
     bool active;
-    bool sent;   /* false: waits for its connection */
-    bool failed; /* submitting failed: client_dispatch() reports it */
+    bool sent;          /* false: waits for its connection */
+    bool submit_failed; /* submitting failed: client_dispatch() reports it */
     bool is_write, causal;
     enum { HEDGE_NONE, HEDGE_ARMED, HEDGE_SENT } hedge;
     uint32_t id;
@@ -27,7 +27,7 @@ struct client {
     int epoll_fd, wake_fd, hedge_fd;
     struct route route;
     struct reach reach;
-    struct row_op op;
+    struct client_lease_op op;
     bool outcome_unknown; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
     struct probe probe;

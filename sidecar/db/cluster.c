@@ -11,17 +11,17 @@ bool cluster_lacks_uuid(const struct worker_facts *facts)
     return facts->primary && strcmp(facts->cluster, "00000000-0000-0000-0000-000000000000") == 0;
 }
 
-void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE])
+void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_UUID_SIZE])
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, CLUSTER_ACCEPTED_SQL);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, CLUSTER_ACCEPTED_SQL);
 
-    utf8_copy(ret, WORKER_CLUSTER_SIZE, table_text(t, 0, 0));
+    utf8_copy(ret, WORKER_CLUSTER_UUID_SIZE, table_text(t, 0, 0));
 }
 
 bool cluster_is_accepted(struct blocking *db)
 {
     const struct worker_facts *facts = blocking_facts(db);
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     if (!facts->galera)
         return true;
@@ -29,7 +29,7 @@ bool cluster_is_accepted(struct blocking *db)
     return strcmp(accepted, facts->cluster) == 0;
 }
 
-bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_SIZE])
+bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_UUID_SIZE])
 {
     cluster_read_accepted(db, ret_accepted);
     const struct worker_facts *facts = blocking_facts(db);

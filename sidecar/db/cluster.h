@@ -22,10 +22,10 @@ bool cluster_lacks_uuid(const struct worker_facts *facts);
     "others. Then: galera-lease init --accept-cluster"
 
 /* The uuid that init accepted last; "": none, or it cannot be read. */
-void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_SIZE]);
+void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_UUID_SIZE]);
 
 /* True if the server is in the accepted cluster, or in no cluster. Then init has nothing to do. */
 bool cluster_is_accepted(struct blocking *db);
 
 /* True if the leases belong to another cluster. Reads once: another init may write the row at any time. */
-bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_SIZE]);
+bool cluster_is_other(struct blocking *db, char ret_accepted[static WORKER_CLUSTER_UUID_SIZE]);

@@ -8,8 +8,8 @@
 #include "db/statement.h"
 #include "util/utf8.h"
 
-#define CRASHES_MAX 100
-#define RETRY_TTLS  18 /* the core's longest back-off, and a ttl each to release and to acquire */
+#define CRASHES_READ_MAX 100
+#define RETRY_TTLS       18 /* the core's longest back-off, and a ttl each to release and to acquire */
 
 enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };
 
@@ -37,7 +37,7 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
                             "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
                             "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64
                             " SECOND ORDER BY at DESC LIMIT %d",
-                            lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_MAX);
+                            lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_READ_MAX);
 }
 
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)
@@ -55,7 +55,7 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
     }
     if (ret->crashes == 0)
         return;
-    table_u64(table, 0, COLUMN_AGE_MS, &ret->age_ms);
+    table_u64(table, 0, COLUMN_AGE_MS, &ret->last_age_ms);
     table_u64(table, 0, COLUMN_EPOCH, &ret->epoch);
     utf8_copy(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));
     utf8_copy(ret->reason, sizeof ret->reason, table_text(table, 0, COLUMN_REASON));
@@ -66,6 +66,6 @@ void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t siz
     snprintf(buffer, size,
              "the controller is in a crash loop: %u crashes in %" PRIu64 " s, the last one %" PRIu64
              " s ago on %s with epoch %" PRIu64 " (%s)",
-             loop->crashes, loop->first_age_ms / 1000 + 1, loop->age_ms / 1000, loop->member, loop->epoch,
-             loop->reason);
+             loop->crashes, loop->first_age_ms / 1000 + 1, loop->last_age_ms / 1000, loop->member,
+             loop->epoch, loop->reason);
 }

@@ -29,7 +29,7 @@ struct crash_loop {
     uint64_t first_age_ms;
 
     /* the last crash */
-    uint64_t age_ms, epoch;
+    uint64_t last_age_ms, epoch;
     char member[LEASE_NAME_MAX + 1], reason[ROWS_TEXT_MAX + 1]; /* sanitised */
 };
 

@@ -9,12 +9,12 @@
 #include "util/macro.h"
 
 #define SAMPLE_PAUSE_MS 200
-#define QUEUE_LONG      100 /* flow control keeps the queue of a synced node shorter */
+#define LONG_QUEUE_MIN  100 /* flow control keeps the queue of a synced node shorter */
 
 bool freshness_backlog_persists(struct backlog first, struct backlog second)
 {
     return first.waiting > 0 && second.waiting > 0 &&
-           (first.committed == second.committed || second.waiting >= QUEUE_LONG);
+           (first.committed == second.committed || second.waiting >= LONG_QUEUE_MIN);
 }
 
 struct freshness freshness_classify(const struct lease_row *row, uint64_t ttl_ms, struct freshness_ages ages,
@@ -63,7 +63,7 @@ const char *freshness_describe(const struct freshness *f, const struct lease_row
     "(SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, MAX(seen_at), UTC_TIMESTAMP(3)) DIV 1000) "              \
     "FROM galera_lease.member WHERE lease = '%s'), "                                                         \
     "(SELECT IF(age BETWEEN -1000 AND 0, 0, age) FROM "                                                      \
-    "(SELECT ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ " / 1000) AS age) p)"
+    "(SELECT ROUND(UNIX_TIMESTAMP(NOW(6)) * 1000 - " PULSE_READ_SQL " / 1000) AS age) p)"
 
 /* Many applier threads keep the queue empty while they wait. The sidecars' hanging statements still show. */
 #define BACKLOG_SQL                                                                                          \
@@ -76,7 +76,7 @@ const char *freshness_describe(const struct freshness *f, const struct lease_row
 
 static struct freshness_ages read_ages(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, AGES_SQL, lease, lease, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, AGES_SQL, lease, lease, lease);
     struct freshness_ages ages = {FRESHNESS_NEVER, FRESHNESS_NEVER, FRESHNESS_NEVER};
 
     table_u64(t, 0, 0, &ages.renewal_ms);
@@ -87,7 +87,7 @@ static struct freshness_ages read_ages(struct blocking *db, const char *lease)
 
 static struct backlog read_backlog(struct blocking *db)
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, "%s", BACKLOG_SQL);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", BACKLOG_SQL);
     struct backlog backlog = {0};
 
     if (table_u64(t, 0, 0, &backlog.committed))

@@ -63,7 +63,8 @@ void link_close(struct link *link)
     link->mysql = NULL;
 }
 
-static bool set_error(struct worker_result *result, enum answer_stage stage, unsigned error, const char *text)
+static bool fill_error(struct worker_result *result, enum answer_stage stage, unsigned error,
+                       const char *text)
 {
     result->answer = answer_classify(stage, error);
     result->error = error;
@@ -72,7 +73,7 @@ static bool set_error(struct worker_result *result, enum answer_stage stage, uns
     return false;
 }
 
-bool link_refuse(struct worker_result *result, unsigned error, const char *format, ...)
+bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
 {
     char text[2 * sizeof result->text]; /* utf8_copy() cuts it between two characters */
     va_list args;
@@ -80,20 +81,20 @@ bool link_refuse(struct worker_result *result, unsigned error, const char *forma
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    return set_error(result, ANSWER_STAGE_CONNECT, error, text);
+    return fill_error(result, ANSWER_STAGE_CONNECT, error, text);
 }
 
-bool link_fail(struct link *link, enum answer_stage stage, struct worker_result *result)
+bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result)
 {
     unsigned error = mysql_errno(link->mysql);
 
     if (error == 0)
-        return set_error(result, stage, CR_SERVER_LOST, "connection lost");
+        return fill_error(result, stage, CR_SERVER_LOST, "connection lost");
     if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ) /* we are logged in already */
-        return set_error(
+        return fill_error(
             result, stage, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
-    return set_error(result, stage, error, mysql_error(link->mysql));
+    return fill_error(result, stage, error, mysql_error(link->mysql));
 }
 
 bool link_ignore_error(struct worker_result *result)
@@ -128,44 +129,45 @@ static bool read_result(struct link *link, enum answer_stage stage, struct worke
         my_ulonglong changed = mysql_affected_rows(link->mysql);
 
         if (mysql_field_count(link->mysql) == 0 && !*first)
-            result->changed = changed == (my_ulonglong)-1 ? 0 : changed;
+            result->changed_rows = changed == (my_ulonglong)-1 ? 0 : changed;
         return true;
     }
     _cleanup_(table_freep) struct table *table = *malformed ? NULL : fetch_table(res, &broken, link->mysql);
 
     *malformed = !table;
     if (broken)
-        link_fail(link, stage, result);
+        link_set_error(link, stage, result);
     mysql_free_result(res);
     if (!*first)
         *first = steal_ptr(table);
     return !broken;
 }
 
-bool link_run(struct link *link, enum answer_stage stage, const char *sql, struct worker_result *result,
-              struct table **ret_table)
+bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
+                        struct worker_result *result, struct table **ret_table)
 {
     _cleanup_(table_freep) struct table *first = NULL;
     bool malformed = false;
     int next;
 
     if (mysql_real_query(link->mysql, sql, strlen(sql)) != 0)
-        return link_fail(link, stage, result);
+        return link_set_error(link, stage, result);
     do {
         if (!read_result(link, stage, result, &first, &malformed))
             return false;
         next = mysql_next_result(link->mysql);
     } while (next == 0);
     if (next > 0)
-        return link_fail(link, stage, result);
+        return link_set_error(link, stage, result);
     if (malformed || (ret_table && !first))
-        return link_refuse(result, WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
+        return link_set_refused(result, WORKER_ERROR_MALFORMED, "the answer has an unexpected format");
     if (ret_table)
         *ret_table = steal_ptr(first);
     return true;
 }
 
-bool link_query(struct link *link, const char *sql, struct worker_result *result, struct table **ret_table)
+bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
+                        struct table **ret_table)
 {
-    return link_run(link, ANSWER_STAGE_CONNECT, sql, result, ret_table);
+    return link_run_submitted(link, ANSWER_STAGE_CONNECT, sql, result, ret_table);
 }

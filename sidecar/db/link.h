@@ -18,10 +18,10 @@ struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* of the last connection */
-    bool proven;                        /* its writes are replicated (replication.h) */
+    bool replication_proven;            /* its writes are replicated (replication.h) */
     char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
     uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
-    bool stalled;                       /* the last admission was refused */
+    bool admission_refused;             /* the last admission was refused */
 
     pthread_mutex_t lock; /* protects the fields below */
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */
@@ -36,10 +36,11 @@ bool link_open(struct link *link, struct worker_result *result);
 void link_close(struct link *link);
 
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
-bool link_run(struct link *link, enum answer_stage stage, const char *sql, struct worker_result *result,
-              struct table **ret_table);
+bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
+                        struct worker_result *result, struct table **ret_table);
 /* The same for the worker's own statements around an operation. Their errors are REFUSED. */
-bool link_query(struct link *link, const char *sql, struct worker_result *result, struct table **ret_table);
+bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
+                        struct table **ret_table);
 
 /* Exchanges two new connections to one server. A cancel of @link stays in effect. Only we use @other. */
 void link_exchange(struct link *link, struct link *other);
@@ -49,9 +50,9 @@ void link_cancel(struct link *link);
 void link_clear_cancel(struct link *link);
 
 /* These two write an error into @result, and return false. This one takes the connector's last error. */
-bool link_fail(struct link *link, enum answer_stage stage, struct worker_result *result);
+bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result);
 /* For an error that certainly changed nothing: the answer is REFUSED. */
-bool link_refuse(struct worker_result *result, unsigned error, const char *format, ...)
+bool link_set_refused(struct worker_result *result, unsigned error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* Resets @result after an optional statement has failed. Returns true. */

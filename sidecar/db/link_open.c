@@ -27,7 +27,7 @@ static bool duplicate_socket(struct link *link)
 }
 
 /* The connector checks only what we ask for: our CA, the certificate's host name, and encryption. */
-static void set_tls(struct link *link)
+static void set_tls_options(struct link *link)
 {
     const struct access_tls *tls = &link->config->tls;
     my_bool yes = 1;
@@ -66,7 +66,8 @@ static void set_options(struct link *link)
     mysql_options(link->mysql, MYSQL_OPT_LOCAL_INFILE, &local_infile);
     mysql_options(link->mysql, MYSQL_OPT_MAX_ALLOWED_PACKET, &packet);
     mysql_options(link->mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-    /* Connector 3.4 and later verifies by default, even on a unix socket. Only set_tls() enables it. */
+    /* Connector 3.4 and later verifies by default, even on a unix socket. Only set_tls_options() enables it.
+     */
     mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
 }
 
@@ -84,7 +85,7 @@ static bool choose_transport(struct link *link, bool *ret_tls, struct worker_res
     *ret_tls = c->tls.ca[0] && (must_verify || access_endpoint_is_remote(&c->endpoint));
     if (*ret_tls || !must_verify)
         return true;
-    return link_refuse(
+    return link_set_refused(
         result, WORKER_ERROR_CLEAR_TCP,
         "TCP without TLS is refused: this host's Connector/C, %s, would give the password to a fake server",
         mysql_get_client_info());
@@ -101,8 +102,8 @@ static bool read_password(const struct link *link, char *password, struct worker
     int r = access_password_read(c->password_file, password);
     if (r == ACCESS_OK)
         return true;
-    return link_refuse(result, WORKER_ERROR_PASSWORD, "password_file %s %s", c->password_file,
-                       access_result_text(r));
+    return link_set_refused(result, WORKER_ERROR_PASSWORD_FILE, "password_file %s %s", c->password_file,
+                            access_result_text(r));
 }
 
 /*
@@ -118,12 +119,12 @@ static bool parse_early_error(const char *message, struct worker_result *result)
 
     if (error != ER_CON_COUNT_ERROR && error != ER_HOST_IS_BLOCKED && error != ER_HOST_NOT_PRIVILEGED)
         return false;
-    link_refuse(result, (unsigned)error, "%s", text + strspn(text, " -"));
+    link_set_refused(result, (unsigned)error, "%s", text + strspn(text, " -"));
     return true;
 }
 
 /* The connector gives a reason for each certificate error except a wrong host name. Add that hint. */
-static bool fail_connect(struct link *link, bool use_tls, struct worker_result *result)
+static bool set_connect_error(struct link *link, bool use_tls, struct worker_result *result)
 {
     const char *message = mysql_error(link->mysql), *bare = "Validation of SSL server certificate failed";
     size_t length = strlen(message);
@@ -131,9 +132,9 @@ static bool fail_connect(struct link *link, bool use_tls, struct worker_result *
     if (parse_early_error(message, result))
         return false;
     if (!use_tls || length < strlen(bare) || strcmp(message + length - strlen(bare), bare) != 0)
-        return link_fail(link, ANSWER_STAGE_CONNECT, result);
-    return link_refuse(result, mysql_errno(link->mysql), "%s (is it issued for the host %s?)", message,
-                       link->config->endpoint.host);
+        return link_set_error(link, ANSWER_STAGE_CONNECT, result);
+    return link_set_refused(result, mysql_errno(link->mysql), "%s (is it issued for the host %s?)", message,
+                            link->config->endpoint.host);
 }
 
 /*
@@ -145,10 +146,10 @@ static void explain_mysql(const struct link *link, struct worker_result *result)
     if (!(link->mysql->server_capabilities & CLIENT_MYSQL))
         return;
     if (strstr(result->text, "caching_sha2_password") || strstr(result->text, "sha256_password"))
-        link_refuse(result, WORKER_ERROR_MYSQL,
-                    "the server is MySQL or Percona XtraDB Cluster, which is not supported");
+        link_set_refused(result, WORKER_ERROR_MYSQL,
+                         "the server is MySQL or Percona XtraDB Cluster, which is not supported");
     else
-        link_refuse(
+        link_set_refused(
             result, result->error,
             "the server is a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported: %s",
             result->text);
@@ -160,15 +161,15 @@ static bool handshake(struct link *link, const char *password, bool use_tls, str
     bool is_unix = c->endpoint.socket[0] != '\0';
 
     if (use_tls)
-        set_tls(link);
+        set_tls_options(link);
     if (!mysql_real_connect(link->mysql, is_unix ? NULL : c->endpoint.host, c->user,
                             password[0] ? password : NULL, NULL, is_unix ? 0 : c->endpoint.port,
                             is_unix ? c->endpoint.socket : NULL, 0))
-        return fail_connect(link, use_tls, result);
+        return set_connect_error(link, use_tls, result);
     /* Some connector versions accept a server without TLS despite MYSQL_OPT_SSL_ENFORCE. */
     if (use_tls && !mysql_get_ssl_cipher(link->mysql))
-        return link_refuse(result, WORKER_ERROR_TLS,
-                           "the server does not use TLS, but tls_ca requires it: refused");
+        return link_set_refused(result, WORKER_ERROR_TLS,
+                                "the server does not use TLS, but tls_ca requires it: refused");
     return true;
 }
 
@@ -198,17 +199,17 @@ static bool log_in(struct link *link, const char *password, struct worker_result
     bool use_tls;
 
     if (!choose_transport(link, &use_tls, result) ||
-        !backoff_begin(link->config, started_ns, &attempt, result))
+        !backoff_try_begin(link->config, started_ns, &attempt, result))
         return false;
     bool ok = handshake(link, password, use_tls, result);
     uint64_t now_ns = clocks_boot_ns();
 
     if (!ok)
         explain_mysql(link, result);
-    backoff_end(link->config, now_ns, &attempt, failure_kind(link, result->error, now_ns - started_ns),
-                result);
+    backoff_record_result(link->config, now_ns, &attempt,
+                          failure_kind(link, result->error, now_ns - started_ns), result);
     if (ok && !duplicate_socket(link))
-        return link_refuse(result, CR_SERVER_LOST, "cancelled");
+        return link_set_refused(result, CR_SERVER_LOST, "cancelled");
     return ok;
 }
 
@@ -217,14 +218,14 @@ bool link_open(struct link *link, struct worker_result *result)
     char password[ACCESS_PASSWORD_MAX + 1];
 
     link->facts = (struct worker_facts){};
-    link->proven = link->stalled = false;
+    link->replication_proven = link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;
     link->mysql = mysql_init(NULL);
     if (!link->mysql) {
         explicit_bzero(password, sizeof(password));
-        return link_refuse(result, CR_OUT_OF_MEMORY, "out of memory");
+        return link_set_refused(result, CR_OUT_OF_MEMORY, "out of memory");
     }
     set_options(link);
     bool ok = log_in(link, password, result);

@@ -34,22 +34,22 @@ static bool same_file(const char *a, const char *b)
            first.st_ino == second.st_ino;
 }
 
-void local_account_prefer(struct link *link)
+void local_account_prefer_socket(struct link *link)
 {
     _cleanup_(table_freep) struct table *by_tcp = NULL, *by_socket = NULL;
     struct worker_result ignored = {0}; /* the next statement reports a broken connection */
 
-    if (!link->config->local.socket[0] || !peer_is_this_host(mysql_get_socket(link->mysql)) ||
-        !link_query(link, IDENTITY_SQL, &ignored, &by_tcp) ||
-        !same_file(table_text(by_tcp, 0, 1), link->config->local.socket))
+    if (!link->config->local_socket.socket[0] || !peer_is_this_host(mysql_get_socket(link->mysql)) ||
+        !link_run_auxiliary(link, IDENTITY_SQL, &ignored, &by_tcp) ||
+        !same_file(table_text(by_tcp, 0, 1), link->config->local_socket.socket))
         return;
     struct worker_config config = *link->config;
     struct link local;
 
-    config.endpoint = config.local;
+    config.endpoint = config.local_socket;
     link_init(&local, &config);
     if (link_open(&local, &ignored) && local.facts.instance == link->facts.instance &&
-        link_query(&local, IDENTITY_SQL, &ignored, &by_socket) &&
+        link_run_auxiliary(&local, IDENTITY_SQL, &ignored, &by_socket) &&
         strcmp(table_text(by_tcp, 0, 0), table_text(by_socket, 0, 0)) != 0)
         link_exchange(link, &local);
     link_deinit(&local);

@@ -11,4 +11,4 @@
 #include "db/link.h"
 
 /* Call after link_open(). May replace the connection by one to the same server. */
-void local_account_prefer(struct link *link);
+void local_account_prefer_socket(struct link *link);

@@ -9,28 +9,28 @@ static bool is_stall_error(unsigned error)
            error == CR_SERVER_LOST || answer_server_full(error);
 }
 
-void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
+void mark_record_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
 {
     if (!answer->error || is_stall_error(answer->error))
-        mark->admitted_ns = now_ns;
-    if (answer_no_column(answer->error))
-        mark->used = false;
+        mark->last_accepted_ns = now_ns;
+    if (answer_column_missing(answer->error))
+        mark->ever_marked = false;
     if (answer->answer != LEASE_RESULT_OK)
         return;
     if (answer->row.version.counter != mark->counter)
-        mark->counter_ns = now_ns;
+        mark->counter_changed_ns = now_ns;
     mark->counter = answer->row.version.counter;
     mark->marked = answer->row.marked;
-    mark->used = mark->used || mark->marked;
+    mark->ever_marked = mark->ever_marked || mark->marked;
 }
 
-bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
+bool mark_is_stagnant(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
 {
-    return mark->marked && now_ns - mark->counter_ns > silence_ns / 2;
+    return mark->marked && now_ns - mark->counter_changed_ns > silence_ns / 2;
 }
 
 /* A statement that hangs counts when it is cancelled, after silence_ns. Our times are a tick early. */
 bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
 {
-    return now_ns - mark->admitted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;
+    return now_ns - mark->last_accepted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;
 }

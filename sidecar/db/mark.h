@@ -3,17 +3,17 @@
 #include "db/client.h"
 
 struct mark_state {
-    bool used;            /* the row has had a mark, so writes must set or clear it */
-    bool marked;          /* the last answer was a read of a marked row ... */
-    uint64_t counter;     /* ... with this counter ... */
-    uint64_t counter_ns;  /* ... since then */
-    uint64_t admitted_ns; /* when a statement last succeeded, or failed only because of a stall */
+    bool ever_marked;            /* the row has had a mark, so writes must set or clear it */
+    bool marked;                 /* the last answer was a read of a marked row ... */
+    uint64_t counter;            /* ... with this counter ... */
+    uint64_t counter_changed_ns; /* ... since then */
+    uint64_t last_accepted_ns;   /* when a statement last succeeded, or failed only because of a stall */
 };
 
-void mark_on_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
+void mark_record_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
 
 /* True while a marked row stays unchanged. Switching servers would restart the wait for its expiry. */
-bool mark_watched(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
+bool mark_is_stagnant(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
 
 /*
  * All nodes reject our writes, as after a change of the password. That is no stall, and a leader must not

@@ -70,8 +70,8 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     }
 }
 
-bool member_status_mark_blocks(const struct member_context *s, const struct rows_member *members,
-                               size_t count)
+bool member_status_blocked_by_mark(const struct member_context *s, const struct rows_member *members,
+                                   size_t count)
 {
     bool legacy_alive = false;
 

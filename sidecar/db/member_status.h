@@ -23,8 +23,8 @@ void member_status_comment(const struct member_context *member_context, const st
                            char *buf, size_t size);
 
 /* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
-bool member_status_mark_blocks(const struct member_context *member_context, const struct rows_member *members,
-                               size_t count);
+bool member_status_blocked_by_mark(const struct member_context *member_context,
+                                   const struct rows_member *members, size_t count);
 
 #define MEMBER_STATUS_MARK_TEXT                                                                              \
     "the lease is marked for pulses, and all candidates run an earlier version: they cannot take it"

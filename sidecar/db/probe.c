@@ -14,7 +14,7 @@ static void deliver_answer(struct probe *probe, size_t endpoint, const struct wo
                               .probe = pulse_decode(result->error ? NULL : result->table),
                               .probe_endpoint = (uint32_t)endpoint};
 
-    route_answer_fill(probe->route, endpoint, result, &a);
+    route_fill_answer(probe->route, endpoint, result, &a);
     probe->callback(&a, probe->userdata);
 }
 
@@ -68,7 +68,7 @@ void probe_dispatch(struct probe *probe)
         struct route_connection *c = &probe->connections[i];
         bool reused = c->worker && worker_connected(c->worker);
 
-        if (!c->worker || worker_take(c->worker, &result) == 0)
+        if (!c->worker || worker_take_result(c->worker, &result) == 0)
             continue;
         if (is_duplicate(probe, i, &result))
             route_close(probe->route, c);

@@ -13,8 +13,8 @@
 
 static void add_insert(struct strbuf *s, const char *prefix, const char *lease, const char *rows)
 {
-    strbuf_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE ", ' %s'); ", prefix,
-               lease, rows);
+    strbuf_add(s, "EXECUTE IMMEDIATE CONCAT('%sINSERT INTO galera_lease.', " PULSE_TABLE_SQL ", ' %s'); ",
+               prefix, lease, rows);
 }
 
 int pulse_statement(char *buffer, size_t size, const char *lease, const struct lease_nonce *nonce)
@@ -31,7 +31,7 @@ int pulse_statement(char *buffer, size_t size, const char *lease, const struct l
         "RESIGNAL; END; SELECT COUNT(*) INTO ours FROM galera_lease.lease WHERE name = '%s' AND mark <=> ",
         lease);
     if (nonce)
-        statement_nonce(&s, nonce);
+        statement_add_nonce(&s, nonce);
     else
         strbuf_add(&s, "mark");
     /* Without the CHECK, a sidecar that does not read pulses could take a marked row. */

@@ -19,12 +19,12 @@
 #include "db/table.h"
 
 /* The table's name, in SQL, for the lease %s. A lease's name may be too long, or differ only in case. */
-#define PULSE_TABLE "CONCAT('pulse_', MD5('%s'))"
+#define PULSE_TABLE_SQL "CONCAT('pulse_', MD5('%s'))"
 
 /* The pulse of the lease %s; NULL without the table, or the privilege to see it. */
-#define PULSE_READ                                                                                           \
+#define PULSE_READ_SQL                                                                                       \
     "(SELECT auto_increment FROM information_schema.tables WHERE table_schema = 'galera_lease' AND "         \
-    "table_name = " PULSE_TABLE ")"
+    "table_name = " PULSE_TABLE_SQL ")"
 
 /* What a node answers to a probe; see the event in core/message.h. */
 struct pulse_answer {

@@ -5,9 +5,9 @@
 #include "db/route_stall.h"
 #include "db/version.h"
 
-#define INTERVAL_NS  (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
-#define COMMITTED_NS (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
-#define IDLE_NS      (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
+#define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
+#define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
+#define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
 /*
  * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
@@ -15,7 +15,7 @@
  */
 static bool committed_recently(const struct reach *reach, const struct route *route)
 {
-    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMITTED_NS &&
+    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMIT_VALID_NS &&
            route->connections[CLIENT_LEASE].endpoint == route->config->controller;
 }
 
@@ -33,8 +33,8 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     if (in_use)
         return;
     if (committed_recently(reach, route)) {
-        if (route->now_ns - c->since_ns >= IDLE_NS)
-            route_drop(route, CLIENT_CONTROLLER);
+        if (route->now_ns - c->since_ns >= IDLE_CLOSE_NS)
+            route_close_role(route, CLIENT_CONTROLLER);
         return;
     }
     if (c->worker && worker_busy(c->worker)) {
@@ -45,17 +45,17 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
         /* The background connection is on that server. Its next commit replaces the test. */
-        if (route->now_ns - reach->committed_ns > COMMITTED_NS + route->config->silence_ns)
+        if (route->now_ns - reach->committed_ns > COMMIT_VALID_NS + route->config->silence_ns)
             record_timeout(reach);
         return;
     }
-    if (c->worker && reach->reachable && route->now_ns - c->since_ns < INTERVAL_NS)
+    if (c->worker && reach->reachable && route->now_ns - c->since_ns < TEST_INTERVAL_NS)
         return;
     c->endpoint = route->config->controller;
     route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, SCHEMA_VERSION_SQL);
 }
 
-void reach_on_result(struct reach *reach, const struct worker_result *result)
+void reach_record_read(struct reach *reach, const struct worker_result *result)
 {
     bool conflict = result->error && worker_error_scope(result->error) == WORKER_SCOPE_NONE;
 
@@ -66,14 +66,14 @@ void reach_on_result(struct reach *reach, const struct worker_result *result)
     snprintf(reach->reason, sizeof(reach->reason), "%s", result->text);
 }
 
-void reach_on_background_result(struct reach *reach, const struct route *route,
-                                const struct worker_result *result)
+void reach_record_background_result(struct reach *reach, const struct route *route,
+                                    const struct worker_result *result)
 {
     if (route->connections[CLIENT_BACKGROUND].endpoint != route->config->controller)
         return;
     if (answer_must_close(result->error))
         reach->committed_ns = 0; /* test at the next tick */
-    if (result->kind != WORKER_WRITE || result->error || result->changed == 0)
+    if (result->kind != WORKER_WRITE || result->error || result->changed_rows == 0)
         return;
     reach->committed_ns = route->now_ns;
     reach->tested = reach->reachable = true;

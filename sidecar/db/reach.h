@@ -25,8 +25,8 @@ struct reach {
 void reach_tick(struct reach *reach, struct route *route, bool in_use);
 
 /* Handles a result from the connection to the controller's endpoint. */
-void reach_on_result(struct reach *reach, const struct worker_result *result);
+void reach_record_read(struct reach *reach, const struct worker_result *result);
 
 /* Handles a result from the background connection. */
-void reach_on_background_result(struct reach *reach, const struct route *route,
-                                const struct worker_result *result);
+void reach_record_background_result(struct reach *reach, const struct route *route,
+                                    const struct worker_result *result);

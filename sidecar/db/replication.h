@@ -34,7 +34,7 @@
  * shows only the current part of the block, so the commit needs its own @tag (admission.h).
  * A commit that Galera replays keeps the GTID, too, so it is tried three times.
  */
-#define REPLICATION_PROOF(insert, remove, tag)                                                               \
+#define REPLICATION_PROOF_SQL(insert, remove, tag)                                                           \
     "BEGIN NOT ATOMIC DECLARE before_it TEXT DEFAULT WSREP_LAST_WRITTEN_GTID(); DECLARE tries INT DEFAULT "  \
     "0; "                                                                                                    \
     "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END; REPEAT START TRANSACTION; " insert \
@@ -46,7 +46,7 @@
  * An extra WHERE condition for a lease write. The write locks the table, so the engine cannot change
  * meanwhile. Needed because a new epoch also changes a row in another table, which may replicate alone.
  */
-#define REPLICATION_ENGINE                                                                                   \
+#define REPLICATION_ENGINE_CONDITION                                                                         \
     " AND (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' AND table_name " \
     "= 'lease') = 'InnoDB'"
 
@@ -54,10 +54,10 @@
  * Call before any write; tests once per connection. False: writes are not replicated, or the test failed.
  * Then @result says why, and the write must not be sent. Always true without a cluster.
  */
-bool replication_prove(struct link *link, bool is_lease, struct worker_result *result);
+bool replication_test_before_write(struct link *link, bool is_lease, struct worker_result *result);
 
 /*
  * Call after a lease write was answered. False: the write does not count. Then @result is REFUSED (nothing
  * changed) or UNKNOWN (the row changed on this node, and maybe on others).
  */
-bool replication_confirm(struct link *link, struct worker_result *result);
+bool replication_confirm_write(struct link *link, struct worker_result *result);

@@ -10,8 +10,8 @@
 #include "db/version.h"
 #include "util/macro.h"
 
-#define PING_NS                (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
-#define LEASE_IO_TIMEOUT_S     86400 /* route_switch() may keep a connection through a whole stall */
+#define PING_INTERVAL_NS       (10 * LEASE_NS_PER_S) /* an undetected dead spare would cost a timeout */
+#define LEASE_IO_TIMEOUT_S     86400 /* route_replace_suspect() may keep a connection through a whole stall */
 #define FAILBACK_DOUBLINGS_MAX 4
 
 /* The pause before a return to the first endpoint: a few ttl, doubled if that endpoint keeps failing. */
@@ -20,7 +20,7 @@ static uint64_t failback_pause_ns(const struct route *route)
     return (route->config->silence_ns * 8) << route->failback_doublings;
 }
 
-size_t route_next(const struct route *route, size_t endpoint)
+size_t route_next_endpoint(const struct route *route, size_t endpoint)
 {
     return (endpoint + 1) % route->config->endpoint_count;
 }
@@ -33,7 +33,7 @@ void route_close(struct route *route, struct route_connection *c)
     }
 }
 
-void route_drop(struct route *route, enum client_connection_role role)
+void route_close_role(struct route *route, enum client_connection_role role)
 {
     route_close(route, &route->connections[role]);
 }
@@ -42,8 +42,8 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                            size_t endpoint)
 {
     struct worker_config config = {.endpoint = route->config->endpoints[endpoint],
-                                   .lease_rules = true,
-                                   .bookkeeping = role == CLIENT_BACKGROUND,
+                                   .require_lease_support = true,
+                                   .for_background_queue = role == CLIENT_BACKGROUND,
                                    .standalone = route->config->standalone};
     bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER;
     struct epoll_event event = {.events = EPOLLIN};
@@ -55,14 +55,14 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     strcpy(config.user, route->config->user);
     strcpy(config.password_file, route->config->password_file);
     strcpy(config.extra_condition, route->extra_condition);
-    admission_tag(config.tag, route->config->lease, route->config->member,
-                  for_lease ? ADMISSION_LEASE : ADMISSION_OTHER);
+    admission_format_tag(config.tag, route->config->lease, route->config->member,
+                         for_lease ? ADMISSION_LEASE : ADMISSION_OTHER);
     config.admission_wait_ns =
         role == CLIENT_CONTROLLER ? route->config->silence_ns * 2 : route->config->silence_ns / 4;
     config.admission_valid_ns = route->config->silence_ns;
     strcpy(config.backoff_dir, route->config->run_dir);
     if (c == &route->connections[role]) /* not a probe */
-        config.local = access_first_socket(route->config->endpoints, route->config->endpoint_count);
+        config.local_socket = access_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)max_u64(limit_s, 1);
     config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */
@@ -78,7 +78,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     return r;
 }
 
-static int open_worker(struct route *route, enum client_connection_role role, size_t endpoint)
+static int open_role(struct route *route, enum client_connection_role role, size_t endpoint)
 {
     return open_connection(route, &route->connections[role], role, endpoint);
 }
@@ -93,7 +93,7 @@ int route_submit(struct route *route, enum client_connection_role role, uint32_t
 {
     struct route_connection *c = &route->connections[role];
     if (!c->worker) {
-        int r = open_worker(route, role, c->endpoint);
+        int r = open_role(route, role, c->endpoint);
         if (r < 0)
             return r;
     }
@@ -111,18 +111,18 @@ bool route_connected(const struct route *route, enum client_connection_role role
     return worker && worker_connected(worker) && !worker_busy(worker);
 }
 
-bool route_may_switch(const struct route *route)
+bool route_worth_switching(const struct route *route)
 {
     return route_connected(route, CLIENT_SPARE) &&
-           route->now_ns - route->moved_ns >= failback_pause_ns(route);
+           route->now_ns - route->lease_moved_ns >= failback_pause_ns(route);
 }
 
 static void connect_to(struct route *route, enum client_connection_role role, size_t endpoint)
 {
     if (!route_stall_has_room(route, role, endpoint)) {
-        route_drop(route, role);
-        route->connections[role].endpoint = route_next(route, endpoint);
-    } else if (open_worker(route, role, endpoint) == 0) {
+        route_close_role(route, role);
+        route->connections[role].endpoint = route_next_endpoint(route, endpoint);
+    } else if (open_role(route, role, endpoint) == 0) {
         route_submit(route, role, 0, WORKER_CONNECT, false, NULL);
     }
 }
@@ -136,14 +136,15 @@ static bool is_established(const struct route *route, enum client_connection_rol
 /* Opens the spare, if possible not on the lease connection's endpoint. */
 static void open_spare(struct route *route, size_t endpoint)
 {
-    bool replaces_suspect = route->racing && is_established(route, CLIENT_LEASE); /* it may be dead */
+    bool replaces_suspect =
+        route->racing_with_spare && is_established(route, CLIENT_LEASE); /* it may be dead */
 
     if (endpoint == route->connections[CLIENT_LEASE].endpoint && !replaces_suspect)
-        endpoint = route_next(route, endpoint);
+        endpoint = route_next_endpoint(route, endpoint);
     connect_to(route, CLIENT_SPARE, endpoint);
 }
 
-static void exchange(struct route *route, enum client_connection_role a, enum client_connection_role b)
+static void swap_roles(struct route *route, enum client_connection_role a, enum client_connection_role b)
 {
     struct route_connection swap = route->connections[a];
     route->connections[a] = route->connections[b];
@@ -165,19 +166,19 @@ static void ping(struct route *route, enum client_connection_role role)
 static void connect_in_parallel(struct route *route, size_t failed)
 {
     struct route_connection *spare = &route->connections[CLIENT_SPARE];
-    size_t other = route_next(route, failed);
+    size_t other = route_next_endpoint(route, failed);
 
     if (spare->worker && other == spare->endpoint)
-        other = route_next(route, other);
+        other = route_next_endpoint(route, other);
     if (spare->worker && other == failed) {
-        exchange(route, CLIENT_LEASE, CLIENT_SPARE);
+        swap_roles(route, CLIENT_LEASE, CLIENT_SPARE);
         connect_to(route, CLIENT_SPARE, failed);
     } else {
         connect_to(route, CLIENT_LEASE, other);
         if (!spare->worker)
-            open_spare(route, route_next(route, other));
+            open_spare(route, route_next_endpoint(route, other));
     }
-    route->racing = true;
+    route->racing_with_spare = true;
 }
 
 /* If the first endpoint fails again soon after we returned to it, wait longer next time. */
@@ -196,29 +197,29 @@ static size_t leave_endpoint(struct route *route)
 
     if (failed == 0)
         adjust_failback_pause(route);
-    route_drop(route, CLIENT_LEASE);
-    route_drop(route, CLIENT_FAILBACK);
+    route_close_role(route, CLIENT_LEASE);
+    route_close_role(route, CLIENT_FAILBACK);
     route->status.switches++;
-    route->moved_ns = route->now_ns; /* delays the return */
+    route->lease_moved_ns = route->now_ns; /* delays the return */
     return failed;
 }
 
-void route_take_spare(struct route *route)
+void route_replace_with_spare(struct route *route)
 {
     size_t failed = leave_endpoint(route);
 
     route->status.endpoints[failed].failures++;
-    exchange(route, CLIENT_LEASE, CLIENT_SPARE);
-    open_spare(route, route_next(route, failed));
+    swap_roles(route, CLIENT_LEASE, CLIENT_SPARE);
+    open_spare(route, route_next_endpoint(route, failed));
 }
 
 void route_defer_reconnect(struct route *route)
 {
     const struct route_connection *spare = &route->connections[CLIENT_SPARE];
-    size_t next = route_next(route, leave_endpoint(route));
+    size_t next = route_next_endpoint(route, leave_endpoint(route));
 
     if (spare->worker && next == spare->endpoint)
-        next = route_next(route, next);
+        next = route_next_endpoint(route, next);
     route->connections[CLIENT_LEASE].endpoint = next;
 }
 
@@ -226,17 +227,17 @@ void route_swap_with_spare(struct route *route)
 {
     if (!route_connected(route, CLIENT_SPARE))
         return;
-    exchange(route, CLIENT_LEASE, CLIENT_SPARE);
+    swap_roles(route, CLIENT_LEASE, CLIENT_SPARE);
     route->status.switches++;
-    route->moved_ns = route->now_ns;
+    route->lease_moved_ns = route->now_ns;
 }
 
-void route_switch(struct route *route)
+void route_replace_suspect(struct route *route)
 {
     if (route_stall_any_full(route) && is_established(route, CLIENT_LEASE) &&
         !is_established(route, CLIENT_SPARE)) {
         /* Only a busy connection may race: an idle one gets the next statement at once. */
-        route->racing = worker_busy(route->connections[CLIENT_LEASE].worker);
+        route->racing_with_spare = worker_busy(route->connections[CLIENT_LEASE].worker);
         return;
     }
     size_t failed = leave_endpoint(route);
@@ -253,14 +254,14 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
     route_record_result(route, endpoint, result);
     if (result->error) {
         /* The next tick reopens the spare on the next endpoint. */
-        route_drop(route, CLIENT_SPARE);
-        route->connections[CLIENT_SPARE].endpoint = route_next(route, endpoint);
+        route_close_role(route, CLIENT_SPARE);
+        route->connections[CLIENT_SPARE].endpoint = route_next_endpoint(route, endpoint);
         return false;
     }
-    if (!route->racing)
+    if (!route->racing_with_spare)
         return false;
-    exchange(route, CLIENT_LEASE, CLIENT_SPARE);
-    route->racing = false;
+    swap_roles(route, CLIENT_LEASE, CLIENT_SPARE);
+    route->racing_with_spare = false;
     return true;
 }
 
@@ -269,9 +270,9 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
 /* The old lease connection becomes the spare. */
 static void fail_back(struct route *route)
 {
-    route_drop(route, CLIENT_SPARE);
-    exchange(route, CLIENT_SPARE, CLIENT_LEASE);
-    exchange(route, CLIENT_LEASE, CLIENT_FAILBACK);
+    route_close_role(route, CLIENT_SPARE);
+    swap_roles(route, CLIENT_SPARE, CLIENT_LEASE);
+    swap_roles(route, CLIENT_LEASE, CLIENT_FAILBACK);
     route->failback_ns = route->now_ns;
     route->status.switches++;
 }
@@ -281,12 +282,12 @@ void route_on_failback_result(struct route *route, const struct worker_result *r
     const struct worker_facts *facts = &result->facts;
 
     route_record_result(route, 0, result);
-    route->moved_ns = route->now_ns; /* the pause before the next try starts now */
-    if (!result->error && facts->primary && facts->synced && facts->writable && can_move && !route->racing &&
-        route->connections[CLIENT_LEASE].endpoint != 0)
+    route->lease_moved_ns = route->now_ns; /* the pause before the next try starts now */
+    if (!result->error && facts->primary && facts->synced && facts->writable && can_move &&
+        !route->racing_with_spare && route->connections[CLIENT_LEASE].endpoint != 0)
         fail_back(route);
     else
-        route_drop(route, CLIENT_FAILBACK);
+        route_close_role(route, CLIENT_FAILBACK);
 }
 
 /* Tests the first endpoint on a separate connection, so that the spare stays available. */
@@ -296,11 +297,11 @@ static void tick_failback(struct route *route, bool can_move)
 
     if (failback->worker) {
         if (route->now_ns - failback->since_ns > route->config->silence_ns) {
-            route_drop(route, CLIENT_FAILBACK);
-            route->moved_ns = route->now_ns;
+            route_close_role(route, CLIENT_FAILBACK);
+            route->lease_moved_ns = route->now_ns;
         }
     } else if (route->connections[CLIENT_LEASE].endpoint != 0 && can_move && !route_stall_known(route, 0) &&
-               route->now_ns - route->moved_ns >= failback_pause_ns(route)) {
+               route->now_ns - route->lease_moved_ns >= failback_pause_ns(route)) {
         connect_to(route, CLIENT_FAILBACK, 0);
     }
 }
@@ -312,13 +313,13 @@ static void tick_spare(struct route *route)
     struct route_connection *spare = &route->connections[CLIENT_SPARE];
 
     if (route_connected(route, CLIENT_SPARE))
-        route_stall_move(route, CLIENT_SPARE);
+        route_stall_move_away(route, CLIENT_SPARE);
     if (!spare->worker) {
         open_spare(route, spare->endpoint);
     } else if (worker_busy(spare->worker)) {
         if (route->now_ns - spare->since_ns > route->config->silence_ns + LEASE_NS_PER_S)
-            open_spare(route, route_next(route, spare->endpoint));
-    } else if (route->now_ns - spare->since_ns >= PING_NS) {
+            open_spare(route, route_next_endpoint(route, spare->endpoint));
+    } else if (route->now_ns - spare->since_ns >= PING_INTERVAL_NS) {
         ping(route, CLIENT_SPARE);
     }
 }
@@ -330,8 +331,8 @@ static void tick_background(struct route *route, bool background_queue_busy)
 
     if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
         route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
-        route->now_ns - route->moved_ns >= failback_pause_ns(route)) {
-        route_drop(route, CLIENT_BACKGROUND);
+        route->now_ns - route->lease_moved_ns >= failback_pause_ns(route)) {
+        route_close_role(route, CLIENT_BACKGROUND);
         background->endpoint = 0;
     }
 }
@@ -339,7 +340,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
 void route_tick(struct route *route, uint64_t now_ns, bool can_move, bool background_queue_busy)
 {
     if (route->now_ns == 0) { /* first tick: the stored times are not valid yet */
-        route->moved_ns = now_ns;
+        route->lease_moved_ns = now_ns;
         for (size_t i = 0; i < CLIENT_CONNECTIONS; i++)
             route->connections[i].since_ns = now_ns;
     }
@@ -356,11 +357,11 @@ void route_init(struct route *route, const struct client_config *config, int epo
 {
     *route = (struct route){.config = config, .epoll_fd = epoll_fd};
     snprintf(route->extra_condition, sizeof(route->extra_condition), "%s", extra_condition);
-    open_spare(route, route_next(route, 0));
+    open_spare(route, route_next_endpoint(route, 0));
 }
 
 void route_deinit(struct route *route)
 {
     for (enum client_connection_role role = 0; role < CLIENT_CONNECTIONS; role++)
-        route_drop(route, role);
+        route_close_role(route, role);
 }

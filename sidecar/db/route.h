@@ -40,15 +40,15 @@ struct route {
     int epoll_fd;                               /* the client's: workers are added to it */
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL condition, evaluated with each lease write */
     struct route_connection connections[CLIENT_CONNECTIONS];
-    bool racing;                 /* lease connection and spare compete: the first to answer wins */
+    bool racing_with_spare;      /* lease connection and spare compete: the first to answer wins */
     uint64_t now_ns;             /* as of the last tick; 0: none yet */
-    uint64_t moved_ns;           /* last move of the lease connection, or last try to return */
+    uint64_t lease_moved_ns;     /* last move of the lease connection, or last try to return */
     uint64_t failback_ns;        /* when it last came back to the first endpoint; 0: never */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
     struct client_status status; /* counters and endpoints' errors */
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
     struct route_server servers[CLIENT_ENDPOINTS_MAX];
-    uint64_t full_ns; /* when a server last had no free connection */
+    uint64_t server_full_ns; /* when a server last had no free connection */
 };
 
 /* Starts to connect the spare. @extra_condition: see struct worker_config. */
@@ -56,10 +56,10 @@ void route_init(struct route *route, const struct client_config *config, int epo
                 const char *extra_condition);
 void route_deinit(struct route *route);
 
-size_t route_next(const struct route *route, size_t endpoint);
+size_t route_next_endpoint(const struct route *route, size_t endpoint);
 
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
-void route_drop(struct route *route, enum client_connection_role role);
+void route_close_role(struct route *route, enum client_connection_role role);
 
 /* For the connections of probe.h, which never move. 0 or -errno. */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
@@ -75,13 +75,13 @@ bool route_connected(const struct route *route, enum client_connection_role role
  * Is another endpoint worth trying after an error that all nodes probably share? Only if the spare found a
  * valid schema and the lease connection has not moved recently. This avoids constant switching.
  */
-bool route_may_switch(const struct route *route);
+bool route_worth_switching(const struct route *route);
 
 /*
  * Replaces a suspect lease connection. Pings the spare and opens another connection. The first to answer
  * becomes the lease connection. If servers are full and there is no spare, the suspect connection stays.
  */
-void route_switch(struct route *route);
+void route_replace_suspect(struct route *route);
 
 /* The lease connection's node is stalled. It changes roles with the spare, and both stay open. */
 void route_swap_with_spare(struct route *route);
@@ -93,7 +93,7 @@ void route_swap_with_spare(struct route *route);
 void route_defer_reconnect(struct route *route);
 
 /* The spare answered a read first, so it becomes the lease connection. */
-void route_take_spare(struct route *route);
+void route_replace_with_spare(struct route *route);
 
 /* Remembers what an endpoint answered. */
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);
@@ -102,7 +102,7 @@ void route_record_result(struct route *route, size_t endpoint, const struct work
 const struct route_unusable *route_why_unusable(const struct route *route);
 
 /* Fills the fields that all answers share, for the callback. @answer points into @result. */
-void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,
+void route_fill_answer(const struct route *route, size_t endpoint, const struct worker_result *result,
                        struct client_answer *answer);
 
 /* Handles a result from the spare. True: the spare is now the lease connection. */

@@ -1,8 +1,8 @@
 #include "db/route_stall.h"
 
-#define CONNECTIONS_MAX 2
+#define STALL_CONNECTIONS_MAX 2
 
-static const enum client_connection_role by_priority[CLIENT_CONNECTIONS] = {
+static const enum client_connection_role roles_by_priority[CLIENT_CONNECTIONS] = {
     CLIENT_LEASE, CLIENT_BACKGROUND, CLIENT_CONTROLLER, CLIENT_SPARE, CLIENT_FAILBACK};
 
 /* Longer than the time between two refusals of one connection, which includes a tick. */
@@ -25,13 +25,13 @@ void route_stall_set_suspect(struct route *route, size_t endpoint)
 void route_stall_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     bool committed = (result->kind == WORKER_LEASE_WRITE || result->kind == WORKER_WRITE) && !result->error &&
-                     result->changed > 0;
+                     result->changed_rows > 0;
 
     if (result->facts.instance != 0)
         route->servers[endpoint].instance = result->facts.instance;
     route->servers[endpoint].failed_ns = answer_must_close(result->error) ? route->now_ns : 0;
     if (answer_server_full(result->error))
-        route->full_ns = route->now_ns;
+        route->server_full_ns = route->now_ns;
     if (result->error == WORKER_ERROR_STALLED)
         route_stall_set_suspect(route, endpoint);
     for (size_t i = 0; committed && i < route->config->endpoint_count; i++)
@@ -49,44 +49,45 @@ bool route_stall_known(const struct route *route, size_t endpoint)
 
 bool route_stall_any_full(const struct route *route)
 {
-    return is_recent(route, route->full_ns);
+    return is_recent(route, route->server_full_ns);
 }
 
 bool route_stall_has_room(const struct route *route, enum client_connection_role role, size_t endpoint)
 {
     unsigned ahead = 0;
 
-    for (size_t i = 0; i < CLIENT_CONNECTIONS && by_priority[i] != role; i++) {
-        const struct route_connection *c = &route->connections[by_priority[i]];
+    for (size_t i = 0; i < CLIENT_CONNECTIONS && roles_by_priority[i] != role; i++) {
+        const struct route_connection *c = &route->connections[roles_by_priority[i]];
 
         ahead += c->worker && same_server(route, c->endpoint, endpoint);
     }
-    return ahead < CONNECTIONS_MAX || !route_stall_known(route, endpoint);
+    return ahead < STALL_CONNECTIONS_MAX || !route_stall_known(route, endpoint);
 }
 
 void route_stall_close_excess(struct route *route, bool controller_in_use)
 {
-    for (size_t i = CONNECTIONS_MAX; i < CLIENT_CONNECTIONS; i++) {
-        enum client_connection_role role = by_priority[i];
-        bool for_lease =
-            (role == CLIENT_CONTROLLER && controller_in_use) || (role == CLIENT_SPARE && route->racing);
+    for (size_t i = STALL_CONNECTIONS_MAX; i < CLIENT_CONNECTIONS; i++) {
+        enum client_connection_role role = roles_by_priority[i];
+        bool for_lease = (role == CLIENT_CONTROLLER && controller_in_use) ||
+                         (role == CLIENT_SPARE && route->racing_with_spare);
 
         if (!for_lease && !route_stall_has_room(route, role, route->connections[role].endpoint))
-            route_drop(route, role);
+            route_close_role(route, role);
     }
 }
 
-void route_stall_move(struct route *route, enum client_connection_role role)
+void route_stall_move_away(struct route *route, enum client_connection_role role)
 {
     struct route_connection *c = &route->connections[role];
 
     if (!route_stall_known(route, c->endpoint) || route_stall_any_full(route))
         return;
-    for (size_t i = route_next(route, c->endpoint); i != c->endpoint; i = route_next(route, i)) {
+    for (size_t i = route_next_endpoint(route, c->endpoint); i != c->endpoint;
+         i = route_next_endpoint(route, i)) {
         bool taken = role == CLIENT_SPARE && same_server(route, i, route->connections[CLIENT_LEASE].endpoint);
 
         if (!taken && !route_stall_known(route, i) && !is_recent(route, route->servers[i].failed_ns)) {
-            route_drop(route, role);
+            route_close_role(route, role);
             c->endpoint = i;
             return;
         }

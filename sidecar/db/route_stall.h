@@ -35,4 +35,4 @@ bool route_stall_has_room(const struct route *route, enum client_connection_role
 void route_stall_close_excess(struct route *route, bool controller_in_use);
 
 /* If this connection is on a stalled server and another one may work, closes it. It reopens there. */
-void route_stall_move(struct route *route, enum client_connection_role role);
+void route_stall_move_away(struct route *route, enum client_connection_role role);

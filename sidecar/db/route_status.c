@@ -46,7 +46,7 @@ static void update_unusable(struct route *route, size_t endpoint, const struct w
 }
 
 /* The reason expires after two ttl, because a follower makes no lease write that could clear it. */
-static const char *recent_unusable(const struct route *route, size_t endpoint)
+static const char *recent_unusable_reason(const struct route *route, size_t endpoint)
 {
     const struct route_unusable *unusable = &route->unusable[endpoint];
 
@@ -68,7 +68,7 @@ const struct route_unusable *route_why_unusable(const struct route *route)
     const struct route_unusable *first = NULL;
 
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        bool unusable = recent_unusable(route, i) != NULL;
+        bool unusable = recent_unusable_reason(route, i) != NULL;
 
         if (unusable && route->unusable[i].error == WORKER_ERROR_ENGINE)
             return &route->unusable[i]; /* the same on every node */
@@ -79,7 +79,7 @@ const struct route_unusable *route_why_unusable(const struct route *route)
     return first;
 }
 
-void route_answer_fill(const struct route *route, size_t endpoint, const struct worker_result *result,
+void route_fill_answer(const struct route *route, size_t endpoint, const struct worker_result *result,
                        struct client_answer *answer)
 {
     answer->answer = result->answer;
@@ -96,7 +96,7 @@ void route_get_status(const struct route *route, struct client_status *ret_statu
     *ret_status = route->status;
     ret_status->endpoint_count = route->config->endpoint_count;
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
-        const char *unusable = recent_unusable(route, i);
+        const char *unusable = recent_unusable_reason(route, i);
 
         memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ACCESS_ENDPOINT_MAX + 1);
         snprintf(ret_status->endpoints[i].unusable, sizeof(ret_status->endpoints[i].unusable), "%s",

@@ -30,7 +30,7 @@ bool rows_member_silent(const struct rows_member *m, uint64_t ttl_ms, const stru
 
 static bool decode_nonce(const struct table *table, size_t row, size_t column, struct lease_nonce *ret_nonce)
 {
-    const char *text = table_string(table, row, column);
+    const char *text = table_text_or_null(table, row, column);
 
     return text && parse_hex(text, ret_nonce->bytes, LEASE_NONCE_SIZE) == 0;
 }
@@ -38,7 +38,7 @@ static bool decode_nonce(const struct table *table, size_t row, size_t column, s
 /* A name, or empty where @empty_ok. */
 static bool decode_name(const struct table *table, size_t row, size_t column, bool empty_ok, char *ret_name)
 {
-    const char *text = table_string(table, row, column);
+    const char *text = table_text_or_null(table, row, column);
 
     if (!text || !(text[0] ? rows_name_ok(text) : empty_ok))
         return false;
@@ -87,7 +87,7 @@ static void decode_bar(const char *text, struct lease_row *row)
         strcpy(row->retired_by, text + 3);
 }
 
-bool rows_lease_has_bar(const struct table *table)
+bool rows_lease_has_bar_columns(const struct table *table)
 {
     return table_cell(table, 0, 10) != NULL;
 }
@@ -131,7 +131,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
         return false;
     utf8_copy(out.drift, sizeof(out.drift), table_text(table, row, 5));
     out.member.drifted = out.drift[0] != '\0';
-    out.pulse_column = table_cell(table, row, 15) != NULL;
+    out.has_pulse_column = table_cell(table, row, 15) != NULL;
     out.member.reads_pulse = table_equals(table, row, 15, "1");
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
@@ -151,7 +151,8 @@ enum rows_reason rows_member_reason(const struct rows_member *member)
         return ROWS_REASON_HELD;
     if (strcmp(member->why_not, ROWS_STARTING_TEXT) == 0)
         return ROWS_REASON_STARTING;
-    return starts_with(member->why_not, ROWS_CANNOT_START) ? ROWS_REASON_CANNOT_START : ROWS_REASON_OTHER;
+    return starts_with(member->why_not, ROWS_CANNOT_START_PREFIX) ? ROWS_REASON_CANNOT_START
+                                                                  : ROWS_REASON_OTHER;
 }
 
 static bool decode_action(const char *text, struct rows_request *q)
@@ -159,7 +160,7 @@ static bool decode_action(const char *text, struct rows_request *q)
     for (size_t i = 0; i < ACTION_COUNT; i++) {
         const struct action_spec *a = &action_specs[i];
 
-        if (a->by_leader && strcmp(text, a->procedure) == 0) {
+        if (a->run_by_leader && strcmp(text, a->procedure) == 0) {
             q->action = (enum action)i;
             return (!a->target || q->target[0]) && (!a->duration || q->hold_ms != 0);
         }

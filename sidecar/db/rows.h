@@ -20,7 +20,7 @@
 #define ROWS_STARTING_TEXT "Its controller is starting."
 
 /* How a member's reason begins if its controller cannot start (R11). */
-#define ROWS_CANNOT_START "Its controller cannot start: "
+#define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
 
 /* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
 bool rows_name_ok(const char *name);
@@ -41,7 +41,7 @@ struct rows_member {
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
     char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
     uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
-    bool pulse_column;               /* member.pulses_at exists, and we can read the pulse */
+    bool has_pulse_column;           /* member.pulses_at exists, and we can read the pulse */
 };
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
@@ -84,7 +84,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
 
 /* Does this read of the lease come from a schema that can stop and retire it (R16)? */
-bool rows_lease_has_bar(const struct table *table);
+bool rows_lease_has_bar_columns(const struct table *table);
 
 #define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
 

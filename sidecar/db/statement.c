@@ -12,7 +12,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-void statement_quote(struct strbuf *statement, const char *text, size_t max)
+void statement_add_quoted(struct strbuf *statement, const char *text, size_t max)
 {
     size_t end = text ? utf8_fit_length(text, max) : 0;
 
@@ -31,7 +31,7 @@ void statement_quote(struct strbuf *statement, const char *text, size_t max)
     strbuf_add(statement, "'");
 }
 
-void statement_nonce(struct strbuf *statement, const struct lease_nonce *nonce)
+void statement_add_nonce(struct strbuf *statement, const struct lease_nonce *nonce)
 {
     strbuf_add(statement, "x'");
     strbuf_add_hex(statement, nonce->bytes, LEASE_NONCE_SIZE);
@@ -64,20 +64,20 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
 #define READ_COLUMNS                                                                                         \
     "SELECT l.epoch, l.counter, HEX(l.nonce), l.ttl_ms, l.state, l.holder, l.target, l.epoch_table, "
 #define LEASE_COLUMNS "epoch, counter, nonce, ttl_ms, state, holder, target, epoch_table"
-#define MARK          "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
-#define BAR           "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
+#define MARK_SQL      "IF(mark IS NULL, NULL, COALESCE(pulse_ttl_ms, 0))"
+#define BAR_SQL       "CONCAT(stopped_at IS NOT NULL, retired_at IS NOT NULL, reviving <> 0, retired_by)"
 
 /*
  * An older schema lacks some columns. A subquery then finds their names in the derived table "absent". That
  * text fits every revision, also when init runs while we are connected. It costs the server a quarter more.
  */
-int statement_read(char *buffer, size_t size, const char *lease, bool has_columns)
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns)
 {
-    static const char current_sql[] =
-        READ_COLUMNS MARK ", " PULSE_READ ", " BAR " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
+    static const char current_sql[] = READ_COLUMNS MARK_SQL
+        ", " PULSE_READ_SQL ", " BAR_SQL " FROM galera_lease.lease_and_epoch l WHERE l.name = '%s'";
     static const char any_revision_sql[] = READ_COLUMNS
-        "(SELECT " MARK " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ ", (SELECT " BAR
-        " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
+        "(SELECT " MARK_SQL " FROM galera_lease.lease WHERE name = '%s'), " PULSE_READ_SQL
+        ", (SELECT " BAR_SQL " FROM galera_lease.lease_and_epoch WHERE name = '%s')"
         " FROM (SELECT " LEASE_COLUMNS " FROM galera_lease.lease_and_epoch WHERE name = '%s') l, "
         "(SELECT NULL AS mark, NULL AS pulse_ttl_ms, NULL AS stopped_at, NULL AS retired_at, "
         "NULL AS reviving, NULL AS retired_by) absent";
@@ -110,9 +110,9 @@ static bool transition_ok(enum lease_write kind, const struct lease_version *fro
     return false;
 }
 
-int statement_write(char *buffer, size_t size, const char *lease, enum lease_write kind,
-                    const struct lease_version *expected, const struct lease_row *wanted,
-                    const char *hold_reason, unsigned flags)
+int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
+                          const struct lease_version *expected, const struct lease_row *wanted,
+                          const char *hold_reason, unsigned flags)
 {
     struct strbuf s;
 
@@ -121,12 +121,12 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "UPDATE galera_lease.lease SET epoch = %" PRIu64 ", counter = %" PRIu64 ", nonce = ",
                wanted->version.epoch, wanted->version.counter);
-    statement_nonce(&s, &wanted->version.nonce);
+    statement_add_nonce(&s, &wanted->version.nonce);
     strbuf_add(&s, ", holder = '%s', ttl_ms = %" PRIu32 ", state = '%s', target = '%s'", wanted->holder,
                wanted->ttl_ms, rows_state_name(wanted->state), wanted->target);
     if (wanted->marked) {
         strbuf_add(&s, ", pulse_ttl_ms = NULLIF(%" PRIu32 ", 0), mark = ", wanted->pulse_ttl_ms);
-        statement_nonce(&s, &wanted->version.nonce);
+        statement_add_nonce(&s, &wanted->version.nonce);
     } else if (flags & STATEMENT_UNMARK) {
         strbuf_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
     }
@@ -142,13 +142,13 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
                    wanted->hold_ms);
     if (wanted->hold_ms != 0 && hold_reason) {
         strbuf_add(&s, ", hold_reason = ");
-        statement_quote(&s, hold_reason, ROWS_TEXT_MAX);
+        statement_add_quoted(&s, hold_reason, ROWS_TEXT_MAX);
     }
     strbuf_add(&s, " WHERE name = '%s' AND epoch = %" PRIu64 " AND counter = %" PRIu64 " AND nonce = ", lease,
                expected->epoch, expected->counter);
-    statement_nonce(&s, &expected->nonce);
+    statement_add_nonce(&s, &expected->nonce);
     if ((flags & STATEMENT_REPLICATED) && wanted->version.epoch != expected->epoch)
-        strbuf_add(&s, "%s", REPLICATION_ENGINE);
+        strbuf_add(&s, "%s", REPLICATION_ENGINE_CONDITION);
     return statement_end(&s);
 }
 
@@ -157,7 +157,7 @@ int statement_write(char *buffer, size_t size, const char *lease, enum lease_wri
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
 
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
-int statement_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse)
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse)
 {
     struct strbuf s;
 
@@ -171,7 +171,7 @@ int statement_members(char *buffer, size_t size, const char *lease, unsigned lim
     if (has_pulse)
         strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else
-        strbuf_add(&s, "IF(" PULSE_READ " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
+        strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
@@ -194,7 +194,7 @@ int statement_has_requests(char *buffer, size_t size, const char *lease)
     return statement_format(buffer, size, "EXISTS (SELECT 1 " OPEN_REQUESTS ")", lease, "");
 }
 
-int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit)
+int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit)
 {
     if (!rows_name_ok(lease) || (member[0] && !rows_name_ok(member)))
         return -EINVAL;
@@ -206,7 +206,8 @@ int statement_requests(char *buffer, size_t size, const char *lease, const char 
         lease, member, limit);
 }
 
-int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member)
+int statement_claim_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                            const char *member)
 {
     if (!rows_name_ok(lease) || !rows_name_ok(member))
         return -EINVAL;
@@ -217,8 +218,8 @@ int statement_claim(char *buffer, size_t size, const char *lease, uint64_t reque
         member, request, lease);
 }
 
-int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
-                     const char *outcome)
+int statement_finish_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                             const char *member, const char *outcome)
 {
     struct strbuf s;
 
@@ -226,7 +227,7 @@ int statement_finish(char *buffer, size_t size, const char *lease, uint64_t requ
         return -EINVAL;
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
-    statement_quote(&s, outcome, ROWS_TEXT_MAX);
+    statement_add_quoted(&s, outcome, ROWS_TEXT_MAX);
     strbuf_add(
         &s, ", finished_at = UTC_TIMESTAMP(3) WHERE id = %" PRIu64 " AND lease = '%s' AND claimed_by = '%s'",
         request, lease, member);
@@ -234,8 +235,8 @@ int statement_finish(char *buffer, size_t size, const char *lease, uint64_t requ
 }
 
 /* Selects by id, so that a delayed statement cannot change requests that were claimed meanwhile. */
-int statement_abandon(char *buffer, size_t size, const char *lease, const uint64_t *requests, size_t count,
-                      const char *member, const char *outcome)
+int statement_abandon_requests(char *buffer, size_t size, const char *lease, const uint64_t *requests,
+                               size_t count, const char *member, const char *outcome)
 {
     struct strbuf s;
 
@@ -243,7 +244,7 @@ int statement_abandon(char *buffer, size_t size, const char *lease, const uint64
         return -EINVAL;
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "UPDATE galera_lease.request SET outcome = ");
-    statement_quote(&s, outcome, ROWS_TEXT_MAX);
+    statement_add_quoted(&s, outcome, ROWS_TEXT_MAX);
     strbuf_add(&s, ", finished_at = UTC_TIMESTAMP(3) WHERE id IN (");
     for (size_t i = 0; i < count; i++)
         strbuf_add(&s, "%s%" PRIu64, i ? ", " : "", requests[i]);
@@ -251,8 +252,8 @@ int statement_abandon(char *buffer, size_t size, const char *lease, const uint64
     return statement_end(&s);
 }
 
-int statement_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
-                        const struct lease_nonce *incarnation, const struct client_heartbeat *h)
+int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
+                              const struct lease_nonce *incarnation, const struct client_heartbeat *h)
 {
     static const struct lease_nonce no_incarnation;
     /* incarnation is last: assignments run left to right, and the others test its old value. */
@@ -277,11 +278,11 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
     } texts[] = {{h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX}, {h->address, ROWS_ADDRESS_MAX},
                  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        statement_quote(&s, texts[i].text, texts[i].max);
+        statement_add_quoted(&s, texts[i].text, texts[i].max);
         strbuf_add(&s, ", ");
     }
     strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
-    statement_nonce(&s, h->ended ? &no_incarnation : incarnation);
+    statement_add_nonce(&s, h->ended ? &no_incarnation : incarnation);
     strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
     for (size_t first = !h->reads_pulse, i = first; i < ARRAY_SIZE(columns); i++) {
         const char *c = columns[i];
@@ -290,7 +291,7 @@ int statement_heartbeat(char *buffer, size_t size, const char *lease, const char
         } else {
             /* Another incarnation's row stays as it is: nothing changed = MISMATCH. */
             strbuf_add(&s, "%s%s = IF(incarnation = ", i > first ? ", " : "", c);
-            statement_nonce(&s, incarnation);
+            statement_add_nonce(&s, incarnation);
             strbuf_add(&s, ", VALUES(%s), %s)", c, c);
         }
     }
@@ -306,8 +307,8 @@ static void add_time(struct strbuf *s, uint64_t at_ms)
 }
 
 /* IGNORE: the event may already be stored, if the answer to an earlier try was lost. */
-int statement_event(char *buffer, size_t size, const char *lease, const char *member,
-                    const struct lease_nonce *incarnation, const struct client_event *event)
+int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
+                           const struct lease_nonce *incarnation, const struct client_event *event)
 {
     struct strbuf s;
 
@@ -319,18 +320,18 @@ int statement_event(char *buffer, size_t size, const char *lease, const char *me
         "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, "
         "number) VALUES ('%s', %" PRIu64 ", '%s', ",
         lease, event->epoch, member);
-    statement_quote(&s, event->what, ROWS_WORD_MAX);
+    statement_add_quoted(&s, event->what, ROWS_WORD_MAX);
     strbuf_add(&s, ", ");
-    statement_quote(&s, event->reason, ROWS_TEXT_MAX);
+    statement_add_quoted(&s, event->reason, ROWS_TEXT_MAX);
     strbuf_add(&s, ", ");
     add_time(&s, event->at_ms);
     strbuf_add(&s, ", %d, ", event->alarm);
-    statement_nonce(&s, incarnation);
+    statement_add_nonce(&s, incarnation);
     strbuf_add(&s, ", %" PRIu64 ")", event->number);
     return statement_end(&s);
 }
 
-int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
+int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days)
 {
     if (!rows_name_ok(lease))
         return -EINVAL;
@@ -345,7 +346,7 @@ int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
 }
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */
-int statement_history(char *buffer, size_t size, const char *lease)
+int statement_read_history(char *buffer, size_t size, const char *lease)
 {
     if (!rows_name_ok(lease))
         return -EINVAL;

@@ -21,8 +21,8 @@ struct client_event;
  * NULL becomes ''. The session needs an ASCII-transparent character set, and NO_BACKSLASH_ESCAPES off. We set
  * both when we connect.
  */
-void statement_quote(struct strbuf *statement, const char *text, size_t max);
-void statement_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
+void statement_add_quoted(struct strbuf *statement, const char *text, size_t max);
+void statement_add_nonce(struct strbuf *statement, const struct lease_nonce *nonce);
 int statement_end(const struct strbuf *statement);
 
 /* Builds a whole statement. */
@@ -32,7 +32,7 @@ int statement_format(char *buffer, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* The lease row, for rows_lease_decode(). @has_columns: the columns of R15 and R16 are known to exist. */
-int statement_read(char *buffer, size_t size, const char *lease, bool has_columns);
+int statement_read_lease(char *buffer, size_t size, const char *lease, bool has_columns);
 
 enum statement_flag {
     STATEMENT_REPLICATED = 1, /* change nothing if Galera would not replicate the write (replication.h) */
@@ -44,27 +44,29 @@ enum statement_flag {
  * must rise by one, the epoch must not fall (bump: must rise), and the nonce must fit @kind.
  * @hold_reason: the reason shown for a hold; NULL: keep the stored reason.
  */
-int statement_write(char *buffer, size_t size, const char *lease, enum lease_write kind,
-                    const struct lease_version *expected, const struct lease_row *wanted,
-                    const char *hold_reason, unsigned flags);
+int statement_write_lease(char *buffer, size_t size, const char *lease, enum lease_write kind,
+                          const struct lease_version *expected, const struct lease_row *wanted,
+                          const char *hold_reason, unsigned flags);
 
-int statement_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse);
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse);
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
-int statement_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
+int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */
 int statement_has_requests(char *buffer, size_t size, const char *lease);
-int statement_claim(char *buffer, size_t size, const char *lease, uint64_t request, const char *member);
-int statement_finish(char *buffer, size_t size, const char *lease, uint64_t request, const char *member,
-                     const char *outcome);
+int statement_claim_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                            const char *member);
+int statement_finish_request(char *buffer, size_t size, const char *lease, uint64_t request,
+                             const char *member, const char *outcome);
 /* Sets @outcome for all @requests that have none yet. */
-int statement_abandon(char *buffer, size_t size, const char *lease, const uint64_t *requests, size_t count,
-                      const char *member, const char *outcome);
-int statement_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
-                        const struct lease_nonce *incarnation, const struct client_heartbeat *heartbeat);
-int statement_event(char *buffer, size_t size, const char *lease, const char *member,
-                    const struct lease_nonce *incarnation, const struct client_event *event);
+int statement_abandon_requests(char *buffer, size_t size, const char *lease, const uint64_t *requests,
+                               size_t count, const char *member, const char *outcome);
+int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
+                              const struct lease_nonce *incarnation,
+                              const struct client_heartbeat *heartbeat);
+int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
+                           const struct lease_nonce *incarnation, const struct client_event *event);
 /* Deletes a limited number of events that are older than @days. */
-int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days);
+int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
  * number. The kinds are:
@@ -72,4 +74,4 @@ int statement_prune(char *buffer, size_t size, const char *lease, uint32_t days)
  * - alarm: the newest open alarms
  * - event: the newest history entries
  */
-int statement_history(char *buffer, size_t size, const char *lease);
+int statement_read_history(char *buffer, size_t size, const char *lease);

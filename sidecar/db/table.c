@@ -27,7 +27,7 @@ bool table_equals(const struct table *table, size_t row, size_t column, const ch
     return strcmp(table_text(table, row, column), text) == 0;
 }
 
-const char *table_string(const struct table *table, size_t row, size_t column)
+const char *table_text_or_null(const struct table *table, size_t row, size_t column)
 {
     const struct table_cell *cell = table_cell(table, row, column);
 
@@ -36,7 +36,7 @@ const char *table_string(const struct table *table, size_t row, size_t column)
 
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
 {
-    const char *text = table_string(table, row, column);
+    const char *text = table_text_or_null(table, row, column);
 
     return text && strlen(text) <= U64_DIGITS_MAX && parse_u64(text, ret_value) == 0;
 }

@@ -32,7 +32,7 @@ const char *table_text(const struct table *table, size_t row, size_t column);
 bool table_equals(const struct table *table, size_t row, size_t column, const char *text);
 
 /* Text of a cell; NULL when there is none, or when it contains a NUL. */
-const char *table_string(const struct table *table, size_t row, size_t column);
+const char *table_text_or_null(const struct table *table, size_t row, size_t column);
 
 /* false: not there, or not a plain decimal number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);

@@ -19,9 +19,9 @@
 #include "util/clocks.h"
 #include "util/thread.h"
 
-#define STACK_SIZE    ((size_t)512 * 1024)
-#define ABANDONED_MAX 64 /* threads that are stuck in a call and will free themselves */
-#define ENDED_POLL_NS 2000000
+#define STACK_SIZE        ((size_t)512 * 1024)
+#define ABANDONED_MAX     64 /* threads that are stuck in a call and will free themselves */
+#define ABANDONED_POLL_NS 2000000
 
 struct worker {
     struct worker_config config;
@@ -45,14 +45,14 @@ struct worker {
 
 static atomic_uint abandoned_count;
 static pthread_once_t library_once = PTHREAD_ONCE_INIT;
-static int library_result;
+static int library_init_error;
 
 static void library_init(void)
 {
     struct sigaction old;
 
     sigaction(SIGPIPE, NULL, &old);
-    library_result = mysql_library_init(0, NULL, NULL);
+    library_init_error = mysql_library_init(0, NULL, NULL);
     /* The connector ignores SIGPIPE process-wide. Children would inherit that. */
     sigaction(SIGPIPE, &old, NULL);
 }
@@ -75,7 +75,7 @@ static bool connect_link(struct worker *worker, struct worker_result *result)
     bool ok = link_open(&worker->link, result);
 
     if (ok)
-        local_account_prefer(&worker->link);
+        local_account_prefer_socket(&worker->link);
     worker->connected_raw_ns = clocks_raw_ns();
     return ok;
 }
@@ -92,8 +92,8 @@ static struct worker_facts current_facts(const struct worker *worker)
     return facts;
 }
 
-static void perform(struct worker *worker, enum worker_kind kind, bool causal, const char *sql,
-                    struct worker_result *result)
+static void run_operation(struct worker *worker, enum worker_kind kind, bool causal, const char *sql,
+                          struct worker_result *result)
 {
     enum answer_stage stage = kind == WORKER_READ ? ANSWER_STAGE_READ : ANSWER_STAGE_WRITE;
     char text[WORKER_TAG_SIZE + sizeof(worker->op_sql)];
@@ -112,16 +112,16 @@ static void perform(struct worker *worker, enum worker_kind kind, bool causal, c
     snprintf(text, sizeof(text), "%s%s%s", waits ? worker->config.tag : "",
              causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "", sql);
     ok = (!waits || admission_wait(&worker->link, writes, result)) &&
-         (!writes || replication_prove(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
-         link_run(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
-         (kind != WORKER_LEASE_WRITE || replication_confirm(&worker->link, result));
+         (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
+         link_run_submitted(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
+         (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
     if (writes)
-        admission_on_write(&worker->link, ok);
-    if (ok && writes && result->changed == 0)
+        admission_record_write(&worker->link, ok);
+    if (ok && writes && result->changed_rows == 0)
         result->answer = LEASE_RESULT_MISMATCH;
     if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_must_close(result->error))) {
         link_close(&worker->link);
-        backoff_on_disconnect(&worker->config);
+        backoff_allow_one_try(&worker->config);
     }
 }
 
@@ -153,7 +153,7 @@ static void worker_main(void *userdata)
 
     mysql_thread_init();
     while (wait_for_op(worker, &result, &causal, sql)) {
-        perform(worker, result.kind, causal, sql, &result);
+        run_operation(worker, result.kind, causal, sql, &result);
         result.facts = current_facts(worker);
         result.connected = worker->link.mysql != NULL;
         thread_lock(&worker->thread);
@@ -174,7 +174,7 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     int r;
 
     pthread_once(&library_once, library_init);
-    if (library_result)
+    if (library_init_error)
         return -ENOMEM;
     if (atomic_load(&abandoned_count) >= ABANDONED_MAX)
         return -EAGAIN;
@@ -193,7 +193,7 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     return 0;
 }
 
-static void drop_op(struct worker *worker)
+static void cancel_op(struct worker *worker)
 {
     thread_lock(&worker->thread);
     worker->has_op = false;
@@ -211,7 +211,7 @@ struct worker *worker_free(struct worker *worker)
 {
     if (!worker)
         return NULL;
-    drop_op(worker);
+    cancel_op(worker);
     thread_end(&worker->thread, THREAD_FOREVER);
     return destroy(worker);
 }
@@ -221,16 +221,16 @@ struct worker *worker_abandon(struct worker *worker)
     if (!worker)
         return NULL;
     atomic_fetch_add(&abandoned_count, 1);
-    drop_op(worker);
+    cancel_op(worker);
     thread_abandon(&worker->thread, release_abandoned); /* the worker may be freed from here on */
     return NULL;
 }
 
 bool worker_wait_abandoned(uint64_t limit_ns)
 {
-    const struct timespec pause = {.tv_nsec = ENDED_POLL_NS};
+    const struct timespec pause = {.tv_nsec = ABANDONED_POLL_NS};
 
-    for (uint64_t waited = 0; atomic_load(&abandoned_count) > 0; waited += ENDED_POLL_NS) {
+    for (uint64_t waited = 0; atomic_load(&abandoned_count) > 0; waited += ABANDONED_POLL_NS) {
         if (waited >= limit_ns)
             return false;
         nanosleep(&pause, NULL);
@@ -262,7 +262,7 @@ int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, boo
     return 0;
 }
 
-int worker_take(struct worker *worker, struct worker_result *ret_result)
+int worker_take_result(struct worker *worker, struct worker_result *ret_result)
 {
     eventfd_t count;
     int taken = 0;
@@ -298,8 +298,9 @@ enum worker_scope worker_error_scope(unsigned error)
 {
     if (error == 0 || error == ER_LOCK_DEADLOCK)
         return WORKER_SCOPE_NONE;
-    if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA || error == WORKER_ERROR_PARTIAL_SCHEMA ||
-        error == WORKER_ERROR_MALFORMED || error == WORKER_ERROR_ENGINE)
+    if (answer_permanent(error) || error == WORKER_ERROR_SCHEMA_VERSION ||
+        error == WORKER_ERROR_PARTIAL_SCHEMA || error == WORKER_ERROR_MALFORMED ||
+        error == WORKER_ERROR_ENGINE)
         return WORKER_SCOPE_DATABASE;
     return WORKER_SCOPE_ENDPOINT;
 }

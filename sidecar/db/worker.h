@@ -29,33 +29,33 @@
 #include "db/answer.h"
 #include "db/table.h"
 
-#define WORKER_SQL_MAX       8192
-#define WORKER_TEXT_MAX      255
-#define WORKER_CLUSTER_SIZE  37 /* a cluster's uuid, with the NUL */
-#define WORKER_CONDITION_MAX 256
-#define WORKER_TAG_SIZE      24
-#define WORKER_TIMEOUT_TEXT  "no answer in time"
-#define WORKER_SCHEMA_NONE   0 /* the schema's version could not be read: no schema, or no privilege */
+#define WORKER_SQL_MAX           8192
+#define WORKER_TEXT_MAX          255
+#define WORKER_CLUSTER_UUID_SIZE 37 /* a cluster's uuid, with the NUL */
+#define WORKER_CONDITION_MAX     256
+#define WORKER_TAG_SIZE          24
+#define WORKER_TIMEOUT_TEXT      "no answer in time"
+#define WORKER_SCHEMA_NONE       0 /* the schema's version could not be read: no schema, or no privilege */
 
 struct worker_config {
     struct access_endpoint endpoint;
-    struct access_endpoint local; /* the listed socket, if there is one (local_account.h) */
+    struct access_endpoint local_socket; /* the listed socket, if there is one (local_account.h) */
     char user[ACCESS_USER_MAX + 1];
     char password[ACCESS_PASSWORD_MAX + 1];
     char password_file[ACCESS_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
     struct access_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
-    bool lease_rules; /* demand a Galera node and a known schema; false for init and the doctor */
-    bool standalone;  /* ... but accept a single server without Galera */
-    bool dirty_reads; /* read also where there is no quorum, for the doctor */
-    bool bookkeeping; /* background connection: never writes the lease */
+    bool require_lease_support; /* demand a Galera node and a known schema; false for init and the doctor */
+    bool standalone;            /* ... but accept a single server without Galera */
+    bool dirty_reads;           /* read also where there is no quorum, for the doctor */
+    bool for_background_queue;  /* background connection: never writes the lease */
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
-    char tag[WORKER_TAG_SIZE];         /* from admission_tag(); empty: every statement is sent at once */
-    uint64_t admission_wait_ns;        /* then a statement is refused; 0: it waits until it is cancelled */
-    uint64_t admission_valid_ns;       /* a successful write admits the next one for this long */
+    char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
+    uint64_t admission_wait_ns;  /* then a statement is refused; 0: it waits until it is cancelled */
+    uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
     char backoff_dir[ACCESS_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
-    bool command;                      /* it belongs to a command, not to the sidecar */
+    bool for_command;                  /* it belongs to a command, not to the sidecar */
 };
 
 /* Facts about the server, read when we connected. Only up_ns is updated with each answer. */
@@ -74,14 +74,14 @@ struct worker_facts {
     bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
     bool primary;
     bool writable;
-    bool synced;                       /* it has caught up with the cluster */
-    uint32_t schema;                   /* WORKER_SCHEMA_NONE: none */
-    uint32_t revision;                 /* of the schema; 0: none is recorded */
-    bool auth_restricted;              /* our connector may use TCP without TLS (link_open.c) */
-    char version[64];                  /* sanitised */
-    char status[32];                   /* wsrep_cluster_status, sanitised */
-    char node_name[64];                /* wsrep_node_name, sanitised */
-    char cluster[WORKER_CLUSTER_SIZE]; /* wsrep_cluster_state_uuid, sanitised */
+    bool synced;                            /* it has caught up with the cluster */
+    uint32_t schema;                        /* WORKER_SCHEMA_NONE: none */
+    uint32_t revision;                      /* of the schema; 0: none is recorded */
+    bool auth_restricted;                   /* our connector may use TCP without TLS (link_open.c) */
+    char version[64];                       /* sanitised */
+    char cluster_status[32];                /* wsrep_cluster_status, sanitised */
+    char node_name[64];                     /* wsrep_node_name, sanitised */
+    char cluster[WORKER_CLUSTER_UUID_SIZE]; /* wsrep_cluster_state_uuid, sanitised */
 };
 
 enum worker_kind {
@@ -101,11 +101,11 @@ struct worker_result {
     bool connected;                 /* afterwards */
     unsigned error;                 /* 0: none */
     char text[WORKER_TEXT_MAX + 1]; /* of the error, sanitised */
-    uint64_t changed;
+    uint64_t changed_rows;
     bool extra_condition_known;
     bool extra_condition; /* for a lease write: the value of config.extra_condition */
     struct worker_facts facts;
-    struct table *table; /* of a read; the caller of worker_take() owns it */
+    struct table *table; /* of a read; the caller of worker_take_result() owns it */
 };
 
 struct worker;
@@ -132,7 +132,7 @@ int worker_fd(const struct worker *worker);
 int worker_submit(struct worker *worker, uint32_t id, enum worker_kind kind, bool causal, const char *sql);
 
 /* 1: filled @ret_result; 0: nothing there. */
-int worker_take(struct worker *worker, struct worker_result *ret_result);
+int worker_take_result(struct worker *worker, struct worker_result *ret_result);
 
 /* Aborts the running call. The result follows soon: UNKNOWN (write) or REFUSED. */
 void worker_cancel(struct worker *worker);

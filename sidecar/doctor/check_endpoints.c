@@ -77,7 +77,7 @@ static void check_state(const struct doctor_facts *facts, const struct doctor_no
         findings_add(f, severity(facts), "quorum", n->endpoint,
                      "bring the other nodes back; if the whole cluster is down, bootstrap it by hand",
                      "it is in a component that is %s: without a quorum no member can lead through it",
-                     n->server.status[0] ? n->server.status : "not Primary");
+                     n->server.cluster_status[0] ? n->server.cluster_status : "not Primary");
     else if (n->server.galera && !n->server.synced)
         findings_add(f, severity(facts), "quorum", n->endpoint,
                      "wait until it has caught up (a donor, too), or remove it from endpoints",

@@ -58,7 +58,7 @@ static size_t check_schema_objects(const struct schema_report *r, struct finding
         findings_add(f, FINDING_FAIL, "schema", NULL, DOCTOR_INIT_ADVICE, "%u part(s) are missing: %s",
                      r->missing_count, r->missing);
     if (r->outdated_count > 0)
-        findings_add(f, r->behind ? FINDING_NOTICE : FINDING_WARN, "schema", NULL, DOCTOR_INIT_ADVICE,
+        findings_add(f, r->older_revision ? FINDING_NOTICE : FINDING_WARN, "schema", NULL, DOCTOR_INIT_ADVICE,
                      "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
                      r->outdated);
     return !r->known + r->missing_count + r->outdated_count;
@@ -78,7 +78,7 @@ static void check_tables(const struct doctor_database *d, struct findings *f)
 {
     size_t good = 0, problems = check_schema_objects(&d->schema, f);
 
-    if (!d->tables_read || !d->schema.known || d->schema.behind)
+    if (!d->tables_read || !d->schema.known || d->schema.older_revision)
         problems += check_tables_exist(d, f);
     for (size_t i = 0; i < d->table_count; i++) {
         if (strcasecmp(d->tables[i].engine, "InnoDB") != 0)

@@ -11,7 +11,7 @@ static void check_mark(const struct doctor_facts *facts, struct findings *f)
     const struct member_context member_context = {
         .row = &d->row, .ttl_ms = doctor_ttl_ms(facts), .freshness = d->freshness};
 
-    if (member_status_mark_blocks(&member_context, d->members, d->member_count))
+    if (member_status_blocked_by_mark(&member_context, d->members, d->member_count))
         findings_add(f, FINDING_FAIL, "stall", NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
     if (d->row.marked && d->row.pulse == 0)
         findings_add(

@@ -117,7 +117,7 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
         return 0;
     size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
 
-    if (d->schema.behind || !d->schema.known)
+    if (d->schema.older_revision || !d->schema.known)
         return count + warn(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
     if (!d->pulse_readable)
         return count +

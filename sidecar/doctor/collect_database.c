@@ -30,10 +30,10 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 static void query_tables(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t =
-        blocking_select(db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
-                            "information_schema.statistics " OUR_TABLES
-                            " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
-                            " AND table_type = 'BASE TABLE'");
+        blocking_query_or_null(db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
+                                   "information_schema.statistics " OUR_TABLES
+                                   " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
+                                   " AND table_type = 'BASE TABLE'");
 
     if (!t)
         return;
@@ -47,8 +47,8 @@ static void query_tables(struct blocking *db, struct doctor_database *d)
 
 static void query_grants(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *role = blocking_select(db, "SELECT CURRENT_ROLE()");
-    _cleanup_(table_freep) struct table *grants = blocking_select(db, "SHOW GRANTS");
+    _cleanup_(table_freep) struct table *role = blocking_query_or_null(db, "SELECT CURRENT_ROLE()");
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, "SHOW GRANTS");
 
     if (role)
         utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
@@ -59,7 +59,7 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
 
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db,
         "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "
         "NULL), (SELECT COUNT(*) FROM "
@@ -78,7 +78,7 @@ static void query_lease_summary(struct blocking *db, const char *lease, struct d
 
 static bool pulse_readable(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, "SELECT " PULSE_READ, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "SELECT " PULSE_READ_SQL, lease);
 
     return t && table_cell(t, 0, 0);
 }
@@ -114,7 +114,7 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
                                 .tls = &tls,
                                 .limit_ns = l->limit_ns};
     struct blocking_error error = {0};
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     if (!n || access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return;

@@ -34,7 +34,7 @@ struct node_probe {
 
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(db, "%s", sql);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
 
     if (!t || t->columns != 2)
         return;
@@ -49,8 +49,8 @@ static void query_values(struct blocking *db, struct doctor_node *n, const char 
 static void query_provider_options(struct blocking *db, struct doctor_node *n)
 {
     _cleanup_(table_freep) struct table *t =
-        blocking_select(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
-                            "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)");
+        blocking_query_or_null(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
+                                   "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)");
 
     if (!t || t->rows != 1 || t->columns != 2)
         return;
@@ -63,7 +63,7 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 static struct doctor_view query_view(struct blocking *db)
 {
     struct doctor_view v = {.from_ns = clocks_boot_ns()};
-    _cleanup_(table_freep) struct table *t = blocking_select(
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db, "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
             "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')");
     bool primary = false, synced = false, empty = false;
@@ -101,7 +101,7 @@ static void query_clock(struct blocking *db, struct doctor_node *n)
 {
     struct doctor_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
     _cleanup_(table_freep) struct table *t =
-        blocking_select(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
+        blocking_query_or_null(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
     uint64_t us;
 
     s.after_ns = clocks_boot_ns();
@@ -127,14 +127,14 @@ static int open_node(const struct doctor_login *l, const struct doctor_node *n, 
                                 .password = l->password,
                                 .tls = &tls,
                                 .limit_ns = l->limit_ns,
-                                .lease_rules = as_sidecar,
+                                .require_lease_support = as_sidecar,
                                 .standalone = l->config->standalone,
                                 .dirty_reads = !as_sidecar};
 
     if (access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return -1;
-    for (size_t i = 0; as_sidecar && i < l->config->endpoint_count && !k.local.socket[0]; i++)
-        access_endpoint_parse(l->config->endpoints[i], &k.local);
+    for (size_t i = 0; as_sidecar && i < l->config->endpoint_count && !k.local_socket.socket[0]; i++)
+        access_endpoint_parse(l->config->endpoints[i], &k.local_socket);
     config_tls(l->config, &tls);
     return blocking_open(&k, ret, ret_error);
 }

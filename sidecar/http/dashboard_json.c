@@ -13,7 +13,7 @@
 
 #define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
 
-/* Columns of statement_history(). */
+/* Columns of statement_read_history(). */
 enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
 
 struct context {

@@ -20,7 +20,7 @@ static const struct schema_account *plan_account(const struct schema_plan *plan,
 }
 
 /* Account names are always quoted in SQL. A host may have only the characters of addresses and masks. */
-static bool account_ok(const struct schema_account *account)
+static bool account_is_valid(const struct schema_account *account)
 {
     if (!account->user)
         return true;
@@ -43,7 +43,7 @@ static bool account_ok(const struct schema_account *account)
 bool schema_plan_ok(const struct schema_plan *plan)
 {
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
-        if (!account_ok(plan_account(plan, i)))
+        if (!account_is_valid(plan_account(plan, i)))
             return false;
     return !plan->lease || (rows_name_ok(plan->lease) && plan->ttl_ms >= 1000 && plan->ttl_ms <= 3600000);
 }
@@ -73,20 +73,23 @@ static bool is_foreign(const struct sink *sink, const struct schema_account *acc
         "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
         "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))";
 
-    return sink->db && count_is_positive(blocking_select(sink->db, sql, account->user, account->host, role));
+    return sink->db &&
+           count_is_positive(blocking_query_or_null(sink->db, sql, account->user, account->host, role));
 }
 
 /* True if the login is as configured, or uses a plugin that an administrator chose. */
-static bool login_ok(const struct sink *sink, const struct schema_account *account)
+static bool login_needs_no_change(const struct sink *sink, const struct schema_account *account)
 {
-    enum login login =
-        sink->db ? login_compare(sink->db, account->user, account->host, account->password) : LOGIN_NONE;
+    enum login login = sink->db
+                           ? login_compare_account(sink->db, account->user, account->host, account->password)
+                           : LOGIN_NONE;
 
     return login == LOGIN_SAME || login == LOGIN_OTHER_PLUGIN;
 }
 
 /* True if the account needs no change. */
-static bool account_ready(const struct sink *sink, const struct schema_account *account, const char *role)
+static bool account_needs_no_change(const struct sink *sink, const struct schema_account *account,
+                                    const char *role)
 {
     static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r "
                               "ON r.User = g.User AND r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' "
@@ -95,8 +98,8 @@ static bool account_ready(const struct sink *sink, const struct schema_account *
     if (!account->user)
         return true;
     return sink->db &&
-           count_is_positive(blocking_select(sink->db, sql, role, account->user, account->host)) &&
-           (login_ok(sink, account) || is_foreign(sink, account, role));
+           count_is_positive(blocking_query_or_null(sink->db, sql, role, account->user, account->host)) &&
+           (login_needs_no_change(sink, account) || is_foreign(sink, account, role));
 }
 
 /* Avoids granting the role again, which not every administrator may do. */
@@ -105,7 +108,8 @@ static bool has_role(const struct sink *sink, const struct schema_account *accou
     static const char sql[] =
         "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'";
 
-    return sink->db && count_is_positive(blocking_select(sink->db, sql, account->user, account->host, role));
+    return sink->db &&
+           count_is_positive(blocking_query_or_null(sink->db, sql, account->user, account->host, role));
 }
 
 static int set_up_account(struct sink *sink, const struct schema_account *account, const char *role,
@@ -114,13 +118,14 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
     char step[SCHEMA_STEP_SIZE];
     /* Never change the login of a foreign account, such as that of root or another OS user. */
     bool change = change_logins && !is_foreign(sink, account, role);
-    int r = schema_password_print_begin(sink, account);
+    int r = schema_password_print_variables(sink, account);
 
     snprintf(step, sizeof step, "account %s", account->user);
-    if (r == 0 && (sink->file || login_compare(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
+    if (r == 0 &&
+        (sink->file || login_compare_account(sink->db, account->user, account->host, NULL) == LOGIN_NONE))
         r = schema_password_set(sink, "CREATE USER IF NOT EXISTS", account);
     /* A new account already has its password. A reuse-check plugin would refuse it again. */
-    if (r == 0 && change && !login_ok(sink, account))
+    if (r == 0 && change && !login_needs_no_change(sink, account))
         r = schema_password_set(sink, "ALTER USER", account);
     if (r == 0 && !has_role(sink, account, role))
         r = sink_runf(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
@@ -140,10 +145,10 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
         snprintf(sink->step, SCHEMA_STEP_SIZE, "'%.40s'@'%.60s'", a->user, a->host);
         if (is_foreign(sink, a, roles[i])) {
             if (a->password)
-                return SCHEMA_FOREIGN;
+                return SCHEMA_FOREIGN_ACCOUNT;
         } else if (!plan->change_logins &&
-                   login_compare(sink->db, a->user, a->host, a->password) == LOGIN_OTHER) {
-            return SCHEMA_OTHER_LOGIN;
+                   login_compare_account(sink->db, a->user, a->host, a->password) == LOGIN_DIFFERS) {
+            return SCHEMA_LOGIN_DIFFERS;
         }
     }
     return 0;
@@ -152,32 +157,32 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan)
 {
     for (size_t i = 0; i < PLAN_ACCOUNTS; i++)
-        if (!account_ready(sink, plan_account(plan, i), roles[i]))
+        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
             return false;
     return schema_password_others_ready(sink, plan);
 }
 
 /* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
-int schema_accounts_check_role(struct sink *sink, const char *role)
+int schema_accounts_check_grantable(struct sink *sink, const char *role)
 {
     static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' "
                               "AND NOT EXISTS (SELECT 1 FROM information_schema.applicable_roles "
                               "WHERE role_name = '%s' AND is_grantable = 'YES')";
 
-    if (!count_is_positive(blocking_select(sink->db, sql, role, role)))
+    if (!count_is_positive(blocking_query_or_null(sink->db, sql, role, role)))
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
     return SCHEMA_ROLE_DENIED;
 }
 
-int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan)
+int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan)
 {
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
-        if (!account_ready(sink, plan_account(plan, i), roles[i]) &&
+        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]) &&
             !has_role(sink, plan_account(plan, i), roles[i]))
-            r = schema_accounts_check_role(sink, roles[i]);
+            r = schema_accounts_check_grantable(sink, roles[i]);
     return r;
 }
 
@@ -186,7 +191,7 @@ int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan)
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < PLAN_ACCOUNTS; i++)
-        if (!account_ready(sink, plan_account(plan, i), roles[i]))
+        if (!account_needs_no_change(sink, plan_account(plan, i), roles[i]))
             r = set_up_account(sink, plan_account(plan, i), roles[i], plan->change_logins);
     return r == 0 ? schema_password_others_change(sink, plan) : r;
 }

@@ -18,7 +18,7 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
     int r = blocking_query(sink->db, false, SCHEMA_VERSION_SQL, &t, sink->error);
     if (r == BLOCKING_OK)
         table_u64(t, 0, 0, ret_version);
-    else if (r == BLOCKING_FAILED && (answer_no_table(sink->error->error) || sink_denied(sink)))
+    else if (r == BLOCKING_FAILED && (answer_table_missing(sink->error->error) || sink_denied(sink)))
         return 0;
     return sink_result(r);
 }
@@ -26,7 +26,7 @@ static int read_version(struct sink *sink, uint64_t *ret_version)
 /* Reads values that change while an older init, which takes no lock, creates the schema. */
 static void read_progress(struct sink *sink, char ret[static 128])
 {
-    _cleanup_(table_freep) struct table *t = blocking_select(
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         sink->db, "SELECT CONCAT_WS(' ', "
                   "(SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'galera_lease'), "
                   "(SELECT COUNT(*) FROM information_schema.triggers WHERE trigger_schema = 'galera_lease'), "
@@ -63,7 +63,7 @@ static void wait_for_legacy_init(struct sink *sink)
 /* Needed even for a complete schema: it may be an older version without this part, or a restored copy. */
 static int accept_cluster(struct sink *sink)
 {
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     if (cluster_is_accepted(sink->db))
         return 0;
@@ -81,16 +81,16 @@ static int install_log_less(struct schema_work *w)
 {
     if (!w->needs_log_less)
         return 0;
-    int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+    int r = schema_work_run(w, SCHEMA_FILE_LOG_LESS, SCHEMA_FILE_LOG_LESS);
 
     if (r == 0)
-        r = schema_work_record(w);
+        r = schema_work_record_revision(w);
     bool refused = answer_classify(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED;
 
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
 
-static bool lease_ready(const struct sink *sink, const struct schema_plan *plan)
+static bool lease_row_exists(const struct sink *sink, const struct schema_plan *plan)
 {
     struct lease_row row;
     struct blocking_error error;
@@ -108,7 +108,8 @@ static int create_pulse(struct schema_work *w)
         return 0;
     int r = schema_pulse_create(w->sink, w->plan);
 
-    if (r == 0 && w->plan->on_change && lease_ready(w->sink, w->plan) && schema_pulse_ready(w->sink, w->plan))
+    if (r == 0 && w->plan->on_change && lease_row_exists(w->sink, w->plan) &&
+        schema_pulse_ready(w->sink, w->plan))
         w->plan->on_change(w->plan->context, "added the pulse table of this lease, and its privileges");
     return r;
 }
@@ -132,7 +133,7 @@ static int install(struct schema_work *w)
     if (r == 0 && !w->skip_schema)
         r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
     if (r == 0 && !w->skip_schema)
-        r = schema_work_record(w);
+        r = schema_work_record_revision(w);
     if (r == 0)
         r = accept_cluster(w->sink);
     if (r == 0)
@@ -148,20 +149,20 @@ static int install(struct schema_work *w)
 
 static bool is_up_to_date(const struct schema_work *w)
 {
-    bool unguarded = w->survey.unguarded && w->survey.unguarded->rows > 0;
+    bool lacks_trigger_grant = w->survey.ungranted_tables && w->survey.ungranted_tables->rows > 0;
     bool schema_ok = w->version == SCHEMA_VERSION &&
-                     (w->skip_schema || (!w->missing && !w->differing && !w->behind && !unguarded &&
-                                         schema_pulse_ready(w->sink, w->plan)));
+                     (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision &&
+                                         !lacks_trigger_grant && schema_pulse_ready(w->sink, w->plan)));
 
     return schema_ok && !w->needs_log_less && cluster_is_accepted(w->sink->db) &&
-           lease_ready(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
+           lease_row_exists(w->sink, w->plan) && schema_accounts_ready(w->sink, w->plan);
 }
 
 /* Tries once to get the lock. The first init on a cluster creates the lock table. */
 static int try_lock(struct sink *sink, struct schema_lock *lock)
 {
     int r = schema_lock_try(lock, sink->error);
-    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_no_table(sink->error->error))) {
+    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_table_missing(sink->error->error))) {
         r = sink_run_file(sink, SCHEMA_FILE_LOCK, true);
         if (r != 0)
             return r;
@@ -177,7 +178,7 @@ static int try_lock(struct sink *sink, struct schema_lock *lock)
 /* Only an operator can know whether the other cluster still runs a controller. */
 static int check_cluster(struct schema_work *w)
 {
-    char accepted[WORKER_CLUSTER_SIZE];
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     if (w->plan->accept_cluster || w->plan->standalone || !cluster_is_other(w->sink->db, accepted))
         return 0;
@@ -211,7 +212,7 @@ static int check_preconditions(struct schema_work *w)
         r = schema_work_survey(w);
     if (r == 0)
         r = schema_work_check_privileges(w);
-    return r == 0 ? schema_accounts_check_roles(w->sink, w->plan) : r;
+    return r == 0 ? schema_accounts_check_plan_roles(w->sink, w->plan) : r;
 }
 
 /* Writes only if something is missing, because DDL blocks all writes in a Galera cluster. */
@@ -223,7 +224,7 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
         int r = check_preconditions(w);
 
         if (r == 0 && !proven)
-            r = schema_proof_replication(w->sink, w->plan);
+            r = schema_proof_test_replication(w->sink, w->plan);
         proven = true;
         if (r != 0 || is_up_to_date(w))
             return r;
@@ -264,5 +265,5 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         schema_password_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
-    return r == 0 ? schema_proof_guard(&sink) : r;
+    return r == 0 ? schema_proof_test_guard(&sink) : r;
 }

@@ -103,7 +103,7 @@ static bool line_grants(const char *line, const char *wanted)
     return true;
 }
 
-bool schema_grants_include(const char *sql, const struct table *lines)
+bool schema_grants_cover_statement(const char *sql, const struct table *lines)
 {
     char wanted[GRANT_MAX], line[GRANT_MAX];
 
@@ -114,7 +114,7 @@ bool schema_grants_include(const char *sql, const struct table *lines)
 }
 
 /* True if @object is "*.*" or a pattern that matches @schema. */
-static bool on_schema(const char *object, const char *schema)
+static bool object_covers_schema(const char *object, const char *schema)
 {
     size_t length = strcspn(object, ".%");
 
@@ -126,7 +126,7 @@ static bool on_schema(const char *object, const char *schema)
            (length == strlen(schema) && skip_prefix(object + length, ".* "));
 }
 
-bool schema_grants_allow(const char *privilege, const char *schema, const struct table *lines)
+bool schema_grants_have_privilege(const char *privilege, const char *schema, const struct table *lines)
 {
     struct privilege need = {.name = privilege, .name_length = strlen(privilege)}, have;
     char line[GRANT_MAX];
@@ -134,7 +134,7 @@ bool schema_grants_allow(const char *privilege, const char *schema, const struct
     for (size_t i = 0; lines && i < lines->rows; i++) {
         const char *on = normalise(table_text(lines, i, 0), line) ? strstr(line, " ON ") : NULL;
 
-        if (!on || !on_schema(on + strlen(" ON "), schema))
+        if (!on || !object_covers_schema(on + strlen(" ON "), schema))
             continue;
         if (strcmp(privilege, "GRANT OPTION") == 0 && strstr(on, " WITH GRANT OPTION"))
             return true;

@@ -5,7 +5,7 @@
 #include "db/table.h"
 
 /* Does one line grant all that the GRANT statement @sql grants? */
-bool schema_grants_include(const char *sql, const struct table *lines);
+bool schema_grants_cover_statement(const char *sql, const struct table *lines);
 
 /* Does one line grant @privilege on all of @schema (NULL: on *.*)? @privilege may be "GRANT OPTION". */
-bool schema_grants_allow(const char *privilege, const char *schema, const struct table *lines);
+bool schema_grants_have_privilege(const char *privilege, const char *schema, const struct table *lines);

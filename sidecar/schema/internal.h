@@ -48,16 +48,16 @@ void sink_warn(const struct sink *sink, const char *text);
 void sink_pause(void); /* between two polls or attempts */
 
 /* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
-int schema_proof_replication(struct sink *sink, const struct schema_plan *plan);
+int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan);
 /* Returns 0, SCHEMA_GUARD_BROKEN or an error. After a failure the connection may be read-only. */
-int schema_proof_guard(struct sink *sink);
+int schema_proof_test_guard(struct sink *sink);
 
 /* pulse.c */
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_pulse_create(struct sink *sink, const struct schema_plan *plan);
 
 /* password.c. Printed SQL needs this before schema_password_set(). */
-int schema_password_print_begin(struct sink *sink, const struct schema_account *account);
+int schema_password_print_variables(struct sink *sink, const struct schema_account *account);
 /* @verb is CREATE USER or ALTER USER. */
 int schema_password_set(struct sink *sink, const char *verb, const struct schema_account *account);
 /* The sidecars' accounts for all hosts, also those of an earlier init: the server picks one at each login. */
@@ -67,8 +67,8 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
 
 /* accounts.c */
 bool schema_plan_ok(const struct schema_plan *plan);
-int schema_accounts_check_role(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLE_DENIED */
-int schema_accounts_check_roles(struct sink *sink, const struct schema_plan *plan);
+int schema_accounts_check_grantable(struct sink *sink, const char *role); /* 0 or SCHEMA_ROLE_DENIED */
+int schema_accounts_check_plan_roles(struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *plan);
 bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *plan);
 int schema_accounts_set_up(struct sink *sink, const struct schema_plan *plan);

@@ -22,7 +22,7 @@ bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
     return ok;
 }
 
-enum login login_check(const char *priv, const char *password)
+enum login login_compare_priv(const char *priv, const char *password)
 {
     char wanted[LOGIN_HASH_SIZE] = "unix_socket";
 
@@ -34,18 +34,19 @@ enum login login_check(const char *priv, const char *password)
     bool known =
         strstr(priv, "mysql_native_password") || strstr(priv, "unix_socket") || !strstr(priv, "\"plugin\"");
 
-    return known ? LOGIN_OTHER : LOGIN_OTHER_PLUGIN;
+    return known ? LOGIN_DIFFERS : LOGIN_OTHER_PLUGIN;
 }
 
-enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password)
+enum login login_compare_account(struct blocking *db, const char *user, const char *host,
+                                 const char *password)
 {
     char quoted[2 * ACCESS_ENDPOINT_MAX + 3];
     struct strbuf s;
 
     strbuf_init(&s, quoted, sizeof quoted);
-    statement_quote(&s, host, ACCESS_ENDPOINT_MAX);
-    _cleanup_(table_freep) struct table *t = blocking_select(
+    statement_add_quoted(&s, host, ACCESS_ENDPOINT_MAX);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s", user, quoted);
 
-    return t && t->rows == 1 ? login_check(table_text(t, 0, 0), password) : LOGIN_NONE;
+    return t && t->rows == 1 ? login_compare_priv(table_text(t, 0, 0), password) : LOGIN_NONE;
 }

@@ -5,7 +5,7 @@
 enum login {
     LOGIN_NONE,         /* no such account, or no privilege to read it */
     LOGIN_SAME,         /* it can log in with that password, or as that OS user */
-    LOGIN_OTHER,        /* it cannot */
+    LOGIN_DIFFERS,      /* it cannot */
     LOGIN_OTHER_PLUGIN, /* unknown: it uses another authentication plugin */
 };
 
@@ -15,7 +15,8 @@ enum login {
 bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE]);
 
 /* @priv: that column of mysql.global_priv. @password NULL: unix_socket. */
-enum login login_check(const char *priv, const char *password);
+enum login login_compare_priv(const char *priv, const char *password);
 
 /* The same for an account on the server. Sends neither the password nor its hash. */
-enum login login_compare(struct blocking *db, const char *user, const char *host, const char *password);
+enum login login_compare_account(struct blocking *db, const char *user, const char *host,
+                                 const char *password);

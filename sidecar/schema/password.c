@@ -15,7 +15,7 @@
  * Check this before sending a hash. Only the connected node would refuse it. The others would apply the
  * statement, and then vote that node out of the cluster.
  */
-#define HASH_REFUSED                                                                                         \
+#define HASH_REFUSED_SQL                                                                                     \
     "@@strict_password_validation AND EXISTS (SELECT 1 FROM information_schema.plugins\n"                    \
     "    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE')"
 
@@ -28,7 +28,7 @@
     "    WHERE g.User = '%s' AND r.Role = 'galera_lease_sidecar' AND r.Admin_option = 'N'"
 
 /* ALTER USER would remove any other way to log in. */
-#define PLUGIN                                                                                               \
+#define PLUGIN_SQL                                                                                           \
     "IF(JSON_LENGTH(Priv, '$.auth_or') > 1, 'several plugins',\n"                                            \
     "    COALESCE(JSON_VALUE(Priv, '$.plugin'), 'mysql_native_password'))"
 
@@ -36,7 +36,7 @@
 
 /* ---- printed SQL: the server that runs it makes the hash ---- */
 
-int schema_password_print_begin(struct sink *sink, const struct schema_account *account)
+int schema_password_print_variables(struct sink *sink, const struct schema_account *account)
 {
     char sql[1024];
     struct strbuf s;
@@ -50,7 +50,7 @@ int schema_password_print_begin(struct sink *sink, const struct schema_account *
                        "SET @galera_lease_password = <password>");
     else {
         strbuf_add(&s, "SET @galera_lease_password = ");
-        statement_quote(&s, account->password, ACCESS_PASSWORD_MAX);
+        statement_add_quoted(&s, account->password, ACCESS_PASSWORD_MAX);
     }
     int r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, "", sql);
 
@@ -60,18 +60,18 @@ int schema_password_print_begin(struct sink *sink, const struct schema_account *
     return sink_run(sink, "",
                     "-- Only the hash is replicated, unless a password plugin demands the password itself.\n"
                     "SET @galera_lease_hash = " PRINTED_HASH ";\n"
-                    "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED ",\n"
+                    "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED_SQL ",\n"
                     "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
 }
 
-static int print_others(struct sink *sink, const struct schema_account *account)
+static int print_other_accounts(struct sink *sink, const struct schema_account *account)
 {
     return sink_runf(
         sink, "",
         "-- the sidecars' accounts for other hosts\n"
         "SET @galera_lease_others = (SELECT GROUP_CONCAT(QUOTE(g.User), '@', QUOTE(g.Host),\n"
         "    CONVERT(@galera_lease_login USING utf8mb3) COLLATE utf8mb3_bin)\n    " SIDECAR_ACCOUNTS "\n"
-        "    AND " PLUGIN " = 'mysql_native_password'\n"
+        "    AND " PLUGIN_SQL " = 'mysql_native_password'\n"
         "    AND INSTR(BINARY Priv, BINARY @galera_lease_hash) = 0);\n"
         "EXECUTE IMMEDIATE COALESCE(CONCAT('ALTER USER ', @galera_lease_others, '" NO_EXPIRY "'), 'DO 0')",
         account->user);
@@ -83,7 +83,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char hash[LOGIN_HASH_SIZE];
-    int r = blocking_query(sink->db, false, "SELECT " HASH_REFUSED, &t, sink->error);
+    int r = blocking_query(sink->db, false, "SELECT " HASH_REFUSED_SQL, &t, sink->error);
 
     if (r != BLOCKING_OK)
         return sink_result(r);
@@ -100,7 +100,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
                   "      do: to avoid that, set a new password while strict_password_validation is OFF");
     sink->sent_password = true;
     strbuf_add(s, " IDENTIFIED BY ");
-    statement_quote(s, password, ACCESS_PASSWORD_MAX);
+    statement_add_quoted(s, password, ACCESS_PASSWORD_MAX);
     strbuf_add(s, NO_EXPIRY);
     return 0;
 }
@@ -120,7 +120,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
         strcpy(sink->step, step);
     strbuf_init(&s, sql, sizeof sql);
     strbuf_add(&s, "%s '%s'@", verb, account->user);
-    statement_quote(&s, account->host, 255);
+    statement_add_quoted(&s, account->host, 255);
     if (account->password)
         r = add_password(sink, &s, account->password);
     else
@@ -136,20 +136,21 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
 /* Host, plugin and Priv of each account. NULL if we may not read the grant tables. */
 static struct table *read_accounts(const struct sink *sink, const struct schema_account *sidecar)
 {
-    return blocking_select(sink->db, "SELECT g.Host, " PLUGIN ", Priv " SIDECAR_ACCOUNTS, sidecar->user);
+    return blocking_query_or_null(sink->db, "SELECT g.Host, " PLUGIN_SQL ", Priv " SIDECAR_ACCOUNTS,
+                                  sidecar->user);
 }
 
-enum other { OTHER_CURRENT, OTHER_OUTDATED, OTHER_UNMANAGED };
+enum password_state { PASSWORD_CURRENT, PASSWORD_OUTDATED, PASSWORD_UNMANAGED };
 
 /* An account with only unix_socket has no password. Another lease may rely on it. */
-static enum other classify(const struct table *accounts, size_t row, const char *password)
+static enum password_state classify_password(const struct table *accounts, size_t row, const char *password)
 {
     const char *plugin = table_text(accounts, row, 1);
 
-    if (login_check(table_text(accounts, row, 2), password) == LOGIN_SAME ||
+    if (login_compare_priv(table_text(accounts, row, 2), password) == LOGIN_SAME ||
         strcmp(plugin, "unix_socket") == 0)
-        return OTHER_CURRENT;
-    return strcmp(plugin, "mysql_native_password") == 0 ? OTHER_OUTDATED : OTHER_UNMANAGED;
+        return PASSWORD_CURRENT;
+    return strcmp(plugin, "mysql_native_password") == 0 ? PASSWORD_OUTDATED : PASSWORD_UNMANAGED;
 }
 
 static bool must_change_others(const struct schema_plan *plan)
@@ -163,7 +164,7 @@ bool schema_password_others_ready(const struct sink *sink, const struct schema_p
         must_change_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
 
     for (size_t i = 0; t && i < t->rows; i++)
-        if (classify(t, i, plan->sidecar.password) == OTHER_OUTDATED)
+        if (classify_password(t, i, plan->sidecar.password) == PASSWORD_OUTDATED)
             return false;
     return true;
 }
@@ -173,14 +174,14 @@ int schema_password_others_change(struct sink *sink, const struct schema_plan *p
     if (!must_change_others(plan))
         return 0;
     if (sink->file)
-        return print_others(sink, &plan->sidecar);
+        return print_other_accounts(sink, &plan->sidecar);
     _cleanup_(table_freep) struct table *t = read_accounts(sink, &plan->sidecar);
     struct schema_account other = plan->sidecar;
     int r = 0;
 
     for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
         other.host = table_text(t, i, 0);
-        if (classify(t, i, other.password) == OTHER_OUTDATED)
+        if (classify_password(t, i, other.password) == PASSWORD_OUTDATED)
             r = schema_password_set(sink, "ALTER USER", &other);
     }
     return r;
@@ -201,13 +202,13 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
                   "other hosts, these keep the old password\n"
                   "      do: repeat this with a --user who may read it");
     for (size_t i = 0; t && i < t->rows; i++) {
-        enum other verdict = classify(t, i, plan->sidecar.password);
+        enum password_state verdict = classify_password(t, i, plan->sidecar.password);
 
-        if (verdict == OTHER_CURRENT || (verdict == OTHER_UNMANAGED && !plan->change_logins))
+        if (verdict == PASSWORD_CURRENT || (verdict == PASSWORD_UNMANAGED && !plan->change_logins))
             continue;
         utf8_copy(host, sizeof host, table_text(t, i, 0));
         utf8_copy(plugin, sizeof plugin, table_text(t, i, 1));
-        if (verdict == OTHER_OUTDATED)
+        if (verdict == PASSWORD_OUTDATED)
             snprintf(text, sizeof text,
                      "account '%s'@'%s' does not take the password in password_file. A sidecar that the "
                      "server matches to this account cannot log in\n"

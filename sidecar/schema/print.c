@@ -5,9 +5,9 @@
 #include "schema/survey.h"
 
 /* Records the revision and digests of the code, for the next init and for check. */
-static int print_record(FILE *file, enum schema_file from, enum schema_file to)
+static int print_revision_record(FILE *file, enum schema_file from, enum schema_file to)
 {
-    struct schema_set code = schema_survey_pending_code(NULL, from, to);
+    struct schema_part_set code = schema_survey_pending_code(NULL, from, to);
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
 
@@ -16,10 +16,10 @@ static int print_record(FILE *file, enum schema_file from, enum schema_file to)
     return r < 0 ? r : 0;
 }
 
-/* If a file has code, its revision is recorded first (see claim() in work.c). */
+/* If a file has code, its revision is recorded first (see claim_revision() in work.c). */
 static int print_file(FILE *file, enum schema_file index)
 {
-    struct schema_set code = schema_survey_pending_code(NULL, index, index);
+    struct schema_part_set code = schema_survey_pending_code(NULL, index, index);
     char claim[WORKER_SQL_MAX];
     int r = schema_survey_claim_sql(claim, sizeof claim, &code);
 
@@ -53,15 +53,15 @@ int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
-    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
+    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG_LESS; i++)
         r = print_file(file, i);
     if (r == 0)
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)
-        r = print_record(file, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
+        r = print_revision_record(file, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
     if (r == 0)
-        r = print_file(file, SCHEMA_FILE_LOG);
+        r = print_file(file, SCHEMA_FILE_LOG_LESS);
     if (r == 0)
-        r = print_record(file, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+        r = print_revision_record(file, SCHEMA_FILE_LOG_LESS, SCHEMA_FILE_LOG_LESS);
     return ferror(file) ? -EIO : r;
 }

@@ -13,9 +13,9 @@
 
 /* Never the id of the lock row. Concurrent inits usually get different ids. */
 #define PROOF_ID "2 + CONNECTION_ID() MOD 250"
-#define PROOF                                                                                                \
-    REPLICATION_PROOF("INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID ")",                     \
-                      "DELETE FROM galera_lease.schema_lock WHERE id = " PROOF_ID, "")
+#define PROOF_SQL                                                                                            \
+    REPLICATION_PROOF_SQL("INSERT INTO galera_lease.schema_lock (id) VALUES (" PROOF_ID ")",                 \
+                          "DELETE FROM galera_lease.schema_lock WHERE id = " PROOF_ID, "")
 
 #define OPTIONS_SQL                                                                                          \
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
@@ -23,7 +23,7 @@
 
 /* No lease has this name, so the foreign key must refuse it (1452: ER_NO_REFERENCED_ROW_2). No row of a
  * real lease is locked. */
-#define GUARD_PROOF                                                                                          \
+#define GUARD_PROOF_SQL                                                                                      \
     "BEGIN NOT ATOMIC DECLARE refused INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR 1452 SET refused = 1; "    \
     "START TRANSACTION; CALL galera_lease.guard('', 1); ROLLBACK; SELECT refused; END"
 
@@ -33,11 +33,11 @@ static int run_proof(struct sink *sink, struct table **ret_table)
     bool created = false;
 
     for (;;) {
-        int r = blocking_query(sink->db, false, PROOF, ret_table, sink->error);
+        int r = blocking_query(sink->db, false, PROOF_SQL, ret_table, sink->error);
 
         if (r != BLOCKING_FAILED)
             return sink_result(r);
-        if (answer_no_table(sink->error->error) && !created) {
+        if (answer_table_missing(sink->error->error) && !created) {
             created = true;
             r = sink_run_file(sink, SCHEMA_FILE_LOCK, false);
             if (r != 0)
@@ -73,7 +73,7 @@ static int explain_not_replicated(struct sink *sink)
     return SCHEMA_NOT_REPLICATED;
 }
 
-int schema_proof_replication(struct sink *sink, const struct schema_plan *plan)
+int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
@@ -89,7 +89,7 @@ int schema_proof_replication(struct sink *sink, const struct schema_plan *plan)
     return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
 }
 
-int schema_proof_guard(struct sink *sink)
+int schema_proof_test_guard(struct sink *sink)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
@@ -98,7 +98,7 @@ int schema_proof_guard(struct sink *sink)
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test of guard()");
     int r;
 
-    while ((r = blocking_query(sink->db, false, GUARD_PROOF, &t, sink->error)) == BLOCKING_FAILED &&
+    while ((r = blocking_query(sink->db, false, GUARD_PROOF_SQL, &t, sink->error)) == BLOCKING_FAILED &&
            blocking_is_conflict(sink->error))
         sink_pause();
     if (r == BLOCKING_FAILED && sink->error->error == ER_PROCACCESS_DENIED_ERROR) {

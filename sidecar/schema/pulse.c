@@ -18,15 +18,15 @@ static const struct {
 
 bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan)
 {
-    static const char sql[] = "SELECT " PULSE_READ " IS NOT NULL AND COUNT(*) = 2 FROM mysql.tables_priv "
-                              "WHERE Db = 'galera_lease' AND Table_name = " PULSE_TABLE " AND Host = '' "
+    static const char sql[] = "SELECT " PULSE_READ_SQL " IS NOT NULL AND COUNT(*) = 2 FROM mysql.tables_priv "
+                              "WHERE Db = 'galera_lease' AND Table_name = " PULSE_TABLE_SQL " AND Host = '' "
                               "AND FIND_IN_SET(CASE User WHEN 'galera_lease_reader' THEN 'Select' "
                               "WHEN 'galera_lease_sidecar' THEN 'Insert' END, Table_priv)";
 
     if (!plan->lease || plan->standalone)
         return true;
     _cleanup_(table_freep) struct table *t =
-        sink->db ? blocking_select(sink->db, sql, plan->lease, plan->lease) : NULL;
+        sink->db ? blocking_query_or_null(sink->db, sql, plan->lease, plan->lease) : NULL;
 
     return table_equals(t, 0, 0, "1");
 }
@@ -39,8 +39,8 @@ int schema_pulse_create(struct sink *sink, const struct schema_plan *plan)
         return 0;
     for (size_t i = 0; r == 0 && i < ARRAY_SIZE(steps); i++)
         r = sink_runf(sink, "the pulse table",
-                      "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE ", ' %s')", steps[i].before,
-                      plan->lease, steps[i].after);
+                      "EXECUTE IMMEDIATE CONCAT('%s galera_lease.', " PULSE_TABLE_SQL ", ' %s')",
+                      steps[i].before, plan->lease, steps[i].after);
     /* Without the privileges for this table, the lease still works, but has no pulses. check reports that. */
     return r == SCHEMA_FAILED && sink_denied(sink) ? 0 : r;
 }

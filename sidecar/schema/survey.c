@@ -21,23 +21,23 @@
     "sql_mode, security_type, sql_data_access, is_deterministic, param_list, returns, comment, body)) FROM " \
     "mysql.proc WHERE db = 'galera_lease'"
 
-#define NO_PULSE " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
+#define EXCEPT_PULSE_TABLES " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
 
 #define OTHER_OBJECTS_SQL                                                                                    \
     " UNION ALL SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', "         \
     "Host))), '' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%' UNION ALL SELECT "              \
     "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
-    "AND table_type = 'BASE TABLE'" NO_PULSE                                                                 \
+    "AND table_type = 'BASE TABLE'" EXCEPT_PULSE_TABLES                                                      \
     " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
     "information_schema.statistics WHERE table_schema = 'galera_lease'"
 
 #define COLUMNS_SQL                                                                                          \
     "SELECT CONCAT(table_name, '.', column_name) FROM information_schema.columns WHERE table_schema = "      \
-    "'galera_lease'" NO_PULSE
+    "'galera_lease'" EXCEPT_PULSE_TABLES
 
 /* If the owner account was dropped, it lost its privileges, and all writes to protected tables fail. */
 #define WRITERS_SQL "SELECT 1 FROM galera_lease.writer LIMIT 1" /* empty if no table is protected */
-#define UNGUARDED_SQL                                                                                        \
+#define UNGRANTED_TABLES_SQL                                                                                 \
     "SELECT t.s, t.t FROM (SELECT DISTINCT event_object_schema AS s, event_object_table AS t FROM "          \
     "information_schema.triggers WHERE trigger_name LIKE 'galera\\_lease\\_%' AND definer = "                \
     "'galera_lease_owner@localhost' AND event_object_schema <> 'galera_lease') t WHERE NOT EXISTS (SELECT "  \
@@ -61,15 +61,16 @@ static int survey_grants(struct blocking *db, struct schema_survey *ret, struct 
     return BLOCKING_OK;
 }
 
-static int survey_unguarded(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
+static int survey_ungranted_tables(struct blocking *db, struct schema_survey *ret,
+                                   struct blocking_error *error)
 {
     _cleanup_(table_freep) struct table *writers = NULL;
     int r = blocking_query(db, false, WRITERS_SQL, &writers, error);
 
-    if (r == BLOCKING_FAILED && answer_no_table(error->error))
+    if (r == BLOCKING_FAILED && answer_table_missing(error->error))
         return BLOCKING_OK;
     return r == BLOCKING_OK && writers->rows > 0
-               ? blocking_query(db, false, UNGUARDED_SQL, &ret->unguarded, error)
+               ? blocking_query(db, false, UNGRANTED_TABLES_SQL, &ret->ungranted_tables, error)
                : r;
 }
 
@@ -83,12 +84,12 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, "SELECT object, revision, source, shown FROM galera_lease.schema_code",
                            &ret->code, error);
-    if (r == BLOCKING_FAILED && answer_no_table(error->error))
+    if (r == BLOCKING_FAILED && answer_table_missing(error->error))
         r = BLOCKING_OK;
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);
     if (r == BLOCKING_OK)
-        r = survey_unguarded(db, ret, error);
+        r = survey_ungranted_tables(db, ret, error);
     ret->known = r == BLOCKING_OK;
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
 }
@@ -98,7 +99,7 @@ void schema_survey_deinit(struct schema_survey *s)
     table_free(s->objects);
     table_free(s->columns);
     table_free(s->code);
-    table_free(s->unguarded);
+    table_free(s->ungranted_tables);
     for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
         table_free(s->grants[i]);
     *s = (struct schema_survey){0};
@@ -119,7 +120,7 @@ static bool has_row(const struct table *t, const char *name)
     return t && find_row(t, name) < t->rows;
 }
 
-bool schema_survey_has(const struct schema_survey *s, const char *object)
+bool schema_survey_has_object(const struct schema_survey *s, const char *object)
 {
     return has_row(s->objects, object);
 }
@@ -154,7 +155,7 @@ static bool is_outdated(const struct table *code, const struct schema_part *part
            ((shown && !table_equals(code, row, 3, shown)) || !table_equals(code, row, 2, part->digest));
 }
 
-enum schema_need schema_survey_need(const struct schema_survey *s, const struct schema_part *part)
+enum schema_part_state schema_survey_part_state(const struct schema_survey *s, const struct schema_part *part)
 {
     bool exists = has_row(s->objects, part->name);
     const char *shown = table_text(s->objects, find_row(s->objects, part->name), 1);
@@ -169,7 +170,7 @@ enum schema_need schema_survey_need(const struct schema_survey *s, const struct 
     case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
         for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
-            if (schema_grants_include(part->sql, s->grants[i]))
+            if (schema_grants_cover_statement(part->sql, s->grants[i]))
                 return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
     case SCHEMA_PART_COLUMNS:
@@ -188,25 +189,25 @@ uint64_t schema_survey_revision(const struct schema_survey *s)
     return revision;
 }
 
-void schema_set_add(struct schema_set *set, const struct schema_part *part)
+void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part)
 {
     set->count += !set->has[part - schema_parts];
     set->has[part - schema_parts] = true;
 }
 
-struct schema_set schema_survey_pending_code(const struct schema_survey *s, enum schema_file from,
-                                             enum schema_file to)
+struct schema_part_set schema_survey_pending_code(const struct schema_survey *s, enum schema_file from,
+                                                  enum schema_file to)
 {
-    struct schema_set code = {0};
+    struct schema_part_set code = {0};
 
     for (const struct schema_part *part = schema_parts; part->sql; part++)
         if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
-            (!s || schema_survey_need(s, part) != SCHEMA_PRESENT))
-            schema_set_add(&code, part);
+            (!s || schema_survey_part_state(s, part) != SCHEMA_PRESENT))
+            schema_part_set_add(&code, part);
     return code;
 }
 
-int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *code)
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code)
 {
     unsigned added = 0;
     struct strbuf s;
@@ -219,7 +220,7 @@ int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *cod
     return added > 0 ? statement_end(&s) : 0;
 }
 
-int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *code, bool shown)
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown)
 {
     struct strbuf s;
 
@@ -242,23 +243,24 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *co
 void schema_report_read(struct blocking *db, struct schema_report *ret)
 {
     _cleanup_(table_freep) struct table *objects =
-        blocking_select(db, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')");
+        blocking_query_or_null(db, "SELECT CONCAT(',', galera_lease.schema_objects(), ',')");
     _cleanup_(table_freep) struct table *code =
-        objects ? blocking_select(db, "SELECT object, revision, source FROM galera_lease.schema_code") : NULL;
+        objects ? blocking_query_or_null(db, "SELECT object, revision, source FROM galera_lease.schema_code")
+                : NULL;
     char wanted[SCHEMA_NAME_SIZE];
 
     *ret = (struct schema_report){.known = code != NULL};
     if (!ret->known)
         return;
-    ret->behind = schema_survey_revision(&(struct schema_survey){.code = code}) < SCHEMA_REVISION;
+    ret->older_revision = schema_survey_revision(&(struct schema_survey){.code = code}) < SCHEMA_REVISION;
     for (const struct schema_part *part = schema_parts; part->sql; part++) {
-        if (part->file == SCHEMA_FILE_LOG ||
+        if (part->file == SCHEMA_FILE_LOG_LESS ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
         snprintf(wanted, sizeof wanted, ",%s,", part->name);
         bool exists = strstr(table_text(objects, 0, 0), wanted);
 
-        if (!exists && !ret->behind)
+        if (!exists && !ret->older_revision)
             strbuf_append(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
                           part->name);
         else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL)))

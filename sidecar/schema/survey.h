@@ -12,10 +12,10 @@ struct schema_survey {
     struct table *columns; /* "table.column" */
     struct table *code;    /* object, revision, source, shown: as init left it */
     struct table *grants[SCHEMA_GRANTEES];
-    struct table *unguarded; /* protected tables (schema, name) where the owner lacks TRIGGER */
+    struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
-enum schema_need {
+enum schema_part_state {
     SCHEMA_PRESENT = 0,
     SCHEMA_MISSING, /* for a table: also if only a column is missing */
     SCHEMA_DIFFERS, /* its text differs, and is not from a later revision */
@@ -26,45 +26,46 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
 void schema_survey_deinit(struct schema_survey *survey);
 
 /* Does the object exist, like "TABLE lease"? */
-bool schema_survey_has(const struct schema_survey *survey, const char *object);
+bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
 
 /* @definition is one of @table's columns. Sets @ret_name to "table.column". */
 bool schema_survey_has_column(const struct schema_survey *survey, const struct schema_part *table,
                               const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
 
-enum schema_need schema_survey_need(const struct schema_survey *survey, const struct schema_part *part);
+enum schema_part_state schema_survey_part_state(const struct schema_survey *survey,
+                                                const struct schema_part *part);
 
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);
 
 /* Some of schema_parts[], by index. */
-struct schema_set {
+struct schema_part_set {
     bool has[SCHEMA_PARTS_MAX];
     unsigned count;
 };
 
-void schema_set_add(struct schema_set *set, const struct schema_part *part);
+void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
 /* The code in these files that is missing or differs. @survey NULL: all of it. */
-struct schema_set schema_survey_pending_code(const struct schema_survey *survey, enum schema_file from,
-                                             enum schema_file to);
+struct schema_part_set schema_survey_pending_code(const struct schema_survey *survey, enum schema_file from,
+                                                  enum schema_file to);
 
 /* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
-int schema_survey_claim_sql(char *sql, size_t size, const struct schema_set *code);
+int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code);
 
 /*
  * Builds the statement that records revision and digests after @code was replaced. The length or -errno.
  * @shown false: the account may not read mysql.proc. The next init with that right replaces the code.
  */
-int schema_survey_record_sql(char *sql, size_t size, const struct schema_set *code, bool shown);
+int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown);
 
 /*
  * The names of missing and outdated objects, separated by ", ". Works with the limited privileges of a
  * sidecar's account.
  */
 struct schema_report {
-    bool known;  /* false: this schema revision cannot report them */
-    bool behind; /* earlier revision: absent objects count as outdated, not missing */
+    bool known;          /* false: this schema revision cannot report them */
+    bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* as many names as fit */
 };

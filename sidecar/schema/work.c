@@ -13,7 +13,7 @@
  * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
  * functions need SUPER, even in Galera without a binary log (measured). Existing tables may lack a column.
  */
-#define SERVER_FACTS                                                                                         \
+#define SERVER_FACTS_SQL                                                                                     \
     "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "                                     \
     "@@GLOBAL.log_bin_trust_function_creators, EXISTS (SELECT 1 FROM information_schema.tables WHERE "       \
     "table_schema = 'galera_lease' AND table_name = 'lease')"
@@ -29,19 +29,27 @@ static void list_missing_privileges(const struct table *grants, const struct tab
         const char *name, *schema; /* NULL: a privilege on *.* */
         bool needed;
     } privileges[] = {
-        {"ALTER", ours, exists},      {"ALTER ROUTINE", ours, true},
-        {"CREATE", ours, true},       {"CREATE ROUTINE", ours, true},
-        {"CREATE USER", NULL, true},  {"CREATE VIEW", ours, true},
-        {"DELETE", ours, true},       {"DROP", ours, true},
-        {"GRANT OPTION", ours, true}, {"INSERT", ours, true},
-        {"SELECT", ours, true},       {"SET USER", NULL, !v10 || !schema_grants_allow("SUPER", NULL, grants)},
-        {"SUPER", NULL, needs_super}, {"TRIGGER", ours, true},
+        {"ALTER", ours, exists},
+        {"ALTER ROUTINE", ours, true},
+        {"CREATE", ours, true},
+        {"CREATE ROUTINE", ours, true},
+        {"CREATE USER", NULL, true},
+        {"CREATE VIEW", ours, true},
+        {"DELETE", ours, true},
+        {"DROP", ours, true},
+        {"GRANT OPTION", ours, true},
+        {"INSERT", ours, true},
+        {"SELECT", ours, true},
+        {"SET USER", NULL, !v10 || !schema_grants_have_privilege("SUPER", NULL, grants)},
+        {"SUPER", NULL, needs_super},
+        {"TRIGGER", ours, true},
         {"UPDATE", "mysql", !exists}, /* for the default role of the account */
     };
 
     buf[0] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(privileges); i++)
-        if (privileges[i].needed && !schema_grants_allow(privileges[i].name, privileges[i].schema, grants))
+        if (privileges[i].needed &&
+            !schema_grants_have_privilege(privileges[i].name, privileges[i].schema, grants))
             strbuf_append(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
                           privileges[i].schema && privileges[i].schema != ours ? " ON mysql.*" : "");
 }
@@ -58,20 +66,21 @@ int schema_work_survey(struct schema_work *w)
     } while (r == BLOCKING_FAILED && blocking_is_conflict(w->sink->error));
     if (r != BLOCKING_OK)
         return sink_result(r);
-    w->missing = w->differing = w->needs_log_less = false;
-    w->role[0] = '\0';
+    w->parts_missing = w->parts_differ = w->needs_log_less = false;
+    w->role_to_grant[0] = '\0';
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
-    w->behind = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
+    w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
     for (const struct schema_part *part = schema_parts; part->sql; part++) {
-        enum schema_need need = schema_survey_need(&w->survey, part);
+        enum schema_part_state need = schema_survey_part_state(&w->survey, part);
 
         if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
-            snprintf(w->role, sizeof w->role, "%.*s", (int)strcspn(part->name, " "), part->name);
-        if (part->file == SCHEMA_FILE_LOG) {
+            snprintf(w->role_to_grant, sizeof w->role_to_grant, "%.*s", (int)strcspn(part->name, " "),
+                     part->name);
+        if (part->file == SCHEMA_FILE_LOG_LESS) {
             w->needs_log_less |= need != SCHEMA_PRESENT && !w->skip_schema;
         } else {
-            w->missing |= need == SCHEMA_MISSING;
-            w->differing |= need == SCHEMA_DIFFERS;
+            w->parts_missing |= need == SCHEMA_MISSING;
+            w->parts_differ |= need == SCHEMA_DIFFERS;
         }
     }
     return 0;
@@ -89,7 +98,7 @@ static void report_change(const struct schema_work *w, const char *what, const c
     w->plan->on_change(w->plan->context, line);
 }
 
-static void report_once(struct schema_work *w, const char *what, const char *name)
+static void report_skip_once(struct schema_work *w, const char *what, const char *name)
 {
     if (!w->skip_reported)
         report_change(w, what, name);
@@ -102,20 +111,21 @@ int schema_work_check_privileges(struct schema_work *w)
     struct blocking_error error;
 
     if (!w->survey.known && w->skip_schema)
-        report_once(w, "not checked: this account may not read ", "the database mysql");
-    if (w->role[0] && !w->skip_schema && schema_accounts_check_role(w->sink, w->role) != 0)
+        report_skip_once(w, "not checked: this account may not read ", "the database mysql");
+    if (w->role_to_grant[0] && !w->skip_schema &&
+        schema_accounts_check_grantable(w->sink, w->role_to_grant) != 0)
         return SCHEMA_ROLE_DENIED;
-    if (w->skip_schema || (!w->missing && !w->differing && !w->behind) ||
+    if (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision) ||
         blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
-        blocking_query(w->sink->db, false, SERVER_FACTS, &facts, &error) != BLOCKING_OK)
+        blocking_query(w->sink->db, false, SERVER_FACTS_SQL, &facts, &error) != BLOCKING_OK)
         return 0;
     list_missing_privileges(grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
-    if (w->missing)
+    if (w->parts_missing)
         return SCHEMA_NO_PRIVILEGE;
     w->skip_schema = true; /* the schema works without the update */
-    report_once(w, "left as it is: this account lacks ", w->sink->step);
+    report_skip_once(w, "left as it is: this account lacks ", w->sink->step);
     return 0;
 }
 
@@ -139,13 +149,13 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
 
 static int run_part(struct schema_work *w, const struct schema_part *part)
 {
-    bool exists = schema_survey_has(&w->survey, part->name);
+    bool exists = schema_survey_has_object(&w->survey, part->name);
     /* The other rows are written by apply.c. */
     bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
 
     if (part->kind == SCHEMA_PART_SESSION || sets_version)
         return sink_run(w->sink, part->step, part->sql);
-    if (schema_survey_need(&w->survey, part) == SCHEMA_PRESENT)
+    if (schema_survey_part_state(&w->survey, part) == SCHEMA_PRESENT)
         return 0;
     if (part->kind == SCHEMA_PART_TABLE && exists)
         return add_columns(w, part);
@@ -154,7 +164,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
     if (r != 0)
         return r;
     if (part->kind == SCHEMA_PART_CODE)
-        schema_set_add(&w->replaced, part);
+        schema_part_set_add(&w->unrecorded_code, part);
     const char *verb = exists ? "replaced " : "added ";
 
     report_change(w, part->kind == SCHEMA_PART_GRANT ? "granted " : verb, part->name);
@@ -168,7 +178,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
  */
 static int claim_revision(struct schema_work *w, enum schema_file file)
 {
-    struct schema_set code = schema_survey_pending_code(&w->survey, file, file);
+    struct schema_part_set code = schema_survey_pending_code(&w->survey, file, file);
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_claim_sql(sql, sizeof sql, &code);
 
@@ -198,7 +208,7 @@ static void add_identifier(struct strbuf *s, const char *name)
 
 int schema_work_grant_triggers(struct schema_work *w)
 {
-    const struct table *t = w->survey.unguarded;
+    const struct table *t = w->survey.ungranted_tables;
     char sql[1024];
     struct strbuf s;
     int r = 0;
@@ -217,23 +227,23 @@ int schema_work_grant_triggers(struct schema_work *w)
     return r;
 }
 
-static int write_record(struct schema_work *w, bool shown)
+static int write_revision_record(struct schema_work *w, bool shown)
 {
     char sql[WORKER_SQL_MAX];
-    int r = schema_survey_record_sql(sql, sizeof sql, &w->replaced, shown);
+    int r = schema_survey_record_sql(sql, sizeof sql, &w->unrecorded_code, shown);
 
     return r < 0 ? r : sink_run(w->sink, "the revision of the schema", sql);
 }
 
-int schema_work_record(struct schema_work *w)
+int schema_work_record_revision(struct schema_work *w)
 {
-    if (w->replaced.count == 0 && !w->behind)
+    if (w->unrecorded_code.count == 0 && !w->older_revision)
         return 0;
-    int r = write_record(w, true);
+    int r = write_revision_record(w, true);
 
     if (r == SCHEMA_FAILED && sink_denied(w->sink))
-        r = write_record(w, false);
-    w->replaced = (struct schema_set){0};
-    w->behind = false;
+        r = write_revision_record(w, false);
+    w->unrecorded_code = (struct schema_part_set){0};
+    w->older_revision = false;
     return r;
 }

@@ -9,15 +9,15 @@ struct schema_work {
     uint64_t version; /* of the tables; set by the caller */
 
     struct schema_survey survey;
-    bool missing;        /* a required part is not there */
-    bool differing;      /* a required part has another text */
-    bool behind;         /* the schema has an earlier revision */
-    bool needs_log_less; /* a part of the optional file is missing or differs */
-    char role[64];       /* a role to grant to another role; empty: none */
-    bool skip_schema;    /* this account may not read the schema, or not change it */
+    bool parts_missing;     /* a required part is not there */
+    bool parts_differ;      /* a required part has another text */
+    bool older_revision;    /* the schema has an earlier revision */
+    bool needs_log_less;    /* a part of the optional file is missing or differs */
+    char role_to_grant[64]; /* a role to grant to another role; empty: none */
+    bool skip_schema;       /* this account may not read the schema, or not change it */
     bool skip_reported;
 
-    struct schema_set replaced; /* code that is not recorded yet */
+    struct schema_part_set unrecorded_code; /* code that is not recorded yet */
 };
 
 /* Fills in all but the version. */
@@ -33,4 +33,4 @@ int schema_work_run(struct schema_work *work, enum schema_file from, enum schema
 int schema_work_grant_triggers(struct schema_work *work);
 
 /* Records the revision of the installed code. Runs last, so that interrupted work is repeated. */
-int schema_work_record(struct schema_work *work);
+int schema_work_record_revision(struct schema_work *work);

@@ -5,59 +5,67 @@
 #include "trace/fields.h"
 #include "util/macro.h"
 
-#define AT(member) offsetof(struct lease_command, member)
+#define OFFSET(member) offsetof(struct lease_command, member)
 
 static const char *const hook_words[] = {"promote", "demote", "check", NULL};
 
-static const struct field read_fields[] = {{"op", FIELD_U32, AT(read.op)},
-                                           {"causal", FIELD_BOOL, AT(read.causal)},
-                                           {"controller_endpoint", FIELD_BOOL, AT(read.controller_endpoint)},
+static const struct field read_fields[] = {
+    {"op", FIELD_U32, OFFSET(read.op)},
+    {"causal", FIELD_BOOL, OFFSET(read.causal)},
+    {"controller_endpoint", FIELD_BOOL, OFFSET(read.controller_endpoint)},
+    {NULL}};
+static const struct field write_fields[] = {
+    {"op", FIELD_U32, OFFSET(write.op)}, {"kind", FIELD_ENUM, OFFSET(write.kind), lease_write_names}, {NULL}};
+static const struct field cancel_fields[] = {{"op", FIELD_U32, OFFSET(cancel.op)}, {NULL}};
+static const struct field hook_fields[] = {{"id", FIELD_U32, OFFSET(hook.id)},
+                                           {"hook", FIELD_ENUM, OFFSET(hook.hook), hook_words},
+                                           {"budget", FIELD_NS, OFFSET(hook.budget_ns)},
+                                           {"epoch", FIELD_U64, OFFSET(hook.epoch)},
+                                           {"nonce", FIELD_NONCE, OFFSET(hook.nonce)},
+                                           {"reason", FIELD_ENUM, OFFSET(hook.reason), lease_reason_names},
+                                           {"previous", FIELD_NAME, OFFSET(hook.previous)},
                                            {NULL}};
-static const struct field write_head[] = {
-    {"op", FIELD_U32, AT(write.op)}, {"kind", FIELD_ENUM, AT(write.kind), lease_write_names}, {NULL}};
-static const struct field op[] = {{"op", FIELD_U32, AT(cancel.op)}, {NULL}};
-static const struct field hook[] = {{"id", FIELD_U32, AT(hook.id)},
-                                    {"hook", FIELD_ENUM, AT(hook.hook), hook_words},
-                                    {"budget", FIELD_NS, AT(hook.budget_ns)},
-                                    {"epoch", FIELD_U64, AT(hook.epoch)},
-                                    {"nonce", FIELD_NONCE, AT(hook.nonce)},
-                                    {"reason", FIELD_ENUM, AT(hook.reason), lease_reason_names},
-                                    {"previous", FIELD_NAME, AT(hook.previous)},
-                                    {NULL}};
-static const struct field hook_kill[] = {{"id", FIELD_U32, AT(hook_kill.id)}, {NULL}};
-static const struct field guard[] = {{"epoch", FIELD_U64, AT(guard.epoch)},
-                                     {"deadline", FIELD_NS, AT(guard.deadline_ns)},
-                                     {"nonce", FIELD_NONCE, AT(guard.nonce)},
-                                     {NULL}};
-static const struct field save[] = {{"id", FIELD_U32, AT(save.id)},
-                                    {"durable", FIELD_BOOL, AT(save.durable)},
-                                    {"epoch_seen", FIELD_U64, AT(save.epoch_seen)},
-                                    {"nonce", FIELD_NONCE, AT(save.nonce)},
-                                    {"next", FIELD_NONCE, AT(save.next)},
-                                    {"epoch", FIELD_U64, AT(save.epoch)},
-                                    {"deadline", FIELD_NS, AT(save.deadline_ns)},
-                                    {NULL}};
-static const struct field note[] = {{"note", FIELD_ENUM, AT(note.note), lease_note_names},
-                                    {"from", FIELD_ENUM, AT(note.from), lease_role_names},
-                                    {"role", FIELD_ENUM, AT(note.role), lease_role_names},
-                                    {"reason", FIELD_ENUM, AT(note.reason), lease_reason_names},
-                                    {"epoch", FIELD_U64, AT(note.epoch)},
-                                    {NULL}};
-static const struct field probe[] = {{"id", FIELD_U32, AT(probe.id)},
-                                     {"endpoints", FIELD_U32, AT(probe.endpoints)},
-                                     {"pulse", FIELD_BOOL, AT(probe.pulse)},
-                                     {"nonce", FIELD_NONCE, AT(probe.nonce)},
-                                     {NULL}};
+static const struct field hook_kill_fields[] = {{"id", FIELD_U32, OFFSET(hook_kill.id)}, {NULL}};
+static const struct field guardian_fields[] = {{"epoch", FIELD_U64, OFFSET(guard.epoch)},
+                                               {"deadline", FIELD_NS, OFFSET(guard.deadline_ns)},
+                                               {"nonce", FIELD_NONCE, OFFSET(guard.nonce)},
+                                               {NULL}};
+static const struct field save_fields[] = {{"id", FIELD_U32, OFFSET(save.id)},
+                                           {"durable", FIELD_BOOL, OFFSET(save.durable)},
+                                           {"epoch_seen", FIELD_U64, OFFSET(save.epoch_seen)},
+                                           {"nonce", FIELD_NONCE, OFFSET(save.nonce)},
+                                           {"next", FIELD_NONCE, OFFSET(save.next)},
+                                           {"epoch", FIELD_U64, OFFSET(save.epoch)},
+                                           {"deadline", FIELD_NS, OFFSET(save.deadline_ns)},
+                                           {NULL}};
+static const struct field note_fields[] = {{"note", FIELD_ENUM, OFFSET(note.note), lease_note_names},
+                                           {"from", FIELD_ENUM, OFFSET(note.from), lease_role_names},
+                                           {"role", FIELD_ENUM, OFFSET(note.role), lease_role_names},
+                                           {"reason", FIELD_ENUM, OFFSET(note.reason), lease_reason_names},
+                                           {"epoch", FIELD_U64, OFFSET(note.epoch)},
+                                           {NULL}};
+static const struct field probe_fields[] = {{"id", FIELD_U32, OFFSET(probe.id)},
+                                            {"endpoints", FIELD_U32, OFFSET(probe.endpoints)},
+                                            {"pulse", FIELD_BOOL, OFFSET(probe.pulse)},
+                                            {"nonce", FIELD_NONCE, OFFSET(probe.nonce)},
+                                            {NULL}};
 
 /* In the order of enum lease_command_type. */
 static const struct line_format formats[] = {
-    {"READ", read_fields},    {"WRITE", write_head},
-    {"CANCEL", op},           {"HOOK", hook},
-    {"HOOK_KILL", hook_kill}, {"ARM", guard},
-    {"EXTEND", guard},        {"FENCE", guard},
-    {"DISARM", guard},        {"SAVE", save},
-    {"NOTE", note},           {"PROBE", probe},
-    {"EXIT", NULL},           {NULL},
+    {"READ", read_fields},
+    {"WRITE", write_fields},
+    {"CANCEL", cancel_fields},
+    {"HOOK", hook_fields},
+    {"HOOK_KILL", hook_kill_fields},
+    {"ARM", guardian_fields},
+    {"EXTEND", guardian_fields},
+    {"FENCE", guardian_fields},
+    {"DISARM", guardian_fields},
+    {"SAVE", save_fields},
+    {"NOTE", note_fields},
+    {"PROBE", probe_fields},
+    {"EXIT", NULL},
+    {NULL},
 };
 
 int trace_command_print(const struct lease_command *c, char *buf, size_t size)
@@ -71,9 +79,9 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
     fields_print(&line, formats[c->type].fields, c);
     if (c->type == LEASE_COMMAND_WRITE) {
         strbuf_add(&line, " if");
-        fields_print(&line, fields_version, &c->write.expected);
+        fields_print(&line, fields_of_version, &c->write.expected);
         strbuf_add(&line, " then");
-        fields_print(&line, fields_row, &c->write.wanted);
+        fields_print(&line, fields_of_row, &c->write.wanted);
     }
     return strbuf_end(&line);
 }
@@ -83,10 +91,10 @@ static void parse_write(struct field_parser *p, struct lease_command *ret)
 {
     if (!fields_parse_word(p, "if"))
         fields_fail(p, "a write says \"if\" what it compares");
-    fields_parse(p, fields_version, &ret->write.expected);
+    fields_parse(p, fields_of_version, &ret->write.expected);
     if (!fields_parse_word(p, "then"))
         fields_fail(p, "a write says \"then\" what it sets");
-    fields_parse(p, fields_row, &ret->write.wanted);
+    fields_parse(p, fields_of_row, &ret->write.wanted);
 }
 
 int trace_command_parse(const char *line, struct lease_command *ret, struct trace_error *ret_error)

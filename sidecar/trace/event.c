@@ -5,86 +5,107 @@
 #include "trace/fields.h"
 #include "util/macro.h"
 
-#define EVENT(member)  offsetof(struct lease_event, member)
-#define MEMBER(member) offsetof(struct lease_member, member)
+#define EVENT_OFFSET(member)  offsetof(struct lease_event, member)
+#define MEMBER_OFFSET(member) offsetof(struct lease_member, member)
 
 static const char *const hook_result_words[] = {"done", "stopped", "failed", NULL};
 static const char *const guardian_words[] = {"up", "down", "fencing", "stopped", NULL};
 static const char *const request_words[] = {"leave", "hold", "unhold", NULL};
 
-static const struct field common[] = {{"at", FIELD_NS, EVENT(now.fast_ns)},
-                                      {"slow", FIELD_NS, EVENT(now.slow_ns)},
-                                      {"entropy", FIELD_NONCE, EVENT(entropy)},
-                                      {NULL}};
-static const struct field start[] = {{"epoch_seen", FIELD_U64, EVENT(start.epoch_seen)},
-                                     {"nonce", FIELD_NONCE, EVENT(start.nonce)},
-                                     {"next", FIELD_NONCE, EVENT(start.next)},
-                                     {"epoch", FIELD_U64, EVENT(start.epoch)},
-                                     {"remaining", FIELD_NS, EVENT(start.remaining_ns)},
-                                     {"incarnation", FIELD_NONCE, EVENT(start.incarnation)},
-                                     {"unfinished", FIELD_BOOL, EVENT(start.mid_promote)},
-                                     {"rebooted", FIELD_BOOL, EVENT(start.rebooted)},
-                                     {"adopt", FIELD_BOOL, EVENT(start.adopt)},
-                                     {NULL}};
-static const struct field read_fields[] = {{"op", FIELD_U32, EVENT(read.op)},
-                                           {"answer", FIELD_ENUM, EVENT(read.result), lease_result_names},
-                                           {"non_primary", FIELD_BOOL, EVENT(read.non_primary)},
-                                           {"instance", FIELD_U64, EVENT(read.instance)},
-                                           {"instance_up", FIELD_NS, EVENT(read.instance_up_ns)},
-                                           {"row", FIELD_STRUCT, EVENT(read.row), .fields = fields_row},
-                                           {NULL}};
-static const struct field write_fields[] = {{"op", FIELD_U32, EVENT(write.op)},
-                                            {"answer", FIELD_ENUM, EVENT(write.result), lease_result_names},
-                                            {"denied", FIELD_BOOL, EVENT(write.denied)},
+static const struct field common_fields[] = {{"at", FIELD_NS, EVENT_OFFSET(now.fast_ns)},
+                                             {"slow", FIELD_NS, EVENT_OFFSET(now.slow_ns)},
+                                             {"entropy", FIELD_NONCE, EVENT_OFFSET(entropy)},
+                                             {NULL}};
+static const struct field start_fields[] = {{"epoch_seen", FIELD_U64, EVENT_OFFSET(start.epoch_seen)},
+                                            {"nonce", FIELD_NONCE, EVENT_OFFSET(start.nonce)},
+                                            {"next", FIELD_NONCE, EVENT_OFFSET(start.next)},
+                                            {"epoch", FIELD_U64, EVENT_OFFSET(start.epoch)},
+                                            {"remaining", FIELD_NS, EVENT_OFFSET(start.remaining_ns)},
+                                            {"incarnation", FIELD_NONCE, EVENT_OFFSET(start.incarnation)},
+                                            {"unfinished", FIELD_BOOL, EVENT_OFFSET(start.mid_promote)},
+                                            {"rebooted", FIELD_BOOL, EVENT_OFFSET(start.rebooted)},
+                                            {"adopt", FIELD_BOOL, EVENT_OFFSET(start.adopt)},
                                             {NULL}};
-static const struct field probe[] = {{"id", FIELD_U32, EVENT(probe.id)},
-                                     {"endpoint", FIELD_U32, EVENT(probe.endpoint)},
-                                     {"ok", FIELD_BOOL, EVENT(probe.ok)},
-                                     {"instance", FIELD_U64, EVENT(probe.instance)},
-                                     {"view", FIELD_U64, EVENT(probe.view)},
-                                     {"size", FIELD_U32, EVENT(probe.size)},
-                                     {NULL}};
-static const struct field hook[] = {
-    {"id", FIELD_U32, EVENT(hook.id)}, {"result", FIELD_ENUM, EVENT(hook.result), hook_result_words}, {NULL}};
-static const struct field guardian[] = {{"kind", FIELD_ENUM, EVENT(guardian.kind), guardian_words},
-                                        {"epoch", FIELD_U64, EVENT(guardian.epoch)},
-                                        {NULL}};
-static const struct field saved[] = {
-    {"id", FIELD_U32, EVENT(saved.id)}, {"ok", FIELD_BOOL, EVENT(saved.ok)}, {NULL}};
-static const struct field request[] = {{"kind", FIELD_ENUM, EVENT(request.kind), request_words},
-                                       {"id", FIELD_U64, EVENT(request.id)},
-                                       {"reason", FIELD_ENUM, EVENT(request.reason), lease_reason_names},
-                                       {"hold", FIELD_NS, EVENT(request.hold_ns)},
-                                       {"target", FIELD_NAME, EVENT(request.target)},
-                                       {NULL}};
-static const struct field fitness[] = {{"fit", FIELD_BOOL, EVENT(fitness.fit)}, {NULL}};
-static const struct field settings[] = {{"priority", FIELD_U32, EVENT(settings.priority)},
-                                        {"restarts", FIELD_U32, EVENT(settings.restarts)},
-                                        {"check_failures", FIELD_U32, EVENT(settings.check_failures)},
-                                        {"restart_window", FIELD_NS, EVENT(settings.restart_window_ns)},
-                                        {"start_timeout", FIELD_NS, EVENT(settings.start_timeout_ns)},
-                                        {"stop_timeout", FIELD_NS, EVENT(settings.stop_timeout_ns)},
-                                        {"stall_timeout", FIELD_NS, EVENT(settings.stall_timeout_ns)},
-                                        {NULL}};
-static const struct field health[] = {
-    {"epoch", FIELD_U64, EVENT(health.epoch)}, {"healthy", FIELD_BOOL, EVENT(health.healthy)}, {NULL}};
-static const struct field ended[] = {
-    {"left", FIELD_BOOL, EVENT(ended.parts_left)}, {"dead", FIELD_BOOL, EVENT(ended.dead)}, {NULL}};
-static const struct field member_name[] = {{"name", FIELD_NAME, MEMBER(name)}, {NULL}};
-static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER(incarnation)},
-                                             {"heartbeat", FIELD_U64, MEMBER(heartbeat)},
-                                             {"epoch_seen", FIELD_U64, MEMBER(epoch_seen)},
-                                             {"priority", FIELD_U32, MEMBER(priority)},
-                                             {"drifted", FIELD_BOOL, MEMBER(drifted)},
-                                             {"reads_pulse", FIELD_BOOL, MEMBER(reads_pulse)},
+static const struct field read_fields[] = {
+    {"op", FIELD_U32, EVENT_OFFSET(read.op)},
+    {"answer", FIELD_ENUM, EVENT_OFFSET(read.result), lease_result_names},
+    {"non_primary", FIELD_BOOL, EVENT_OFFSET(read.non_primary)},
+    {"instance", FIELD_U64, EVENT_OFFSET(read.instance)},
+    {"instance_up", FIELD_NS, EVENT_OFFSET(read.instance_up_ns)},
+    {"row", FIELD_STRUCT, EVENT_OFFSET(read.row), .fields = fields_of_row},
+    {NULL}};
+static const struct field write_fields[] = {
+    {"op", FIELD_U32, EVENT_OFFSET(write.op)},
+    {"answer", FIELD_ENUM, EVENT_OFFSET(write.result), lease_result_names},
+    {"denied", FIELD_BOOL, EVENT_OFFSET(write.denied)},
+    {NULL}};
+static const struct field probe_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(probe.id)},
+                                            {"endpoint", FIELD_U32, EVENT_OFFSET(probe.endpoint)},
+                                            {"ok", FIELD_BOOL, EVENT_OFFSET(probe.ok)},
+                                            {"instance", FIELD_U64, EVENT_OFFSET(probe.instance)},
+                                            {"view", FIELD_U64, EVENT_OFFSET(probe.view)},
+                                            {"size", FIELD_U32, EVENT_OFFSET(probe.size)},
+                                            {NULL}};
+static const struct field hook_fields[] = {
+    {"id", FIELD_U32, EVENT_OFFSET(hook.id)},
+    {"result", FIELD_ENUM, EVENT_OFFSET(hook.result), hook_result_words},
+    {NULL}};
+static const struct field guardian_fields[] = {
+    {"kind", FIELD_ENUM, EVENT_OFFSET(guardian.kind), guardian_words},
+    {"epoch", FIELD_U64, EVENT_OFFSET(guardian.epoch)},
+    {NULL}};
+static const struct field saved_fields[] = {
+    {"id", FIELD_U32, EVENT_OFFSET(saved.id)}, {"ok", FIELD_BOOL, EVENT_OFFSET(saved.ok)}, {NULL}};
+static const struct field request_fields[] = {
+    {"kind", FIELD_ENUM, EVENT_OFFSET(request.kind), request_words},
+    {"id", FIELD_U64, EVENT_OFFSET(request.id)},
+    {"reason", FIELD_ENUM, EVENT_OFFSET(request.reason), lease_reason_names},
+    {"hold", FIELD_NS, EVENT_OFFSET(request.hold_ns)},
+    {"target", FIELD_NAME, EVENT_OFFSET(request.target)},
+    {NULL}};
+static const struct field fitness_fields[] = {{"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)}, {NULL}};
+static const struct field settings_fields[] = {
+    {"priority", FIELD_U32, EVENT_OFFSET(settings.priority)},
+    {"restarts", FIELD_U32, EVENT_OFFSET(settings.restarts)},
+    {"check_failures", FIELD_U32, EVENT_OFFSET(settings.check_failures)},
+    {"restart_window", FIELD_NS, EVENT_OFFSET(settings.restart_window_ns)},
+    {"start_timeout", FIELD_NS, EVENT_OFFSET(settings.start_timeout_ns)},
+    {"stop_timeout", FIELD_NS, EVENT_OFFSET(settings.stop_timeout_ns)},
+    {"stall_timeout", FIELD_NS, EVENT_OFFSET(settings.stall_timeout_ns)},
+    {NULL}};
+static const struct field health_fields[] = {{"epoch", FIELD_U64, EVENT_OFFSET(health.epoch)},
+                                             {"healthy", FIELD_BOOL, EVENT_OFFSET(health.healthy)},
+                                             {NULL}};
+static const struct field ended_fields[] = {{"left", FIELD_BOOL, EVENT_OFFSET(ended.parts_left)},
+                                            {"dead", FIELD_BOOL, EVENT_OFFSET(ended.dead)},
+                                            {NULL}};
+static const struct field member_name_field[] = {{"name", FIELD_NAME, MEMBER_OFFSET(name)}, {NULL}};
+static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER_OFFSET(incarnation)},
+                                             {"heartbeat", FIELD_U64, MEMBER_OFFSET(heartbeat)},
+                                             {"epoch_seen", FIELD_U64, MEMBER_OFFSET(epoch_seen)},
+                                             {"priority", FIELD_U32, MEMBER_OFFSET(priority)},
+                                             {"drifted", FIELD_BOOL, MEMBER_OFFSET(drifted)},
+                                             {"reads_pulse", FIELD_BOOL, MEMBER_OFFSET(reads_pulse)},
                                              {NULL}};
 
 /* In the order of enum lease_event_type. */
 static const struct line_format formats[] = {
-    {"start", start},     {"tick", NULL},         {"read", read_fields},  {"write", write_fields},
-    {"hook", hook},       {"guardian", guardian}, {"saved", saved},       {"members", NULL},
-    {"request", request}, {"fitness", fitness},   {"settings", settings}, {"health", health},
-    {"ended", ended},     {"probe", probe},       {"stop", NULL},         {NULL},
+    {"start", start_fields},
+    {"tick", NULL},
+    {"read", read_fields},
+    {"write", write_fields},
+    {"hook", hook_fields},
+    {"guardian", guardian_fields},
+    {"saved", saved_fields},
+    {"members", NULL},
+    {"request", request_fields},
+    {"fitness", fitness_fields},
+    {"settings", settings_fields},
+    {"health", health_fields},
+    {"ended", ended_fields},
+    {"probe", probe_fields},
+    {"stop", NULL},
+    {NULL},
 };
 
 int trace_event_print(const struct lease_event *e, char *buf, size_t size)
@@ -98,10 +119,10 @@ int trace_event_print(const struct lease_event *e, char *buf, size_t size)
     if (shown.now.slow_ns == shown.now.fast_ns)
         shown.now.slow_ns = 0;
     strbuf_add(&line, "%s", formats[e->type].name);
-    fields_print(&line, common, &shown);
+    fields_print(&line, common_fields, &shown);
     fields_print(&line, formats[e->type].fields, e);
     for (size_t i = 0; e->type == LEASE_EVENT_MEMBERS && i < e->members.count; i++) {
-        fields_print(&line, member_name, &e->members.list[i]);
+        fields_print(&line, member_name_field, &e->members.list[i]);
         fields_print(&line, member_fields, &e->members.list[i]);
     }
     return strbuf_end(&line);
@@ -116,7 +137,7 @@ static void parse_members(struct field_parser *p, struct trace_event *ret)
             fields_fail(p, "more members than a lease can have");
             return;
         }
-        fields_parse_one(p, member_name, &ret->members[count]);
+        fields_parse_one(p, member_name_field, &ret->members[count]);
         fields_parse(p, member_fields, &ret->members[count]);
     }
     if (count == 0 && *p->at)
@@ -132,7 +153,7 @@ int trace_event_parse(const char *line, struct trace_event *ret, struct trace_er
 
     memset(ret, 0, sizeof *ret);
     e->type = (enum lease_event_type)fields_parse_type(&p, formats, "there is no such event");
-    fields_parse(&p, common, e);
+    fields_parse(&p, common_fields, e);
     fields_parse(&p, formats[e->type].fields, e);
     if (e->type == LEASE_EVENT_MEMBERS)
         parse_members(&p, ret);

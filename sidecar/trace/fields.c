@@ -258,24 +258,24 @@ int fields_finish(struct field_parser *p)
 
 static const char *const state_words[] = {"free", "held", "handover", NULL};
 
-const struct field fields_version[] = {{"epoch", FIELD_U64, VERSION(epoch)},
-                                       {"counter", FIELD_U64, VERSION(counter)},
-                                       {"nonce", FIELD_NONCE, VERSION(nonce)},
-                                       {NULL}};
+const struct field fields_of_version[] = {{"epoch", FIELD_U64, VERSION(epoch)},
+                                          {"counter", FIELD_U64, VERSION(counter)},
+                                          {"nonce", FIELD_NONCE, VERSION(nonce)},
+                                          {NULL}};
 
-const struct field fields_row[] = {{"version", FIELD_STRUCT, ROW(version), .fields = fields_version},
-                                   {"ttl_ms", FIELD_U32, ROW(ttl_ms)},
-                                   {"state", FIELD_ENUM, ROW(state), state_words},
-                                   {"holder", FIELD_NAME, ROW(holder)},
-                                   {"target", FIELD_NAME, ROW(target)},
-                                   {"epoch_table", FIELD_U64, ROW(epoch_table)},
-                                   {"hold_ms", FIELD_U32, ROW(hold_ms)},
-                                   {"hold_request", FIELD_U64, ROW(hold_request)},
-                                   {"marked", FIELD_BOOL, ROW(marked)},
-                                   {"pulse_ttl_ms", FIELD_U32, ROW(pulse_ttl_ms)},
-                                   {"pulse", FIELD_U64, ROW(pulse)},
-                                   {"stopped", FIELD_BOOL, ROW(stopped)},
-                                   {"retired", FIELD_BOOL, ROW(retired)},
-                                   {"reviving", FIELD_BOOL, ROW(reviving)},
-                                   {"retired_by", FIELD_NAME, ROW(retired_by)},
-                                   {NULL}};
+const struct field fields_of_row[] = {{"version", FIELD_STRUCT, ROW(version), .fields = fields_of_version},
+                                      {"ttl_ms", FIELD_U32, ROW(ttl_ms)},
+                                      {"state", FIELD_ENUM, ROW(state), state_words},
+                                      {"holder", FIELD_NAME, ROW(holder)},
+                                      {"target", FIELD_NAME, ROW(target)},
+                                      {"epoch_table", FIELD_U64, ROW(epoch_table)},
+                                      {"hold_ms", FIELD_U32, ROW(hold_ms)},
+                                      {"hold_request", FIELD_U64, ROW(hold_request)},
+                                      {"marked", FIELD_BOOL, ROW(marked)},
+                                      {"pulse_ttl_ms", FIELD_U32, ROW(pulse_ttl_ms)},
+                                      {"pulse", FIELD_U64, ROW(pulse)},
+                                      {"stopped", FIELD_BOOL, ROW(stopped)},
+                                      {"retired", FIELD_BOOL, ROW(retired)},
+                                      {"reviving", FIELD_BOOL, ROW(reviving)},
+                                      {"retired_by", FIELD_NAME, ROW(retired_by)},
+                                      {NULL}};

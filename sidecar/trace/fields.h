@@ -23,7 +23,7 @@ struct field {
     const struct field *fields; /* of a struct */
 };
 
-extern const struct field fields_row[], fields_version[];
+extern const struct field fields_of_row[], fields_of_version[];
 
 /* A line of one type. A table ends with a NULL name. */
 struct line_format {

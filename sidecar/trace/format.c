@@ -14,18 +14,18 @@
 
 #define FORMAT_VERSION 1
 
-#define AT(member) offsetof(struct trace_header, member)
+#define OFFSET(member) offsetof(struct trace_header, member)
 
 static const char *const segment_reason_words[] = {"start", "size", "gap", NULL};
-static const struct field header[] = {{"format", FIELD_U32, AT(format)},
-                                      {"core", FIELD_NONCE, AT(core)},
-                                      {"version", FIELD_NAME, AT(version)},
-                                      {"lease", FIELD_NAME, AT(lease)},
-                                      {"member", FIELD_NAME, AT(member)},
-                                      {"why", FIELD_ENUM, AT(reason), segment_reason_words},
-                                      {"dropped", FIELD_U64, AT(dropped)},
-                                      {"utc", FIELD_NAME, AT(utc)},
-                                      {NULL}};
+static const struct field header_fields[] = {{"format", FIELD_U32, OFFSET(format)},
+                                             {"core", FIELD_NONCE, OFFSET(core_digest)},
+                                             {"version", FIELD_NAME, OFFSET(version)},
+                                             {"lease", FIELD_NAME, OFFSET(lease)},
+                                             {"member", FIELD_NAME, OFFSET(member)},
+                                             {"why", FIELD_ENUM, OFFSET(reason), segment_reason_words},
+                                             {"dropped", FIELD_U64, OFFSET(dropped)},
+                                             {"utc", FIELD_NAME, OFFSET(utc)},
+                                             {NULL}};
 
 const char *trace_core_digest(void)
 {
@@ -42,7 +42,7 @@ bool trace_same_core(const struct trace_header *h)
     struct lease_nonce own;
 
     get_own_digest(&own);
-    return memcmp(&own, &h->core, sizeof own) == 0;
+    return memcmp(&own, &h->core_digest, sizeof own) == 0;
 }
 
 bool trace_is_header(const char *line)
@@ -56,7 +56,7 @@ int trace_header_parse(const char *line, struct trace_header *ret, struct trace_
 
     memset(ret, 0, sizeof *ret);
     fields_parse_word(&p, "segment");
-    fields_parse(&p, header, ret);
+    fields_parse(&p, header_fields, ret);
     if (fields_finish(&p) < 0)
         return -EINVAL;
     p.at = line + strlen("segment ");
@@ -69,14 +69,14 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
     struct trace_header h = {.format = FORMAT_VERSION, .reason = reason, .dropped = dropped};
     struct strbuf line;
 
-    get_own_digest(&h.core);
+    get_own_digest(&h.core_digest);
     snprintf(h.version, sizeof h.version, "%s", build_version);
     snprintf(h.lease, sizeof h.lease, "%s", lease);
     snprintf(h.member, sizeof h.member, "%s", state->config.member);
     format_utc(time(NULL), "%FT%TZ", h.utc);
     strbuf_init(&line, buf, size);
     strbuf_add(&line, "segment");
-    fields_print(&line, header, &h);
+    fields_print(&line, header_fields, &h);
     strbuf_add(&line, "\n");
     if (line.overflow)
         return -ENOSPC;
@@ -132,7 +132,7 @@ void trace_count_loss(const char *text, size_t length, struct trace_loss *loss)
 
         next = nl ? nl + 1 : end;
         if (trace_is_header(text))
-            loss->reported += parse_dropped_count(text, (size_t)(next - text) - 1);
+            loss->dropped_earlier += parse_dropped_count(text, (size_t)(next - text) - 1);
         else
             loss->steps += *text != ' ' && !starts_with(text, "state ") && !starts_with(text, "end\n");
     }

@@ -20,8 +20,8 @@
 
 #include "trace/trace.h"
 
-/* The longest text of one step. TRACE_LIST_MAX limits lists. A step's commands are never all long. */
-#define TRACE_STEP_MAX         (TRACE_LIST_MAX + LEASE_COMMANDS_MAX * 1024)
+/* The longest text of one step. TRACE_EVENT_MAX limits lists. A step's commands are never all long. */
+#define TRACE_STEP_MAX         (TRACE_EVENT_MAX + LEASE_COMMANDS_MAX * 1024)
 #define TRACE_HEADER_MAX       512
 #define TRACE_SEGMENT_HEAD_MAX (TRACE_HEADER_MAX + 2 * sizeof(struct lease) + 256) /* header and state */
 
@@ -34,7 +34,7 @@ enum trace_segment_reason {
 /* The first line of a segment. */
 struct trace_header {
     uint32_t format;
-    struct lease_nonce core; /* the digest of the core that produced the trace */
+    struct lease_nonce core_digest; /* the digest of the core that produced the trace */
     char version[LEASE_NAME_MAX + 1], lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     enum trace_segment_reason reason;
     uint64_t dropped; /* steps that are missing before this segment */
@@ -62,7 +62,7 @@ bool trace_same_core(const struct trace_header *header);
 
 /* The steps that are missing when a part of the trace is lost. */
 struct trace_loss {
-    uint64_t steps;    /* steps that begin in the lost text */
-    uint64_t reported; /* steps that its headers reported as dropped */
+    uint64_t steps;           /* steps that begin in the lost text */
+    uint64_t dropped_earlier; /* steps that its headers reported as dropped */
 };
 void trace_count_loss(const char *text, size_t length, struct trace_loss *loss); /* adds to @loss */

@@ -30,36 +30,36 @@ static enum replay_result report_damage(const char *what, size_t column, struct 
     return REPLAY_DAMAGED;
 }
 
-static enum replay_result report_difference(const char *what, const char *recorded, const char *now,
+static enum replay_result report_difference(const char *what, const char *recorded, const char *replayed,
                                             struct replay_error *e)
 {
     *e = (struct replay_error){.what = what};
     snprintf(e->recorded, sizeof e->recorded, "%s", recorded);
-    snprintf(e->now, sizeof e->now, "%s", now);
+    snprintf(e->replayed, sizeof e->replayed, "%s", replayed);
     return REPLAY_DIFFERS;
 }
 
 static void print_next_command(const struct replay *r, char *buf, size_t size)
 {
-    if (trace_command_print(&r->commands.list[r->compared], buf, size) < 0)
+    if (trace_command_print(&r->commands.list[r->commands_compared], buf, size) < 0)
         buf[0] = '\0';
 }
 
 /* Checks that the trace has all commands of the last step. A killed sidecar may have written fewer. */
 static enum replay_result finish_step(struct replay *r, bool killed, struct replay_error *e)
 {
-    char now[TRACE_LINE_MAX];
+    char replayed[TRACE_LINE_MAX];
 
     if (!r->in_step)
         return REPLAY_OK;
     r->in_step = false;
-    if (killed && r->compared < r->commands.count)
+    if (killed && r->commands_compared < r->commands.count)
         return REPLAY_OK;
     if (r->assertion[0])
         return report_difference("the core stops on an assertion", "", r->assertion, e);
-    if (r->compared < r->commands.count) {
-        print_next_command(r, now, sizeof now);
-        return report_difference("the core now issues more commands", "", now, e);
+    if (r->commands_compared < r->commands.count) {
+        print_next_command(r, replayed, sizeof replayed);
+        return report_difference("the core now issues more commands", "", replayed, e);
     }
     return REPLAY_OK;
 }
@@ -78,7 +78,7 @@ static enum replay_result handle_header(struct replay *r, const char *line, stru
 
     if (result != REPLAY_OK)
         return result;
-    r->cut_short += killed;
+    r->runs_cut_short += killed;
     r->header = header;
     r->segments++;
     r->starts += header.reason == TRACE_SEGMENT_START;
@@ -86,7 +86,7 @@ static enum replay_result handle_header(struct replay *r, const char *line, stru
     r->dropped += header.dropped;
     r->expects = REPLAY_STATE;
     if (!trace_same_core(&header)) {
-        r->other_core++;
+        r->other_core_segments++;
         r->expects = REPLAY_OTHER_CORE;
     }
     return REPLAY_OK;
@@ -109,12 +109,12 @@ static void count_role_changes(struct replay *r)
 
         if (c->type != LEASE_COMMAND_NOTE || c->note.note != LEASE_NOTE_ROLE)
             continue;
-        r->edges[c->note.from][c->note.role]++;
+        r->role_changes[c->note.from][c->note.role]++;
         r->reasons[c->note.reason]++;
     }
 }
 
-static void step(struct replay *r)
+static void run_step(struct replay *r)
 {
     r->assertion[0] = '\0';
     r->commands.count = 0;
@@ -125,7 +125,7 @@ static void step(struct replay *r)
         r->commands.count = 0;
     active_replay = NULL;
     r->in_step = true;
-    r->compared = 0;
+    r->commands_compared = 0;
     r->steps++;
     count_role_changes(r);
 }
@@ -141,24 +141,24 @@ static enum replay_result handle_event(struct replay *r, const char *line, struc
         return report_damage(error.what, error.column, e);
     if (r->lease.exited)
         return report_damage("a step after the member has ended", 0, e);
-    step(r);
+    run_step(r);
     return REPLAY_OK;
 }
 
 static enum replay_result handle_command(struct replay *r, const char *line, struct replay_error *e)
 {
-    char now[TRACE_LINE_MAX];
+    char replayed[TRACE_LINE_MAX];
 
     if (!r->in_step)
         return report_damage("a command without an event", 0, e);
     if (r->assertion[0])
         return report_difference("the core stops on an assertion", line, r->assertion, e);
-    if (r->compared == r->commands.count)
+    if (r->commands_compared == r->commands.count)
         return report_difference("the core no longer issues this command", line, "", e);
-    print_next_command(r, now, sizeof now);
-    if (strcmp(line, now) != 0)
-        return report_difference("the core answers differently", line, now, e);
-    r->compared++;
+    print_next_command(r, replayed, sizeof replayed);
+    if (strcmp(line, replayed) != 0)
+        return report_difference("the core answers differently", line, replayed, e);
+    r->commands_compared++;
     return REPLAY_OK;
 }
 
@@ -209,7 +209,7 @@ enum replay_result replay_end(struct replay *r, struct replay_error *e)
     switch (r->expects) {
     case REPLAY_HEADER: return report_damage("this is not a trace: it is empty", 0, e);
     case REPLAY_STATE: return report_damage("the trace is cut off: a segment has no state", 0, e);
-    case REPLAY_STEPS: r->cut_short++; return finish_step(r, true, e);
+    case REPLAY_STEPS: r->runs_cut_short++; return finish_step(r, true, e);
     case REPLAY_OTHER_CORE:
     case REPLAY_ENDED: break;
     }

@@ -15,8 +15,8 @@ enum replay_result {
 
 struct replay_error {
     const char *what;
-    size_t column;                                      /* of a damaged line; 0: all of it */
-    char recorded[TRACE_LINE_MAX], now[TRACE_LINE_MAX]; /* of a difference; empty: nothing */
+    size_t column;                                           /* of a damaged line; 0: all of it */
+    char recorded[TRACE_LINE_MAX], replayed[TRACE_LINE_MAX]; /* of a difference; empty: nothing */
 };
 
 struct replay {
@@ -25,11 +25,11 @@ struct replay {
     struct lease_commands commands;
     struct trace_header header; /* of the segment that is played */
     enum { REPLAY_HEADER, REPLAY_STATE, REPLAY_STEPS, REPLAY_OTHER_CORE, REPLAY_ENDED } expects;
-    bool in_step;        /* the step has commands left to compare */
-    size_t compared;     /* commands compared so far */
-    char assertion[256]; /* of the core, in this step; empty: none */
-    uint64_t steps, segments, gaps, dropped, starts, cut_short, other_core;
-    uint64_t edges[LEASE_ROLES][LEASE_ROLES], reasons[LEASE_REASONS];
+    bool in_step;             /* the step has commands left to compare */
+    size_t commands_compared; /* commands compared so far */
+    char assertion[256];      /* of the core, in this step; empty: none */
+    uint64_t steps, segments, gaps, dropped, starts, runs_cut_short, other_core_segments;
+    uint64_t role_changes[LEASE_ROLES][LEASE_ROLES], reasons[LEASE_REASONS];
 };
 
 void replay_init(struct replay *replay);

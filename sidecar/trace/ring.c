@@ -12,10 +12,10 @@
 static void begin_half(struct ring *r, unsigned half, enum trace_segment_reason reason, uint64_t dropped,
                        const struct lease *state)
 {
-    int length = trace_segment_print(r->lease, reason, dropped, state, r->halves[half].text, RING_HALF);
+    int length = trace_segment_print(r->lease, reason, dropped, state, r->halves[half].text, RING_HALF_SIZE);
 
     r->halves[half].length = length < 0 ? 0 : (size_t)length;
-    r->newest = half;
+    r->newest_half = half;
 }
 
 void ring_init(struct ring *r, const char *lease, const struct lease *state)
@@ -27,21 +27,21 @@ void ring_init(struct ring *r, const char *lease, const struct lease *state)
 
 void ring_put_gap(struct ring *r, const struct lease *after)
 {
-    begin_half(r, !r->newest, TRACE_SEGMENT_GAP, 1, after);
+    begin_half(r, !r->newest_half, TRACE_SEGMENT_GAP, 1, after);
 }
 
 void ring_put(struct ring *r, const char *text, size_t length, const struct lease *after)
 {
-    size_t *at = &r->halves[r->newest].length;
+    size_t *at = &r->halves[r->newest_half].length;
 
-    if (length > RING_HALF - *at) {
+    if (length > RING_HALF_SIZE - *at) {
         ring_put_gap(r, after);
         return;
     }
-    memcpy(r->halves[r->newest].text + *at, text, length);
+    memcpy(r->halves[r->newest_half].text + *at, text, length);
     *at += length;
-    if (RING_HALF - *at < RING_MIN_FREE)
-        begin_half(r, !r->newest, TRACE_SEGMENT_SIZE, 0, after);
+    if (RING_HALF_SIZE - *at < RING_MIN_FREE)
+        begin_half(r, !r->newest_half, TRACE_SEGMENT_SIZE, 0, after);
 }
 
 /* The line that ends before @end of that half. */
@@ -54,12 +54,12 @@ static const char *line_before(const char *text, const char *end)
 
 unsigned ring_last_lines(const struct ring *r, unsigned count, struct ring_line *ret)
 {
-    unsigned half = r->newest, found = 0;
+    unsigned half = r->newest_half, found = 0;
     const char *text = r->halves[half].text, *end = text + r->halves[half].length;
 
     while (found < count) {
         if (end == text) {
-            if (half != r->newest || r->halves[!half].length == 0)
+            if (half != r->newest_half || r->halves[!half].length == 0)
                 break;
             half = !half;
             text = r->halves[half].text;
@@ -84,10 +84,10 @@ int ring_save(const struct ring *r, const struct ring_assertion *a, const char *
 
     if (fd < 0)
         return -errno;
-    int error = fsio_write_all(fd, r->halves[!r->newest].text, r->halves[!r->newest].length);
+    int error = fsio_write_all(fd, r->halves[!r->newest_half].text, r->halves[!r->newest_half].length);
 
     if (error == 0)
-        error = fsio_write_all(fd, r->halves[r->newest].text, r->halves[r->newest].length);
+        error = fsio_write_all(fd, r->halves[r->newest_half].text, r->halves[r->newest_half].length);
     int length = a->event ? trace_step_print(a->event, NULL, text, sizeof text) : 0;
 
     if (error == 0 && length > 0)

@@ -8,16 +8,16 @@
  */
 #include "trace/format.h"
 
-#define RING_HALF     65536
-#define RING_MIN_FREE 16384 /* a half with less free space counts as full, so the next step should fit */
+#define RING_HALF_SIZE 65536
+#define RING_MIN_FREE  16384 /* a half with less free space counts as full, so the next step should fit */
 
 struct ring {
     char lease[LEASE_NAME_MAX + 1];
     struct {
         size_t length;
-        char text[RING_HALF];
+        char text[RING_HALF_SIZE];
     } halves[2];
-    unsigned newest;
+    unsigned newest_half;
 };
 
 /* @state is the one before the first step. */

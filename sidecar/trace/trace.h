@@ -16,7 +16,7 @@
 #include "core/lease.h"
 
 #define TRACE_LINE_MAX  4096   /* any command, any event but a long list of members */
-#define TRACE_LIST_MAX  65536  /* any event */
+#define TRACE_EVENT_MAX 65536  /* any event */
 #define TRACE_STATE_MAX 131072 /* any state */
 
 struct trace_error {

@@ -14,7 +14,7 @@ static const char end_line[] = "end\n";
 struct buffer {
     size_t length;
     size_t rotate_at; /* text from this offset goes to a new file; SIZE_MAX: none */
-    char text[TRACE_WRITER_QUEUE];
+    char text[TRACE_WRITER_QUEUE_SIZE];
 };
 
 struct trace_writer {
@@ -117,7 +117,7 @@ static void drop_queue(struct trace_writer *w, const struct buffer *failed, stru
 {
     trace_count_loss(w->filling->text, w->filling->length, lost);
     w->has_gap = true;
-    w->gap_steps += lost->steps + lost->reported;
+    w->gap_steps += lost->steps + lost->dropped_earlier;
     w->counts.dropped += lost->steps;
     w->must_rotate |= failed->rotate_at != SIZE_MAX || w->filling->rotate_at != SIZE_MAX;
     w->filling->length = 0;
@@ -268,7 +268,7 @@ int trace_writer_new(const char *path, uint64_t max_size, const char *lease, con
     return 0;
 }
 
-void trace_writer_end(struct trace_writer *w, uint64_t timeout_ns)
+void trace_writer_flush_and_free(struct trace_writer *w, uint64_t timeout_ns)
 {
     if (!w)
         return;

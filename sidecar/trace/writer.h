@@ -8,8 +8,8 @@
  */
 #include "trace/format.h"
 
-#define TRACE_WRITER_QUEUE    131072      /* queue size in bytes */
-#define TRACE_WRITER_MAX_SIZE (32u << 20) /* bytes on disk, of both files together */
+#define TRACE_WRITER_QUEUE_SIZE 131072      /* queue size in bytes */
+#define TRACE_WRITER_MAX_SIZE   (32u << 20) /* bytes on disk, of both files together */
 
 struct trace_writer;
 
@@ -35,4 +35,4 @@ void trace_writer_counts(struct trace_writer *trace_writer, struct trace_writer_
  * Writes the queued text and the end line. Waits at most @timeout_ns. If the disk hangs, the thread stays
  * until the process exits.
  */
-void trace_writer_end(struct trace_writer *trace_writer, uint64_t timeout_ns);
+void trace_writer_flush_and_free(struct trace_writer *trace_writer, uint64_t timeout_ns);

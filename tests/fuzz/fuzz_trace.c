@@ -7,7 +7,7 @@
 static void check_event(const char *line)
 {
     static struct trace_event event, again;
-    static char text[TRACE_LIST_MAX], second[TRACE_LIST_MAX];
+    static char text[TRACE_EVENT_MAX], second[TRACE_EVENT_MAX];
     struct trace_error error = {0};
 
     if (trace_event_parse(line, &event, &error) < 0) {

@@ -136,7 +136,7 @@ static bool stale(const struct lease *l, const struct lease_event *e)
 
 static void print_event(const struct lease_event *e)
 {
-    static char text[TRACE_LIST_MAX];
+    static char text[TRACE_EVENT_MAX];
 
     if (trace_event_print(e, text, sizeof text) > 0)
         printf("event %s\n", text);

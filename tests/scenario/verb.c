@@ -273,7 +273,7 @@ static const struct {
 
 int verb_play_line(struct play *p, const char *line, const char **ret_error)
 {
-    static char copy[TRACE_LIST_MAX], *words[WORDS_MAX];
+    static char copy[TRACE_EVENT_MAX], *words[WORDS_MAX];
     char *save = NULL;
     unsigned count = 0;
 

@@ -23,7 +23,7 @@ int verb_choose(const char *word, const char *const *list)
 int verb_parse(const char *type, char *words[], unsigned count, struct trace_event *ret,
                const char **ret_error)
 {
-    static char line[TRACE_LIST_MAX];
+    static char line[TRACE_EVENT_MAX];
     struct trace_error error;
     size_t length = (size_t)snprintf(line, sizeof line, "%s", type);
 

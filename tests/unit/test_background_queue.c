@@ -26,11 +26,11 @@ static bool entry_survives_hour_of_errors(unsigned error)
     for (unsigned second = 0; second < 3600 && answers == 0; second++) {
         struct worker_result result = {.kind = WORKER_WRITE, .answer = LEASE_RESULT_REFUSED, .error = error};
 
-        queue.sent = true;
+        queue.first_sent = true;
         background_queue_on_result(&queue, &result);
     }
     assert_null(route_why_unusable(&route));
-    bool kept = background_queue_pending_count(&queue) == 1;
+    bool kept = background_queue_unstored_count(&queue) == 1;
 
     background_queue_deinit(&queue);
     return kept;

@@ -34,7 +34,7 @@ static int setup(void **state)
     strcpy(sidecar.backoff_dir, directory);
     snprintf(sidecar.tls.ca, sizeof sidecar.tls.ca, "%s/ca", directory);
     command = sidecar;
-    command.command = true;
+    command.for_command = true;
     snprintf(sidecar.password_file, sizeof sidecar.password_file, "%s/password", directory);
     replace_file(sidecar.tls.ca);
     replace_file(sidecar.password_file);
@@ -70,13 +70,14 @@ static bool try_connect(const struct worker_config *config, unsigned error)
     struct backoff_attempt attempt;
     enum backoff_kind kind = error == CR_SSL_CONNECTION_ERROR ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
 
-    if (!backoff_begin(config, now_ns, &attempt, &result)) {
+    if (!backoff_try_begin(config, now_ns, &attempt, &result)) {
         assert_int_equal(result.answer, LEASE_RESULT_REFUSED);
         assert_non_null(strstr(result.text, "the cause"));
         return false;
     }
     result = (struct worker_result){.error = error, .text = "the cause"};
-    backoff_end(config, now_ns, &attempt, error == ER_ACCESS_DENIED_ERROR ? BACKOFF_LOGIN : kind, &result);
+    backoff_record_result(config, now_ns, &attempt, error == ER_ACCESS_DENIED_ERROR ? BACKOFF_LOGIN : kind,
+                          &result);
     return true;
 }
 
@@ -104,7 +105,7 @@ static void test_lost_connection_allows_one_try(void **state)
 {
     (void)state;
     count_tries(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
-    backoff_on_disconnect(&sidecar);
+    backoff_allow_one_try(&sidecar);
     assert_true(try_connect(&sidecar, CR_CONNECTION_ERROR)); /* the server is still down */
     assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
 }
@@ -116,8 +117,8 @@ static void test_interrupted_try_does_not_cause_full_pause(void **state)
     (void)state;
 
     count_tries(2 * HOUR_S, CR_SSL_CONNECTION_ERROR);
-    backoff_retry_now(directory);
-    assert_true(backoff_begin(&command, now_ns, &attempt, &result));
+    backoff_end_all_pauses(directory);
+    assert_true(backoff_try_begin(&command, now_ns, &attempt, &result));
     assert_int_equal(count_tries(20, CR_SSL_CONNECTION_ERROR), 0);
     assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
 }
@@ -138,7 +139,7 @@ static void test_reload_or_new_file_allows_one_try(void **state)
 {
     (void)state;
     count_tries(HOUR_S, CR_SSL_CONNECTION_ERROR);
-    backoff_retry_now(directory);
+    backoff_end_all_pauses(directory);
     assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
     replace_file(sidecar.tls.ca);
     assert_int_equal(count_tries(600, CR_SSL_CONNECTION_ERROR), 1);
@@ -154,11 +155,11 @@ static void test_concurrent_failures_count_once(void **state)
     (void)state;
 
     for (size_t i = 0; i < 6; i++)
-        assert_true(backoff_begin(&sidecar, now_ns, &attempts[i], &result));
+        assert_true(backoff_try_begin(&sidecar, now_ns, &attempts[i], &result));
     for (size_t i = 0; i < 6; i++)
-        backoff_end(&sidecar, now_ns, &attempts[i], BACKOFF_HANDSHAKE, &result);
+        backoff_record_result(&sidecar, now_ns, &attempts[i], BACKOFF_HANDSHAKE, &result);
     now_ns += 250 * LEASE_NS_PER_MS;
-    assert_true(backoff_begin(&sidecar, now_ns, &attempts[0], &result));
+    assert_true(backoff_try_begin(&sidecar, now_ns, &attempts[0], &result));
     now_ns--;
     assert_false(try_connect(&sidecar, CR_SSL_CONNECTION_ERROR));
 }

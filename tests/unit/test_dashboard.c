@@ -186,7 +186,7 @@ static void test_follower_is_ready_only_with_nothing_to_report(void **state)
     assert_true(json_is_false(json_object_get(entry("members", 0), "ready")));
     assert_true(json_is_true(json_object_get(entry("members", 2), "ready")));
     dashboard.members.table.rows = 2;
-    add_member("m3", "follower", ROWS_CANNOT_START "its unit is masked.", "100");
+    add_member("m3", "follower", ROWS_CANNOT_START_PREFIX "its unit is masked.", "100");
     render();
     assert_true(json_is_false(json_object_get(entry("members", 2), "ready")));
 }

@@ -80,10 +80,10 @@ static void test_server_is_writable_only_with_read_only_off(void **state)
     static const char *const read_only[] = {"1", "ON", "NO_LOCK", "NO_LOCK_NO_ADMIN", "2", "3", "00", ""};
 
     (void)state;
-    assert_true(facts_writable("0"));
-    assert_true(facts_writable("OFF"));
+    assert_true(facts_parse_writable("0"));
+    assert_true(facts_parse_writable("OFF"));
     for (size_t i = 0; i < sizeof(read_only) / sizeof(read_only[0]); i++)
-        if (facts_writable(read_only[i]))
+        if (facts_parse_writable(read_only[i]))
             fail_msg("%s", read_only[i]);
 }
 
@@ -284,18 +284,19 @@ static void test_abandon_names_each_unfinished_request(void **state)
     char sql[600], small[100];
 
     (void)state;
-    assert_true(statement_requests(sql, sizeof sql, "cmon", "", 16) > 0);
+    assert_true(statement_read_requests(sql, sizeof sql, "cmon", "", 16) > 0);
     assert_non_null(strstr(sql, " WHERE lease = 'cmon' AND claimed_by = '' AND outcome = '' "));
-    assert_true(statement_requests(sql, sizeof sql, "cmon", "n1", 16) > 0);
+    assert_true(statement_read_requests(sql, sizeof sql, "cmon", "n1", 16) > 0);
     assert_non_null(strstr(sql, " AND claimed_by = 'n1' AND outcome = '' "));
-    assert_int_equal(statement_requests(sql, sizeof sql, "cmon", "n'1", 16), -EINVAL);
-    assert_true(statement_abandon(sql, sizeof sql, "cmon", ids, 2, "n1", "it's over") > 0);
+    assert_int_equal(statement_read_requests(sql, sizeof sql, "cmon", "n'1", 16), -EINVAL);
+    assert_true(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 2, "n1", "it's over") > 0);
     assert_string_equal(sql, "UPDATE galera_lease.request SET outcome = 'it\\'s over', "
                              "finished_at = UTC_TIMESTAMP(3) WHERE id IN (3, 18446744073709551615) "
                              "AND lease = 'cmon' AND claimed_by = 'n1' AND outcome = ''");
-    assert_int_equal(statement_abandon(sql, sizeof sql, "cmon", ids, 0, "n1", "none"), -EINVAL);
-    assert_int_equal(statement_abandon(sql, sizeof sql, "cmon", ids, 2, "", "nobody's"), -EINVAL);
-    assert_int_equal(statement_abandon(small, sizeof small, "cmon", ids, 2, "n1", "it's over"), -E2BIG);
+    assert_int_equal(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 0, "n1", "none"), -EINVAL);
+    assert_int_equal(statement_abandon_requests(sql, sizeof sql, "cmon", ids, 2, "", "nobody's"), -EINVAL);
+    assert_int_equal(statement_abandon_requests(small, sizeof small, "cmon", ids, 2, "n1", "it's over"),
+                     -E2BIG);
 }
 
 static void test_quote_escapes_and_truncates(void **state)
@@ -305,15 +306,15 @@ static void test_quote_escapes_and_truncates(void **state)
     (void)state;
 
     strbuf_init(&s, buffer, sizeof(buffer));
-    statement_quote(&s, "it's \\ a\n\xc3\xa4", 100);
+    statement_add_quoted(&s, "it's \\ a\n\xc3\xa4", 100);
     assert_string_equal(buffer, "'it\\'s \\\\ a?\xc3\xa4'");
     strbuf_init(&s, buffer, sizeof(buffer));
-    statement_quote(&s, "''''", 2);
+    statement_add_quoted(&s, "''''", 2);
     assert_string_equal(buffer, "'\\'\\''");
     strbuf_init(&s, buffer, 4);
-    statement_quote(&s, "abcdef", 100);
+    statement_add_quoted(&s, "abcdef", 100);
     assert_int_equal(statement_end(&s), -E2BIG);
-    assert_int_equal(statement_read(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
+    assert_int_equal(statement_read_lease(buffer, sizeof(buffer), "cmon' OR '1", false), -EINVAL);
 }
 
 static void test_write_statement_needs_valid_next_version(void **state)
@@ -325,8 +326,8 @@ static void test_write_statement_needs_valid_next_version(void **state)
 
     ours.nonce.bytes[0] = 0xab;
     wanted.version = ours;
-    assert_true(
-        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted, NULL, 0) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_ACQUIRE, &free_version, &wanted,
+                                      NULL, 0) > 0);
     assert_string_equal(
         sql, "UPDATE galera_lease.lease SET epoch = 5, counter = 10, nonce = "
              "x'ab000000000000000000000000000000', holder = 'n1', ttl_ms = 20000, state = 'held', target = "
@@ -335,41 +336,47 @@ static void test_write_statement_needs_valid_next_version(void **state)
              "WHERE name = 'cmon' AND "
              "epoch = 4 AND counter = 9 AND nonce = x'00000000000000000000000000000000'");
     wanted.version.counter = 11;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) >
+                0);
     assert_null(strstr(sql, "acquired_at"));
     /* In a cluster (R3); only a raised epoch moves another row, which may replicate alone. */
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL,
-                                STATEMENT_REPLICATED) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL,
+                                      STATEMENT_REPLICATED) > 0);
     assert_null(strstr(sql, "engine"));
     wanted.hold_ms = 600000;
-    assert_true(
-        statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, "me: it's due", 0) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted,
+                                      "me: it's due", 0) > 0);
     assert_non_null(
         strstr(sql, ", hold_until = UTC_TIMESTAMP(3) + INTERVAL 600000000 MICROSECOND, hold_reason = 'me: "
                     "it\\'s due' WHERE"));
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0) >
+                0);
     assert_null(strstr(sql, "hold_reason"));
     wanted.hold_ms = 0;
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0),
-                     -EINVAL);
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
-                     -EINVAL);
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0), -EINVAL);
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
+        -EINVAL);
     wanted.version.epoch = 6;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
-                                STATEMENT_REPLICATED) > 0);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL,
+                                      STATEMENT_REPLICATED) > 0);
     assert_non_null(strstr(sql, " = 'InnoDB'"));
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0) > 0);
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0),
-                     -EINVAL);
+    assert_true(statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0) >
+                0);
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RENEW, &ours, &wanted, NULL, 0), -EINVAL);
     wanted.version.epoch = 4; /* never back */
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0),
-                     -EINVAL);
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_BUMP, &ours, &wanted, NULL, 0), -EINVAL);
     wanted.version = (struct lease_version){.epoch = 5, .counter = 11};
     wanted.state = LEASE_ROW_FREE;
-    assert_true(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0) > 0);
+    assert_true(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0) > 0);
     wanted.version.counter = 12; /* +1 at every write */
-    assert_int_equal(statement_write(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
-                     -EINVAL);
+    assert_int_equal(
+        statement_write_lease(sql, sizeof(sql), "cmon", LEASE_WRITE_RELEASE, &ours, &wanted, NULL, 0),
+        -EINVAL);
 }
 
 static void test_malformed_endpoints_are_rejected(void **state)
@@ -456,7 +463,7 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
         assert_int_equal(access_endpoint_parse("unix:/nonexistent/socket", &config.endpoints[i]), ACCESS_OK);
     assert_int_equal(client_new(&config, count_answer, &answers, &client), 0);
     client_tick(client, LEASE_NS_PER_S);
-    assert_int_equal(client_read(client, 1, false, false), 0);
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
     for (int i = 0; i < 50; i++) {
         struct pollfd fd = {.fd = client_fd(client), .events = POLLIN};
 

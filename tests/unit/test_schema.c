@@ -40,7 +40,7 @@ static void test_parts_are_ordered_and_within_size_limit(void **state)
     for (size_t i = 0; i <= SCHEMA_PART_ROWS; i++)
         assert_true(kinds[i] > 0);
     assert_true(kinds[SCHEMA_PART_CODE] > 25);
-    assert_int_equal(file, SCHEMA_FILE_LOG);
+    assert_int_equal(file, SCHEMA_FILE_LOG_LESS);
 }
 
 static void test_grant_is_found_in_show_grants(void **state)
@@ -71,9 +71,9 @@ static void test_grant_is_found_in_show_grants(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        if (schema_grants_include(cases[i].sql, lines) != cases[i].granted)
+        if (schema_grants_cover_statement(cases[i].sql, lines) != cases[i].granted)
             fail_msg("%s", cases[i].sql);
-    assert_false(schema_grants_include(cases[0].sql, NULL));
+    assert_false(schema_grants_cover_statement(cases[0].sql, NULL));
 }
 
 /* An administrator's privileges, also through a role: on all schemas, on ours, or by a pattern. */
@@ -93,14 +93,15 @@ static void test_privilege_is_found_through_roles_and_patterns(void **state)
     (void)state;
 
     for (size_t i = 0; i < sizeof granted / sizeof granted[0]; i++)
-        assert_true(schema_grants_allow(granted[i], "galera_lease", partial) &&
-                    schema_grants_allow(granted[i], "galera_lease", all));
+        assert_true(schema_grants_have_privilege(granted[i], "galera_lease", partial) &&
+                    schema_grants_have_privilege(granted[i], "galera_lease", all));
     for (size_t i = 0; i < sizeof lacking / sizeof lacking[0]; i++)
-        assert_true(!schema_grants_allow(lacking[i], "galera_lease", partial) &&
-                    schema_grants_allow(lacking[i], "galera_lease", schema));
-    assert_true(schema_grants_allow("SET USER", NULL, partial) && schema_grants_allow("SET USER", NULL, all));
-    assert_false(schema_grants_allow("SET USER", NULL, schema));
-    assert_false(schema_grants_allow("GRANT OPTION", "galera_lease", schema));
+        assert_true(!schema_grants_have_privilege(lacking[i], "galera_lease", partial) &&
+                    schema_grants_have_privilege(lacking[i], "galera_lease", schema));
+    assert_true(schema_grants_have_privilege("SET USER", NULL, partial) &&
+                schema_grants_have_privilege("SET USER", NULL, all));
+    assert_false(schema_grants_have_privilege("SET USER", NULL, schema));
+    assert_false(schema_grants_have_privilege("GRANT OPTION", "galera_lease", schema));
 }
 
 /* Code is replaced if its text differs or was edited, but never if a later revision wrote it. */
@@ -115,7 +116,7 @@ static void test_differing_code_is_replaced_unless_newer(void **state)
     snprintf(later, sizeof later, "%u", (unsigned)SCHEMA_REVISION + 1);
     const struct {
         const char *revision, *source, *shown;
-        enum schema_need need;
+        enum schema_part_state need;
     } cases[] = {
         {now, source, "s", SCHEMA_PRESENT},    {now, "other", "s", SCHEMA_DIFFERS},
         {now, source, "t", SCHEMA_DIFFERS},    {later, "other", "s", SCHEMA_PRESENT},
@@ -130,14 +131,14 @@ static void test_differing_code_is_replaced_unless_newer(void **state)
                                                            {cases[i].source, strlen(cases[i].source)},
                                                            {cases[i].shown, strlen(cases[i].shown)})};
 
-        if (schema_survey_need(&survey, &part) != cases[i].need)
+        if (schema_survey_part_state(&survey, &part) != cases[i].need)
             fail_msg("case %zu", i);
     }
     const struct schema_survey old = {.known = true, .objects = TABLE(2, CELL("VIEW v"), CELL("s"))},
                                none = {0};
 
-    assert_int_equal(schema_survey_need(&old, &part), SCHEMA_DIFFERS);
-    assert_int_equal(schema_survey_need(&none, &part), SCHEMA_MISSING);
+    assert_int_equal(schema_survey_part_state(&old, &part), SCHEMA_DIFFERS);
+    assert_int_equal(schema_survey_part_state(&none, &part), SCHEMA_MISSING);
 }
 
 static void test_printed_sql_hides_the_password(void **state)

@@ -18,7 +18,7 @@
 #define ROUNDS 20000
 
 static uint64_t seed, random_state;
-static char text[TRACE_LIST_MAX], reprinted[TRACE_LIST_MAX];
+static char text[TRACE_EVENT_MAX], reprinted[TRACE_EVENT_MAX];
 
 _Noreturn void lease_assert_failed(const char *expression, const char *file, int line)
 {

@@ -19,12 +19,12 @@ static void test_missing_table_causes_no_switch(void **state)
     client_tick(client, now_ns());
     exec_expect(db, "RENAME TABLE galera_lease.lease TO galera_lease.lease_away", 0);
     for (uint32_t id = 1; id < 10; id++) {
-        assert_int_equal(client_read(client, id, false, false), 0);
+        assert_int_equal(client_read_lease(client, id, false, false), 0);
         wait_answer(client, &answers);
         assert_true(answers.last.answer == LEASE_RESULT_REFUSED && answers.last.error == ER_NO_SUCH_TABLE);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
-    assert_int_equal(client_read(client, 10, false, false), 0);
+    assert_int_equal(client_read_lease(client, 10, false, false), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     client_get_status(client, &status);
@@ -40,7 +40,7 @@ static void test_uptime_grows_only_while_connected(void **state)
                                    .user = "root",
                                    .connect_timeout_s = 10,
                                    .io_timeout_s = 60,
-                                   .lease_rules = true};
+                                   .require_lease_support = true};
     struct worker_result result;
     struct worker *worker = NULL;
     uint64_t up_ns, before_ns, after_ns;
@@ -90,7 +90,7 @@ static void test_cancel_ends_a_blocked_call(void **state)
                                    .user = "root",
                                    .connect_timeout_s = 10,
                                    .io_timeout_s = 60,
-                                   .lease_rules = true};
+                                   .require_lease_support = true};
     struct worker_result result;
     struct worker *worker = NULL;
     (void)state;
@@ -135,7 +135,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     struct lease_row wanted = wanted_row(&from, 2, 3);
     (void)state;
 
-    assert_int_equal(client_read(client, 1, false, false), 0);
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, &answers);
     do { /* without a spare, the faster of two new connections would be used */
         poll(NULL, 0, 5);
@@ -143,10 +143,10 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
         client_get_status(client, &status);
     } while (!status.connections[CLIENT_SPARE].connected || status.connections[CLIENT_SPARE].busy);
     kill(server_pid, SIGSTOP);
-    assert_int_equal(client_write(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
+    assert_int_equal(client_write_lease(client, 2, LEASE_WRITE_ACQUIRE, &from, &wanted, NULL), 0);
     client_cancel(client, 2);
     kill(server_pid, SIGCONT);
-    assert_int_equal(client_read(client, 3, false, false), 0);
+    assert_int_equal(client_read_lease(client, 3, false, false), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.id, 3);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
@@ -207,13 +207,13 @@ static void test_reads_are_refused_without_a_server(void **state)
     struct client *client = client_open(&answers, 2);
     (void)state;
 
-    assert_int_equal(client_read(client, 1, false, false), 0);
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, &answers);
     kill(server_pid, SIGKILL);
     waitpid(server_pid, NULL, 0);
     server_pid = 0;
     for (uint32_t id = 2; id < 6; id++) {
-        assert_int_equal(client_read(client, id, false, false), 0);
+        assert_int_equal(client_read_lease(client, id, false, false), 0);
         wait_answer(client, &answers);
         assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(answers.last.id, id);

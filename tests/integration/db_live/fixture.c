@@ -57,7 +57,7 @@ static pid_t spawn(const char *command)
     return pid;
 }
 
-struct blocking *open_as(const char *user, const char *password, bool lease_rules,
+struct blocking *open_as(const char *user, const char *password, bool require_lease_support,
                          struct blocking_error *ret_error)
 {
     struct blocking_config config = {.endpoints = &root_endpoint,
@@ -65,7 +65,7 @@ struct blocking *open_as(const char *user, const char *password, bool lease_rule
                                      .user = user,
                                      .password = password,
                                      .limit_ns = 10 * LEASE_NS_PER_S,
-                                     .lease_rules = lease_rules};
+                                     .require_lease_support = require_lease_support};
     struct blocking *db = NULL;
     return blocking_open(&config, &db, ret_error) == BLOCKING_OK ? db : NULL;
 }
@@ -192,7 +192,7 @@ void wait_worker(struct worker *worker, struct worker_result *ret_result)
 {
     struct pollfd fd = {.fd = worker_fd(worker), .events = POLLIN};
     assert_int_equal(poll(&fd, 1, 10000), 1);
-    assert_int_equal(worker_take(worker, ret_result), 1);
+    assert_int_equal(worker_take_result(worker, ret_result), 1);
 }
 
 struct client *client_open(struct answers *answers, size_t endpoints)
@@ -226,7 +226,7 @@ struct lease_row wanted_row(const struct lease_version *from, uint64_t epoch, ui
 
 struct lease_row read_row(struct client *client, struct answers *answers)
 {
-    assert_int_equal(client_read(client, 1, false, false), 0);
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, answers);
     assert_int_equal(answers->last.answer, LEASE_RESULT_OK);
     return answers->last.row;
@@ -235,7 +235,7 @@ struct lease_row read_row(struct client *client, struct answers *answers)
 enum lease_result write_row(struct client *client, struct answers *answers, enum lease_write kind,
                             const struct lease_version *from, const struct lease_row *to)
 {
-    assert_int_equal(client_write(client, 2, kind, from, to, NULL), 0);
+    assert_int_equal(client_write_lease(client, 2, kind, from, to, NULL), 0);
     wait_answer(client, answers);
     return answers->last.answer;
 }

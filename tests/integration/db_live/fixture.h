@@ -30,7 +30,7 @@ int fixture_teardown(void **state);
 void restart_server(const char *options);
 
 /* A blocking connection, as the verbs use it; NULL: see @ret_error. */
-struct blocking *open_as(const char *user, const char *password, bool lease_rules,
+struct blocking *open_as(const char *user, const char *password, bool require_lease_support,
                          struct blocking_error *ret_error);
 /* @sql must end with this error; 0: with none. */
 void exec_expect(struct blocking *db, const char *sql, unsigned expected);

@@ -94,7 +94,7 @@ static void test_write_with_wsrep_off_does_not_count(void **state)
                                    .user = "root",
                                    .connect_timeout_s = 10,
                                    .io_timeout_s = 60,
-                                   .lease_rules = true};
+                                   .require_lease_support = true};
     struct worker_result result;
     struct worker *worker = NULL;
     (void)state;
@@ -209,7 +209,7 @@ static void test_binlog_filter_refuses_all_writes(void **state)
         wait_answer(client, &answers);
         assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
         assert_int_equal(client_send_event(client, &event), 0);
-        client_flush(client);
+        client_retry_now(client);
         client_free(client);
         assert_true(count_rows("member") == members && count_rows("event") == events);
         assert_init_refused();
@@ -264,7 +264,7 @@ static void run_init(struct blocking *root)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
-    char step[128], accepted[WORKER_CLUSTER_SIZE];
+    char step[128], accepted[WORKER_CLUSTER_UUID_SIZE];
 
     cluster_read_accepted(root, accepted);
     if (strcmp(accepted, OTHER_CLUSTER) == 0) { /* only an operator knows if that cluster still runs */
@@ -283,7 +283,7 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     struct answers answers = {};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
-    char uuid[WORKER_CLUSTER_SIZE];
+    char uuid[WORKER_CLUSTER_UUID_SIZE];
     (void)state;
 
     cluster_read_accepted(root, uuid);
@@ -295,14 +295,14 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     assert_non_null(strstr(error.text, "belongs to cluster " OTHER_CLUSTER));
     assert_non_null(strstr(error.text, "galera-lease init"));
     struct client *client = client_open(&answers, 1);
-    assert_int_equal(client_read(client, 1, false, false), 0);
+    assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.answer == LEASE_RESULT_REFUSED &&
                 answers.last.error == WORKER_ERROR_OTHER_CLUSTER);
     assert_non_null(client_unusable_reason(client)); /* shown by status */
     run_init(root);
     for (uint32_t id = 2; id < 6 && answers.last.answer != LEASE_RESULT_OK; id++) {
-        assert_int_equal(client_read(client, id, false, false),
+        assert_int_equal(client_read_lease(client, id, false, false),
                          0); /* one may have been refused before init */
         wait_answer(client, &answers);
     }

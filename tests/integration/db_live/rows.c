@@ -9,7 +9,7 @@ static void write_expect(struct client *client, struct answers *answers, enum le
                          const struct lease_version *expected, const struct lease_row *wanted,
                          enum lease_result answer)
 {
-    assert_int_equal(client_write(client, 5, kind, expected, wanted, NULL), 0);
+    assert_int_equal(client_write_lease(client, 5, kind, expected, wanted, NULL), 0);
     wait_answer(client, answers);
     if (answers->last.answer != answer)
         print_error("%u %s\n", answers->last.error, answers->text);
@@ -42,8 +42,8 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     struct lease_row released = wanted_row(&bumped.version, 43, 0);
     (void)state;
 
-    assert_int_equal(client_read(client, 1, true, true), 0);
-    assert_int_equal(client_read(client, 2, false, false), -EBUSY);
+    assert_int_equal(client_read_lease(client, 1, true, true), 0);
+    assert_int_equal(client_read_lease(client, 2, false, false), -EBUSY);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
     assert_true(answers.last.id == 1 && answers.last.instance != 0 && answers.last.row.version.counter == 0);
@@ -54,7 +54,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     write_expect(client, &answers, LEASE_WRITE_RENEW, &held.version, &renewed, LEASE_RESULT_MISMATCH);
     write_expect(client, &answers, LEASE_WRITE_RESUME, &renewed.version, &resumed, LEASE_RESULT_OK);
     write_expect(client, &answers, LEASE_WRITE_BUMP, &resumed.version, &bumped, LEASE_RESULT_OK);
-    assert_int_equal(client_read(client, 3, false, false), 0);
+    assert_int_equal(client_read_lease(client, 3, false, false), 0);
     wait_answer(client, &answers);
     assert_memory_equal(&answers.last.row.version, &bumped.version, sizeof(bumped.version));
     assert_true(answers.last.row.epoch_table == 43 && answers.last.row.state == LEASE_ROW_HELD);
@@ -75,28 +75,29 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
     assert_true(query_true(op, "SELECT role = 'ended' FROM galera_lease.member"));
-    assert_int_equal(blocking_submit(op,
-                                     &(struct blocking_request_args){
-                                         .action = ACTION_STEP_DOWN, .lease = "cmon", .reason = "it's time"},
-                                     &request, &error),
+    assert_int_equal(blocking_submit_request(op,
+                                             &(struct blocking_request_args){.action = ACTION_STEP_DOWN,
+                                                                             .lease = "cmon",
+                                                                             .reason = "it's time"},
+                                             &request, &error),
                      BLOCKING_OK);
     assert_int_equal(client_read_requests(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request &&
                 answers.request.epoch == 43);
     assert_string_equal(answers.request.reason, "it's time");
-    assert_int_equal(client_claim(client, request), 0);
+    assert_int_equal(client_claim_request(client, request), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
-    assert_int_equal(client_claim(client, request), 0); /* never twice */
+    assert_int_equal(client_claim_request(client, request), 0); /* never twice */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request);
-    assert_int_equal(client_finish(client, request, "done"), 0);
+    assert_int_equal(client_finish_request(client, request, "done"), 0);
     wait_answer(client, &answers);
-    assert_int_equal(client_abandon(client, &request, 1, "unknown"),
+    assert_int_equal(client_abandon_requests(client, &request, 1, "unknown"),
                      0); /* the outcome has arrived after all */
     wait_answer(client, &answers);
     assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
@@ -120,7 +121,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_true(answers.last.member_count == 1 && answers.member.heartbeat == 1 && !answers.member.drifted);
 
     write_expect(client, &answers, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_RESULT_OK);
-    assert_true(client_idle(client));
+    assert_true(client_queue_is_empty(client));
     client_free(client);
 }
 
@@ -216,7 +217,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
         wait_answer(client, &answers);
         assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_OK);
     }
-    assert_true(client_idle(client));
+    assert_true(client_queue_is_empty(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
     /* Two more events get the same age. The one that is an open alarm is kept. */
     exec_expect(db,

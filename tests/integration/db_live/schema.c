@@ -52,7 +52,7 @@ static void test_unknown_schema_version_is_refused(void **state)
     assert_int_equal(
         blocking_exec(db, "INSERT INTO galera_lease.schema_version VALUES (99, NOW())", NULL, &error), 0);
     assert_null(open_as("root", NULL, true, &error));
-    assert_int_equal(error.error, WORKER_ERROR_SCHEMA);
+    assert_int_equal(error.error, WORKER_ERROR_SCHEMA_VERSION);
     assert_int_equal(
         blocking_exec(db, "DELETE FROM galera_lease.schema_version WHERE version = 99", NULL, &error), 0);
     blocking_close(db);

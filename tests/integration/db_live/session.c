@@ -93,7 +93,7 @@ static void test_account_limit_is_reported_with_advice(void **state)
     }
     assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
     assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
-    assert_non_null(strstr(client_advice(client), "MAX_UPDATES_PER_HOUR 0"));
+    assert_non_null(strstr(client_unusable_advice(client), "MAX_UPDATES_PER_HOUR 0"));
     read_row(client, &answers); /* a successful read does not clear the reason */
     assert_non_null(client_unusable_reason(client));
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 0", 0);

@@ -61,7 +61,7 @@ static void make_unreachable(unsigned error, const char *text)
 static void make_non_primary(size_t i)
 {
     facts.nodes[i].server.primary = false;
-    strcpy(facts.nodes[i].server.status, "non-Primary");
+    strcpy(facts.nodes[i].server.cluster_status, "non-Primary");
 }
 
 /* Sets the component that node @i reports. */
@@ -181,7 +181,7 @@ FAULT(table_missing, facts.database.schema.known = false;
 FAULT(old_schema, facts.database.schema.known = false)
 FAULT(part_missing, facts.database.schema.missing_count = 1;
       strcpy(facts.database.schema.missing, "VIEW leader"))
-FAULT(part_outdated, facts.database.schema.behind = true; facts.database.schema.outdated_count = 1;
+FAULT(part_outdated, facts.database.schema.older_revision = true; facts.database.schema.outdated_count = 1;
       strcpy(facts.database.schema.outdated, "PROCEDURE ask"))
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)

@@ -56,7 +56,7 @@ static void healthy_node(size_t i)
                    .writable = true,
                    .synced = true,
                    .schema = SCHEMA_VERSION,
-                   .status = "Primary",
+                   .cluster_status = "Primary",
                    .version = "10.11.14-MariaDB"},
         .provider = PROVIDER,
         .view = {true, 5, 3, 1000000000, 2000000000},

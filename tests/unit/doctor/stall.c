@@ -80,7 +80,7 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     assert_unprotected("reaches 2 of", "not a proxy");
     facts.nodes[2].reached = false;
     assert_unprotected("reaches 2 of", "reachable");
-    facts.database.schema.behind = true;
+    facts.database.schema.older_revision = true;
     assert_unprotected("controller: the schema is from an earlier version", "galera-lease init");
     facts.database.pulse_readable = false;
     assert_unprotected("pulse table", "galera-lease init");

@@ -120,7 +120,7 @@ void assert_replay_matches(void)
 {
     if (replay_files() != REPLAY_OK)
         fail_msg("line %u: %s\nrecorded: %s\nnow:      %s", line_number, error.what, error.recorded,
-                 error.now);
+                 error.replayed);
 }
 
 int setup(void **state)

@@ -29,7 +29,7 @@ static void test_edited_trace_is_reported(void **state)
 
     (void)state;
     put_steps(writer, 200);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     char *contents = read_file(path);
 
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
@@ -61,7 +61,7 @@ static void test_missing_or_extra_command_differs(void **state)
 
     (void)state;
     put_steps(writer, 60);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     char *contents = read_file(path);
 
     for (char *at = contents; (at = strstr(at, "\n  ")); at++) {
@@ -88,7 +88,7 @@ static void test_truncated_trace_never_differs(void **state)
 
     (void)state;
     put_steps(writer, 25);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     char *contents = read_file(path);
 
     for (size_t length = 0; length < strlen(contents); length++) {
@@ -100,7 +100,7 @@ static void test_truncated_trace_never_differs(void **state)
         if (result == REPLAY_OK)
             result = replay_end(&replay, &error);
         if (result == REPLAY_DIFFERS)
-            fail_msg("cut at %zu: %s: %s", length, error.what, error.now);
+            fail_msg("cut at %zu: %s: %s", length, error.what, error.replayed);
         free(part);
     }
     free(contents);
@@ -112,7 +112,7 @@ static void test_segment_of_other_core_is_skipped(void **state)
 
     (void)state;
     put_steps(writer, 25);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     char *contents = read_file(path), *core = strstr(contents, "core=");
 
     core[5] = core[5] == '0' ? '1' : '0';
@@ -122,7 +122,7 @@ static void test_segment_of_other_core_is_skipped(void **state)
     replay_init(&replay);
     assert_int_equal(replay_lines(contents), REPLAY_OK);
     assert_int_equal(replay_end(&replay, &error), REPLAY_OK);
-    assert_int_equal(replay.other_core, 1);
+    assert_int_equal(replay.other_core_segments, 1);
     assert_int_equal(replay.steps, 0);
     free(contents);
 }

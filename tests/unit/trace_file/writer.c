@@ -28,13 +28,14 @@ static void test_written_trace_replays(void **state)
     put_steps(writer, 300);
     trace_writer_counts(writer, &counts);
     assert_int_equal(counts.recorded, 300);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     assert_int_equal(counts.dropped, 0);
     assert_replay_matches();
     assert_int_equal(replay.steps, 300);
     assert_int_equal(replay.segments, 1);
-    assert_int_equal(replay.cut_short, 0);
-    assert_true(replay.edges[LEASE_PROMOTING][LEASE_LEADER] == 1 && replay.reasons[LEASE_REASON_FREE] > 0);
+    assert_int_equal(replay.runs_cut_short, 0);
+    assert_true(replay.role_changes[LEASE_PROMOTING][LEASE_LEADER] == 1 &&
+                replay.reasons[LEASE_REASON_FREE] > 0);
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_mode & 0777, 0600);
 }
@@ -48,9 +49,9 @@ static void test_files_stay_within_size_limit(void **state)
     for (unsigned i = 0; i < 400; i++) {
         put_steps(writer, 5);
         usleep(200);
-        assert_true(file_size(path) + file_size(old_path) < max_size + UINT64_C(2) * TRACE_WRITER_QUEUE);
+        assert_true(file_size(path) + file_size(old_path) < max_size + UINT64_C(2) * TRACE_WRITER_QUEUE_SIZE);
     }
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     assert_true(file_size(old_path) > max_size / 2);
     assert_replay_matches();
     assert_int_equal(replay.segments, 2);
@@ -76,11 +77,12 @@ static void test_hanging_disk_drops_steps(void **state)
     trace_writer_counts(writer, &counts);
     assert_true(counts.dropped > 1000);
     pthread_mutex_unlock(&disk_lock);
-    while (file_size(path) < UINT64_C(9) * TRACE_WRITER_QUEUE / 10) /* the last line may not have fitted */
+    while (file_size(path) <
+           UINT64_C(9) * TRACE_WRITER_QUEUE_SIZE / 10) /* the last line may not have fitted */
         usleep(1000);
     put_steps(writer, 10); /* room again */
     trace_writer_counts(writer, &counts);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     assert_replay_matches();
     assert_in_range(replay.gaps, 1, 2); /* two where the thread began late */
     assert_int_equal(replay.dropped, counts.dropped);
@@ -114,7 +116,7 @@ static void test_full_disk_leaves_counted_gap(void **state)
         trace_writer_counts(writer, &counts);
     }
     put_steps(writer, 50);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     assert_replay_matches();
     assert_true(replay.gaps >= 1);
     assert_int_equal(replay.steps + replay.dropped, member.steps);
@@ -128,7 +130,7 @@ static void test_restart_appends_after_partial_line(void **state)
 
     (void)state;
     put_steps(writer, 100);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     char *contents = read_file(path);
     FILE *f = fopen(path, "we"); /* without its "end": killed */
 
@@ -139,11 +141,11 @@ static void test_restart_appends_after_partial_line(void **state)
     member_init(&member);
     writer = open_writer(LARGE_SIZE);
     put_steps(writer, 100);
-    trace_writer_end(writer, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(writer, END_TIMEOUT_NS);
     assert_replay_matches();
     assert_int_equal(replay.segments, 2);
     assert_int_equal(replay.starts, 2);
-    assert_int_equal(replay.cut_short, 1);
+    assert_int_equal(replay.runs_cut_short, 1);
     assert_int_equal(replay.steps, 200);
 }
 
@@ -167,7 +169,7 @@ static void test_unusable_path_is_refused(void **state)
     assert_int_equal(trace_writer_new("/nowhere/trace", LARGE_SIZE, "cmon", &member.lease, &writer), -ENOENT);
     first = open_writer(LARGE_SIZE);
     assert_int_equal(trace_writer_new(path, LARGE_SIZE, "cmon", &member.lease, &writer), -EWOULDBLOCK);
-    trace_writer_end(first, END_TIMEOUT_NS);
+    trace_writer_flush_and_free(first, END_TIMEOUT_NS);
 }
 
 /* A disk that hangs for ever does not keep the sidecar from ending. */
@@ -178,7 +180,7 @@ static void test_end_does_not_wait_for_hanging_disk(void **state)
     (void)state;
     pthread_mutex_lock(&disk_lock);
     put_steps(writer, 50);
-    trace_writer_end(writer, 50 * MS); /* it must return */
+    trace_writer_flush_and_free(writer, 50 * MS); /* it must return */
     pthread_mutex_unlock(&disk_lock);
     usleep(20000); /* the thread that was left behind ends with its file */
 }
