@@ -51,14 +51,14 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
 
     if (r != ACCESS_OK)
         return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, access_result_text(r));
-    config_tls(c, &tls);
+    config_get_tls(c, &tls);
     k.password = password[0] ? password : NULL;
     r = blocking_open(&k, ret, &error);
     if (r != BLOCKING_OK && !k.password && prompt_password(&error, k.user)) {
         k.password = password;
         r = blocking_open(&k, ret, &error);
     }
-    return r == 0 ? CLI_OK : session_report_connect(r, &error);
+    return r == 0 ? CLI_OK : session_report_connect_error(r, &error);
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)

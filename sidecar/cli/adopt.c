@@ -62,7 +62,7 @@ static void await_outcome(const struct config *c, const char *name)
 
     while (clocks_boot_ns() < until) {
         poll(NULL, 0, POLL_MS);
-        json_auto_t *status = service_fresh_status(c);
+        json_auto_t *status = service_read_fresh_status(c);
 
         if (status) {
             if (print_outcome(status, name))
@@ -80,7 +80,7 @@ static int enable_service(const char *service)
     char line[CONFIG_PATH_MAX + 32];
 
     snprintf(line, sizeof line, "systemctl enable --now %s", service);
-    return plan_command_now(line);
+    return plan_run_command_now(line);
 }
 
 int adopt_and_start(const struct config *c, const char *service, const char *controller_name)

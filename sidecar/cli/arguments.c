@@ -30,7 +30,7 @@ static const struct time_range hold_range = {
     LEASE_NS_PER_S, LEASE_HOLD_MAX_NS, LEASE_NS_PER_S,
     "is not a valid time for a hold: write whole seconds, minutes or hours up to 24h"};
 
-enum store {
+enum store_kind {
     STORE_TRUE,
     STORE_FALSE,
     STORE_TEXT,
@@ -46,7 +46,7 @@ enum store {
 static const struct flag {
     enum cli_flag id;
     const char *name, *argument;
-    enum store store;
+    enum store_kind store;
     size_t field; /* in struct cli_options */
     const char *help;
     const struct time_range *range; /* STORE_TIME */
@@ -61,7 +61,7 @@ static const struct flag {
      &since_range},
     {FLAG_I_STOPPED_IT, "i-stopped-it", NULL, STORE_TRUE, FIELD(stopped_it),
      "confirm that the old controller is stopped"},
-    {FLAG_TO, "to", "MEMBER", STORE_MEMBER, FIELD(to),
+    {FLAG_TO, "to", "MEMBER", STORE_MEMBER, FIELD(to_member),
      "the member that should lead; any other member if not given"},
     {FLAG_MEMBER, "member", "NAME", STORE_MEMBER, FIELD(member),
      "the member to remove; it must not be alive or hold the lease"},
@@ -79,7 +79,7 @@ static const struct flag {
      "the controller's systemd unit, on the first host; can be repeated"},
     {FLAG_COMMAND, "command", "TEXT", STORE_TEXT, FIELD(command),
      "or the command that runs it in the foreground"},
-    {FLAG_EXCLUDE_UNIT, "exclude-unit", "UNIT", STORE_UNIT, FIELD(excluded),
+    {FLAG_EXCLUDE_UNIT, "exclude-unit", "UNIT", STORE_UNIT, FIELD(excluded_units),
      "a unit that is tied to the controller, but may run on every host"},
     {FLAG_ACCEPT_RISK, "accept-risk", NULL, STORE_TRUE, FIELD(accept_risk),
      "accept units whose stop cannot be proved: their work may run twice"},
@@ -98,7 +98,7 @@ static const struct flag {
      "repeat until Ctrl-C; --timeout applies to each refresh"},
     {FLAG_INTERVAL, "interval", "TIME", STORE_TIME, FIELD(interval_ns),
      "how often to refresh, 100ms to 1h (1s if not given)", &interval_range},
-    {FLAG_HOOKS, "hooks", NULL, STORE_TRUE, FIELD(hooks),
+    {FLAG_HOOKS, "hooks", NULL, STORE_TRUE, FIELD(run_check_hook),
      "run the check hook, too, and tell whether it agrees with this member's role"},
     {FLAG_PRINT_SQL, "print-sql", NULL, STORE_TRUE, FIELD(print_sql),
      "only print the SQL, for an administrator to run"},
@@ -127,13 +127,14 @@ void arguments_print_help(const struct cli_verb *v)
         snprintf(synopsis, sizeof synopsis, "--%s %s", f->name, f->argument ? f->argument : "");
         printf("  %-22s %s", synopsis, f->help);
         if (f->id == FLAG_TIMEOUT)
-            printf(" (%us if not given%s)", v->timeout_s, v->stops ? ", and stop_timeout" : "");
+            printf(" (%us if not given%s)", v->timeout_s, v->stops_controller ? ", and stop_timeout" : "");
         putchar('\n');
     }
 }
 
 /* @f NULL: the message names no flag. */
-static int refuse(const struct cli_verb *v, const struct flag *f, const char *text, const char *problem)
+static int refuse_argument(const struct cli_verb *v, const struct flag *f, const char *text,
+                           const char *problem)
 {
     return output_verb_fail(CLI_USAGE, v->name, "%s%s%s\"%s\" %s; see galera-lease %s --help", f ? "--" : "",
                             f ? f->name : "", f ? " " : "", text, problem, v->name);
@@ -143,9 +144,9 @@ static int store_config_path(const struct cli_verb *v, const char *format, const
                              char path[CONFIG_PATH_MAX])
 {
     if (path[0])
-        return refuse(v, NULL, text, "is a second configuration: give one --config or --lease");
+        return refuse_argument(v, NULL, text, "is a second configuration: give one --config or --lease");
     if (text[0] == '\0' || snprintf(path, CONFIG_PATH_MAX, format, text) >= CONFIG_PATH_MAX)
-        return refuse(v, NULL, text, "is not a usable path");
+        return refuse_argument(v, NULL, text, "is not a usable path");
     return CLI_OK;
 }
 
@@ -157,10 +158,10 @@ static int store_time(const struct cli_verb *v, const struct flag *f, const char
 
     if (r < 0 && parse_duration_advice(text, spelling, sizeof spelling)) {
         snprintf(problem, sizeof problem, "is not a valid time: write %s", spelling);
-        return refuse(v, f, text, problem);
+        return refuse_argument(v, f, text, problem);
     }
     if (r < 0 || *ret_ns < range->min_ns || *ret_ns > range->max_ns || *ret_ns % range->step_ns != 0)
-        return refuse(v, f, text, range->problem);
+        return refuse_argument(v, f, text, range->problem);
     return CLI_OK;
 }
 
@@ -169,13 +170,13 @@ static int store_unit(const struct cli_verb *v, const char *text, char list[CONF
     char name[UNIT_NAME_SIZE];
 
     if (!unit_name_complete(text, name))
-        return refuse(v, NULL, text, "is not a valid unit name");
+        return refuse_argument(v, NULL, text, "is not a valid unit name");
     if (wordlist_count(list) == CONFIG_UNITS_MAX || !wordlist_add(list, CONFIG_UNITS_SIZE, name))
-        return refuse(v, NULL, text, "is one unit too many");
+        return refuse_argument(v, NULL, text, "is one unit too many");
     return CLI_OK;
 }
 
-static int store(const struct cli_verb *v, const struct flag *f, const char *text, struct cli_options *o)
+static int store_flag(const struct cli_verb *v, const struct flag *f, const char *text, struct cli_options *o)
 {
     void *field = (char *)o + f->field;
 
@@ -188,15 +189,15 @@ static int store(const struct cli_verb *v, const struct flag *f, const char *tex
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:
         if (!parse_name_valid(text))
-            return refuse(v, f, text, "is not a valid lease name");
+            return refuse_argument(v, f, text, "is not a valid lease name");
         return store_config_path(v, SERVICE_CONFIG_DIR "%s.conf", text, field);
     case STORE_MEMBER:
         if (!parse_name_valid(text))
-            return refuse(v, f, text, "is not a valid member name");
+            return refuse_argument(v, f, text, "is not a valid member name");
         break;
     case STORE_REASON:
         if (strlen(text) > ROWS_TEXT_MAX)
-            return refuse(v, f, text, "is longer than 255 bytes");
+            return refuse_argument(v, f, text, "is longer than 255 bytes");
         break;
     case STORE_TEXT: break;
     }
@@ -221,9 +222,9 @@ static int parse_flags(const struct cli_verb *v, int argc, char *argv[], struct 
     optind = 0;
     for (int option_id; r == CLI_OK && (option_id = getopt_long(argc, argv, "h", opts, NULL)) != -1;)
         if (option_id >= FIRST_FLAG)
-            r = store(v, &flags[option_id - FIRST_FLAG], optarg, o);
+            r = store_flag(v, &flags[option_id - FIRST_FLAG], optarg, o);
         else
-            r = option_id == 'h' ? ARGUMENTS_HELP : CLI_USAGE; /* getopt has printed the error */
+            r = option_id == 'h' ? ARGUMENTS_HELP_REQUESTED : CLI_USAGE; /* getopt has printed the error */
     argv[0] = verb;
     return r;
 }
@@ -235,18 +236,18 @@ int arguments_parse(const struct cli_verb *v, int argc, char *argv[], struct cli
     /* A member's name needs no --member before it. */
     for (const struct flag *f = flags; r == CLI_OK && f < flags + ARRAY_SIZE(flags); f++)
         if ((v->flags & f->id) == FLAG_MEMBER && !o->member && optind < argc)
-            r = store(v, f, argv[optind++], o);
+            r = store_flag(v, f, argv[optind++], o);
     if (r != CLI_OK)
         return r;
     if (v->argument && optind == argc)
-        return refuse(v, NULL, v->argument, "is missing");
+        return refuse_argument(v, NULL, v->argument, "is missing");
     if (v->argument)
         o->file = argv[optind++];
     if (optind == argc)
         return CLI_OK;
     bool may_be_lease = !o->config_path[0] && (v->flags & FLAG_LEASE) && parse_name_valid(argv[optind]);
 
-    return refuse(v, NULL, argv[optind],
-                  may_be_lease ? "is one argument too many: put the name of a lease after --lease"
-                               : "is one argument too many");
+    return refuse_argument(v, NULL, argv[optind],
+                           may_be_lease ? "is one argument too many: put the name of a lease after --lease"
+                                        : "is one argument too many");
 }

@@ -46,16 +46,17 @@ struct cli_verb {
     unsigned timeout_s; /* unless --timeout says otherwise; 0: it has none */
     int (*run)(const struct cli_options *options);
     const char *help;
-    const char *argument; /* NULL: it takes none */
-    const char *exits;    /* its own exit codes; NULL: those of exit_codes.h */
-    int usage_exit;       /* exit code for a wrong command line; 0: CLI_USAGE */
-    bool stops;           /* stops the controller: stop_timeout is added to timeout_s */
-    enum action action;   /* for verb_request() */
+    const char *argument;        /* NULL: it takes none */
+    const char *exit_codes_help; /* its own exit codes; NULL: those of exit_codes.h */
+    int usage_exit_code;         /* exit code for a wrong command line; 0: CLI_USAGE */
+    bool stops_controller;       /* stops the controller: stop_timeout is added to timeout_s */
+    enum action action;          /* for verb_request() */
 };
 
-#define ARGUMENTS_HELP (-1)
+#define ARGUMENTS_HELP_REQUESTED (-1)
 
-/* @argv[0] is the verb. Returns CLI_OK, ARGUMENTS_HELP for --help, or CLI_USAGE after a line on stderr. */
+/* @argv[0] is the verb. Returns CLI_OK, ARGUMENTS_HELP_REQUESTED for --help, or CLI_USAGE after a line on
+ * stderr. */
 int arguments_parse(const struct cli_verb *verb, int argc, char *argv[], struct cli_options *options);
 
 /* The usage line and the flags. */

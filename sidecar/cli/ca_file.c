@@ -9,8 +9,8 @@
 #include "cli/output.h"
 #include "util/cleanup.h"
 
-#define HEADER     PLAN_FILE_HEADER "enable: the CA of the database servers.\n"
-#define SOURCE_MAX ((off_t)1024 * 1024)
+#define HEADER          PLAN_FILE_HEADER "enable: the CA of the database servers.\n"
+#define SOURCE_SIZE_MAX ((off_t)1024 * 1024)
 
 static bool copy_certificates(FILE *from, FILE *to)
 {
@@ -30,7 +30,7 @@ static char *read_certificates(const char *path, const char **ret_reason)
     size_t size;
 
     *ret_reason = "it is not a regular file of at most 1 MB";
-    if (stat(path, &st) == 0 && (!S_ISREG(st.st_mode) || st.st_size > SOURCE_MAX))
+    if (stat(path, &st) == 0 && (!S_ISREG(st.st_mode) || st.st_size > SOURCE_SIZE_MAX))
         return NULL;
     FILE *to = open_memstream(&text, &size);
 

@@ -11,20 +11,21 @@
 #include "cli/output.h"
 #include "db/blocking.h"
 
-#define CLI_CLOSING_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
+#define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
 struct cli_options {
     char config_path[CONFIG_PATH_MAX]; /* empty: neither --config nor --lease */
     const char *file;                  /* the argument of a verb that takes one */
     const char *trace;
-    const char *reason, *to, *member, *socket, *user, *password_file, *account_host;
-    char units[CONFIG_UNITS_SIZE], excluded[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
-    const char *command, *endpoint, *tls_ca;                    /* of enable */
-    uint64_t timeout_ns;                                        /* the verb's default, unless timeout_given */
+    const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host;
+    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
+    const char *command, *endpoint, *tls_ca;                          /* of enable */
+    uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
     uint64_t since_ns, interval_ns; /* 0: not given */
-    bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, hooks, watch;
+    bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
+        watch;
     bool change_password, accept_cluster, accept_risk, dry_run, no_tls;
     enum action action; /* of the verb */
 };
@@ -51,11 +52,11 @@ void session_find_config(struct cli_options *options);
 
 /*
  * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE.
- * session_load_with_errors() also returns @errors, which shows what is still usable.
+ * session_load_config_with_errors() also returns @errors, which shows what is still usable.
  */
 int session_load_config(const struct cli_options *options, bool verify_hooks, struct config *ret);
-int session_load_with_errors(const struct cli_options *options, bool verify_hooks, struct config *ret,
-                             struct config_errors *errors);
+int session_load_config_with_errors(const struct cli_options *options, bool verify_hooks, struct config *ret,
+                                    struct config_errors *errors);
 
 /* Connects as the sidecar would; @writes: if it can, to a node that takes writes. CLI_OK, or an exit code
  * after a line on stderr. */
@@ -77,8 +78,8 @@ int session_require_fresh(struct blocking *db, const struct config *config, cons
 int session_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret);
 
 /* session_open(), and then session_read_lease(). */
-int session_open_lease(const struct cli_options *options, const struct config *config, bool writes,
-                       bool causal, struct blocking **ret_db, struct lease_row *ret_row);
+int session_open_and_read_lease(const struct cli_options *options, const struct config *config, bool writes,
+                                bool causal, struct blocking **ret_db, struct lease_row *ret_row);
 
 /* These return CLI_OK, or an exit code after a line on stderr. @what begins that line. */
 int session_read_members(struct blocking *db, bool causal, const char *lease, struct rows_member **ret,
@@ -90,6 +91,6 @@ __attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, con
 int session_read_password(const struct cli_options *options, const struct config *config, const char **ret);
 
 /* Prints the error of a blocking_*() call on stderr, and returns the exit code. */
-int session_report(const char *what, int result, const struct blocking_error *error);
+int session_report_error(const char *what, int result, const struct blocking_error *error);
 /* The same for an endpoint that is unreachable, or that answers but is unusable. */
-int session_report_connect(int result, const struct blocking_error *error);
+int session_report_connect_error(int result, const struct blocking_error *error);

@@ -11,13 +11,13 @@
 #include "util/address.h"
 #include "util/wordlist.h"
 
-int enable_options_check(const struct cli_options *o)
+int enable_options_check_usage(const struct cli_options *o)
 {
     const char *problem = NULL;
 
     if (o->units[0] && o->command)
         problem = "--unit or --command: give one of them";
-    else if (o->command && (o->excluded[0] || o->accept_risk))
+    else if (o->command && (o->excluded_units[0] || o->accept_risk))
         problem = "--exclude-unit and --accept-risk are for units, not for --command";
     else if (o->tls_ca && o->no_tls)
         problem = "--tls-ca or --no-tls: give one of them";
@@ -26,7 +26,7 @@ int enable_options_check(const struct cli_options *o)
                   "On the first host name the controller: galera-lease enable --unit NAME.service\n"
                   "If another host has been enabled, copy its configuration first: scp -rp "
                   "HOST:/etc/galera-lease /etc/";
-    WORDLIST_FOREACH (unit, o->excluded)
+    WORDLIST_FOREACH (unit, o->excluded_units)
         if (wordlist_has(o->units, unit.word))
             problem = "--unit and --exclude-unit name the same unit";
     if (problem)
@@ -34,8 +34,8 @@ int enable_options_check(const struct cli_options *o)
     return problem ? CLI_USAGE : CLI_OK;
 }
 
-static int refuse_mismatch(const struct config *c, const char *key, const char *configured,
-                           const char *option, const char *given)
+static int refuse_other_controller(const struct config *c, const char *key, const char *configured,
+                                   const char *option, const char *given)
 {
     fprintf(stderr,
             "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
@@ -44,7 +44,7 @@ static int refuse_mismatch(const struct config *c, const char *key, const char *
     return CLI_USAGE;
 }
 
-static int refuse_setting(const struct config *c, const char *option, const char *setting)
+static int refuse_other_setting(const struct config *c, const char *option, const char *setting)
 {
     fprintf(stderr,
             "%s: --%s does not change this file: %s in it, on every host, or leave the option out. Nothing "
@@ -68,24 +68,25 @@ static bool has_endpoint(const struct config *c, const char *text)
     return c->own_node_first && !given.socket[0] && address_is_local(given.host);
 }
 
-int enable_options_compare(const struct cli_options *o, const struct config *c, const struct units *units)
+int enable_options_match_config(const struct cli_options *o, const struct config *c,
+                                const struct units *units)
 {
     if (o->command && strcmp(o->command, c->controller_command) != 0)
-        return refuse_mismatch(c, "command", c->controller_command, "command", o->command);
+        return refuse_other_controller(c, "command", c->controller_command, "command", o->command);
     WORDLIST_FOREACH (unit, o->units)
         if (!unit_set_find(&units->set, unit.word))
-            return refuse_mismatch(c, "unit", c->controller_unit, "unit", unit.word);
-    WORDLIST_FOREACH (unit, o->excluded)
+            return refuse_other_controller(c, "unit", c->controller_unit, "unit", unit.word);
+    WORDLIST_FOREACH (unit, o->excluded_units)
         if (!unit_name_is_listed(c->controller_exclude, unit.word))
-            return refuse_mismatch(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
+            return refuse_other_controller(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
     if (o->accept_risk && !c->controller_accept_risk)
-        return refuse_setting(c, "accept-risk", "set controller_accept_risk = true");
+        return refuse_other_setting(c, "accept-risk", "set controller_accept_risk = true");
     if (o->endpoint && !has_endpoint(c, o->endpoint))
-        return refuse_setting(c, "endpoint", "add that node to endpoints");
+        return refuse_other_setting(c, "endpoint", "add that node to endpoints");
     if (o->no_tls && c->tls)
-        return refuse_setting(c, "no-tls", "set tls = false");
+        return refuse_other_setting(c, "no-tls", "set tls = false");
     if (o->tls_ca && !(c->tls && ca_file_same(o->tls_ca, c->tls_ca)))
-        return refuse_setting(c, "tls-ca", "set tls_ca to a file with these certificates");
+        return refuse_other_setting(c, "tls-ca", "set tls_ca to a file with these certificates");
     return CLI_OK;
 }
 
@@ -99,7 +100,7 @@ static bool needs_init(const struct cli_options *o, const struct config *c, stru
     struct setup_logins logins = setup_compare_logins(db, c->user, c->password_file);
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
-    return (o->change_password && (logins.all == 0 || logins.same < logins.all)) ||
+    return (o->change_password && (logins.total == 0 || logins.same_password < logins.total)) ||
            (o->accept_cluster && cluster_is_other(db, accepted)) ||
            (o->account_host && login_compare_account(db, c->user, o->account_host, NULL) == LOGIN_NONE);
 }

@@ -6,11 +6,11 @@
 #include "cli/units.h"
 
 /* Refuses options that contradict each other. */
-int enable_options_check(const struct cli_options *options);
+int enable_options_check_usage(const struct cli_options *options);
 
 /* Refuses options that differ from an existing configuration: enable never edits one. */
-int enable_options_compare(const struct cli_options *options, const struct config *config,
-                           const struct units *units);
+int enable_options_match_config(const struct cli_options *options, const struct config *config,
+                                const struct units *units);
 
 /*
  * With an existing configuration: checks the options of init, and plans init if they ask for a change. Only

@@ -12,10 +12,10 @@
 #include "hook/hook.h"
 #include "util/fsio.h"
 
-#define MARK             "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
-#define MARK_SEARCH_SIZE 8192                               /* bytes searched for MARK */
-#define BUDGET_NS        (5 * LEASE_NS_PER_S)
-#define MISSING          ": No such file or directory" /* it may be written later */
+#define CHECK_CONFIG_MARK   "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
+#define MARK_SEARCH_SIZE    8192                               /* bytes searched for MARK */
+#define BUDGET_NS           (5 * LEASE_NS_PER_S)
+#define MISSING_FILE_SUFFIX ": No such file or directory" /* it may be written later */
 
 struct hook_check {
     const struct config *config;
@@ -32,7 +32,7 @@ static bool supports_check(const char *path)
         return false;
     head[fread(head, 1, MARK_SEARCH_SIZE, f)] = '\0';
     fclose(f);
-    return strstr(head, MARK) != NULL;
+    return strstr(head, CHECK_CONFIG_MARK) != NULL;
 }
 
 static void keep_last_line(void *userdata, const char *line)
@@ -45,7 +45,8 @@ static void keep_last_line(void *userdata, const char *line)
 static void add_problem(struct config_errors *e, const char *text)
 {
     size_t length = strlen(text);
-    bool missing = length > strlen(MISSING) && strcmp(text + length - strlen(MISSING), MISSING) == 0;
+    bool missing = length > strlen(MISSING_FILE_SUFFIX) &&
+                   strcmp(text + length - strlen(MISSING_FILE_SUFFIX), MISSING_FILE_SUFFIX) == 0;
 
     config_errors_add(e, missing ? CONFIG_WARNING : CONFIG_NONFATAL, "%s%s", missing ? "warning: " : "",
                       text);

@@ -17,12 +17,12 @@
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
 
 /* The arguments of the functions that describe a member. */
-#define CONTEXT(l)                                                                                           \
+#define MEMBER_CONTEXT(l)                                                                                    \
     (&(const struct member_context){.row = (l)->row, .ttl_ms = (l)->ttl_ms, .freshness = (l)->freshness})
 
 char listing_state_char(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_state_char(CONTEXT(l), m);
+    return member_status_state_char(MEMBER_CONTEXT(l), m);
 }
 
 bool listing_has_leader(const struct listing *l)
@@ -41,27 +41,27 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
 /* The row of a silent member may date from before that member led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_is_holder(CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
+    return member_status_is_holder(MEMBER_CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
 }
 
-bool listing_is_stopping(const struct listing *l, const struct rows_member *m)
+bool listing_is_stopping_holder(const struct listing *l, const struct rows_member *m)
 {
     return holds_and_is_seen(l, m) && (has_role(m, LEASE_DEMOTING) || has_role(m, LEASE_FENCED));
 }
 
-bool listing_is_active(const struct listing *l, const struct rows_member *m)
+bool listing_is_active_holder(const struct listing *l, const struct rows_member *m)
 {
-    return holds_and_is_seen(l, m) && !listing_is_stopping(l, m) && !has_role(m, LEASE_FOLLOWER);
+    return holds_and_is_seen(l, m) && !listing_is_stopping_holder(l, m) && !has_role(m, LEASE_FOLLOWER);
 }
 
-uint64_t listing_epoch(const struct listing *l, const struct rows_member *m)
+uint64_t listing_member_epoch(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_epoch(CONTEXT(l), m);
+    return member_status_epoch(MEMBER_CONTEXT(l), m);
 }
 
-void listing_comment(const struct listing *l, const struct rows_member *m, char *buf, size_t size)
+void listing_format_comment(const struct listing *l, const struct rows_member *m, char *buf, size_t size)
 {
-    member_status_comment(CONTEXT(l), m, buf, size);
+    member_status_comment(MEMBER_CONTEXT(l), m, buf, size);
 }
 
 void listing_format_age(uint64_t ms, char *buf, size_t size)
@@ -109,10 +109,10 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     snprintf(cell[PORT], CELL_MAX, "-");
     if (m->port != 0)
         snprintf(cell[PORT], CELL_MAX, "%u", m->port);
-    snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_epoch(l, m));
+    snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_member_epoch(l, m));
     listing_format_age(m->seen_ms, cell[SEEN], CELL_MAX);
-    listing_comment(l, m, cell[COMMENT], CELL_MAX);
-    if (member_status_starting(CONTEXT(l), m))
+    listing_format_comment(l, m, cell[COMMENT], CELL_MAX);
+    if (member_status_starting(MEMBER_CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);
     for (size_t i = 0; i < COLUMNS; i++)
         if ((long_list || i != SEEN) && scols_line_set_data(line, at++, cell[i]) < 0)
@@ -173,7 +173,7 @@ static void copy_row(const struct table *t, size_t row, char ret[NOTICE_COLUMNS]
 
 static size_t shown_alarm_count(const struct listing *l)
 {
-    return l->alarms->rows < LISTING_ALARMS ? l->alarms->rows : LISTING_ALARMS;
+    return l->alarms->rows < LISTING_ALARMS_MAX ? l->alarms->rows : LISTING_ALARMS_MAX;
 }
 
 static void print_bar(const struct listing *l, FILE *f)
@@ -203,7 +203,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
     }
     if (l->bar)
         print_bar(l, f);
-    if (member_status_blocked_by_mark(CONTEXT(l), l->members, l->count))
+    if (member_status_blocked_by_mark(MEMBER_CONTEXT(l), l->members, l->count))
         fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
     if (l->unusable_reason)
         fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->unusable_reason);
@@ -226,7 +226,7 @@ void listing_print_notices(const struct listing *l, FILE *f)
         fprintf(f, "ALARM %s (UTC) %s: %s%s%s, epoch %s\n", text[0], text[1], text[2], has_reason ? ", " : "",
                 has_reason ? text[3] : "", text[4]);
     }
-    if (l->alarms->rows > LISTING_ALARMS)
+    if (l->alarms->rows > LISTING_ALARMS_MAX)
         fprintf(f, "... and more alarms: SELECT * FROM galera_lease.alarms\n");
     if (l->alarms->rows > 0)
         fprintf(f, "After you have investigated: galera-lease alarm ack --lease %s --reason ...\n", l->lease);
@@ -297,24 +297,24 @@ int listing_print_json(const struct listing *l, FILE *f)
         const struct rows_member *m = &l->members[i];
         char text[CELL_MAX], s[2] = {listing_state_char(l, m)};
 
-        listing_comment(l, m, text, sizeof text);
+        listing_format_comment(l, m, text, sizeof text);
         json_array_append_new(
             list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b}", "state", s, "name",
                             m->member.name, "role", m->role, "version", m->version, "address", m->address,
-                            "port", (int)m->port, "epoch", (json_int_t)listing_epoch(l, m), "seen_ms",
+                            "port", (int)m->port, "epoch", (json_int_t)listing_member_epoch(l, m), "seen_ms",
                             (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", text,
-                            "starting", member_status_starting(CONTEXT(l), m)));
+                            "starting", member_status_starting(MEMBER_CONTEXT(l), m)));
     }
     /* json_pack() takes ownership of the lists, even if it fails. */
     json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
                              "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
                              l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
                              (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
-                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS,
+                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS_MAX,
                              "obstacle", l->unusable_reason, "why_not_leader", l->local_reason, "action",
                              l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
                              view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
-                             member_status_blocked_by_mark(CONTEXT(l), l->members, l->count));
+                             member_status_blocked_by_mark(MEMBER_CONTEXT(l), l->members, l->count));
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));

@@ -21,7 +21,7 @@ struct listing {
     size_t count;
     const struct table *hold;    /* hold_until and hold_reason; no row: none */
     const struct table *bar;     /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
-    const struct table *alarms;  /* at, member, what, reason, epoch; up to LISTING_ALARMS + 1 of them */
+    const struct table *alarms;  /* at, member, what, reason, epoch; up to LISTING_ALARMS_MAX + 1 of them */
     const char *unusable_reason; /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;
     const char *local_reason; /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
@@ -30,7 +30,7 @@ struct listing {
     struct freshness freshness;
 };
 
-#define LISTING_ALARMS 20 /* shown at most; the output says if there are more */
+#define LISTING_ALARMS_MAX 20 /* shown at most; the output says if there are more */
 
 /* l leader, f follower, - not seen lately, ? in transition or unknown. */
 char listing_state_char(const struct listing *listing, const struct rows_member *member);
@@ -40,16 +40,17 @@ bool listing_has_leader(const struct listing *listing);
  * Is this member the holder, seen recently, and leading or about to lead? False if it is stopping or has
  * stopped its controller: it may need help then.
  */
-bool listing_is_active(const struct listing *listing, const struct rows_member *member);
+bool listing_is_active_holder(const struct listing *listing, const struct rows_member *member);
 
 /* Is this member the holder, seen recently, and stopping its controller? */
-bool listing_is_stopping(const struct listing *listing, const struct rows_member *member);
+bool listing_is_stopping_holder(const struct listing *listing, const struct rows_member *member);
 
 /* The member's comment for the last column. */
-void listing_comment(const struct listing *listing, const struct rows_member *member, char *buf, size_t size);
+void listing_format_comment(const struct listing *listing, const struct rows_member *member, char *buf,
+                            size_t size);
 
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
-uint64_t listing_epoch(const struct listing *listing, const struct rows_member *member);
+uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
 /* "0.4s", "12m", "5h", "3d" */
 void listing_format_age(uint64_t ms, char *buf, size_t size);

@@ -15,7 +15,7 @@ int main(int argc, char *argv[])
     unsetenv("MARIADB_TLS_DISABLE_PEER_VERIFICATION");
     int code = cli_main(argc, argv);
 
-    if (worker_wait_abandoned(CLI_CLOSING_NS))
+    if (worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS))
         return code;
     fflush(NULL);
     _exit(code);

@@ -9,16 +9,16 @@
 #include "util/clocks.h"
 #include "util/utf8.h"
 
-#define WATCH_STEP_MS   250
-#define COMMIT_LIMIT_NS (2 * LEASE_NS_PER_S)
-#define CONFLICT_TRIES  5
-#define ASSUMED_ALIVE   "The members count as alive"
+#define WATCH_STEP_MS      250
+#define COMMIT_LIMIT_NS    (2 * LEASE_NS_PER_S)
+#define CONFLICT_TRIES     5
+#define ASSUMED_ALIVE_TEXT "The members count as alive"
 
-#define READ_LEASE(columns)                                                                                  \
+#define READ_LEASE_SQL(columns)                                                                              \
     "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
     " FROM galera_lease.lease WHERE name = '%s'"
 
-static bool is_true(const struct table *t, size_t column)
+static bool column_is_true(const struct table *t, size_t column)
 {
     return strcmp(table_text(t, 0, column), "1") == 0;
 }
@@ -29,26 +29,26 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     struct blocking_error error = {0};
     char sql[512];
 
-    snprintf(sql, sizeof sql, READ_LEASE(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by"),
+    snprintf(sql, sizeof sql, READ_LEASE_SQL(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by"),
              c->name);
     int r = blocking_query(db, true, sql, &t, &error);
     bool can_retire = r == BLOCKING_OK;
 
     if (r == BLOCKING_FAILED && error.error == ER_BAD_FIELD_ERROR) {
-        snprintf(sql, sizeof sql, READ_LEASE(""), c->name);
+        snprintf(sql, sizeof sql, READ_LEASE_SQL(""), c->name);
         r = blocking_query(db, true, sql, &t, &error);
     }
     if (r == BLOCKING_FAILED && error.error == ER_NO_SUCH_TABLE)
         return CLI_OK;
     if (r != BLOCKING_OK)
-        return session_report("cannot read the lease", r, &error);
+        return session_report_error("cannot read the lease", r, &error);
     if (t->rows == 0)
         return CLI_OK;
     *m = (struct membership){.exists = true,
                              .can_retire = can_retire,
-                             .held = is_true(t, 0),
-                             .stopped = is_true(t, 2),
-                             .retired = is_true(t, 3)};
+                             .held = column_is_true(t, 0),
+                             .stopped = column_is_true(t, 2),
+                             .retired = column_is_true(t, 3)};
     utf8_copy(m->holder, sizeof m->holder, table_text(t, 0, 1));
     utf8_copy(m->retired_by, sizeof m->retired_by, table_text(t, 0, 4));
     return CLI_OK;
@@ -82,21 +82,21 @@ int membership_read(struct blocking *db, const struct config *c, struct membersh
         r = session_read_members(db, true, c->name, &members, &count);
     for (size_t i = 0; r == CLI_OK && i < count; i++)
         if (has_own_name(c, &members[i]))
-            ret->unelectable = members[i].member.priority == 0;
+            ret->self_unelectable = members[i].member.priority == 0;
         else
             ret->has_other_members = ret->has_other_members || !has_ended(&members[i]);
     return r;
 }
 
-void membership_silent_list_deinit(struct membership_silent_list *silent)
+void membership_rows_deinit(struct membership_rows *silent)
 {
     free(silent->list);
-    *silent = (struct membership_silent_list){0};
+    *silent = (struct membership_rows){0};
 }
 
 typedef bool (*member_filter)(const struct config *c, const struct rows_member *m);
 
-static bool is_unchanged(const struct membership_silent_list *before, const struct lease_member *m)
+static bool heartbeat_is_unchanged(const struct membership_rows *before, const struct lease_member *m)
 {
     for (size_t i = 0; i < before->count; i++) {
         const struct lease_member *b = &before->list[i].member;
@@ -109,57 +109,56 @@ static bool is_unchanged(const struct membership_silent_list *before, const stru
 }
 
 /* Counts the members that pass @filter, and whose heartbeat is not the one in @before. */
-static size_t count_changed(const struct config *c, member_filter filter,
-                            const struct membership_silent_list *now,
-                            const struct membership_silent_list *before)
+static size_t count_new_heartbeats(const struct config *c, member_filter filter,
+                                   const struct membership_rows *now, const struct membership_rows *before)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < now->count; i++)
-        count += filter(c, &now->list[i]) && !is_unchanged(before, &now->list[i].member);
+        count += filter(c, &now->list[i]) && !heartbeat_is_unchanged(before, &now->list[i].member);
     return count;
 }
 
 /* Silence counts only while writes commit. */
 static enum liveness watch_members(struct blocking *db, const struct cli_options *o, const struct config *c,
-                                   member_filter filter, struct membership_silent_list *silent)
+                                   member_filter filter, struct membership_rows *silent)
 {
-    _cleanup_(membership_silent_list_deinit) struct membership_silent_list first = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows first = {0};
     uint64_t until = clocks_boot_ns() + lease_timing_peer_timeout_ns(&c->timing);
     struct blocking_error error = {0};
 
     if (session_read_members(db, true, c->name, &first.list, &first.count) != CLI_OK)
         return LIVENESS_UNKNOWN;
-    if (count_changed(c, filter, &first, silent) == 0)
-        return LIVENESS_NONE;
+    if (count_new_heartbeats(c, filter, &first, silent) == 0)
+        return LIVENESS_NONE_ALIVE;
     for (bool last = false; !last;) {
-        _cleanup_(membership_silent_list_deinit) struct membership_silent_list now = {0};
+        _cleanup_(membership_rows_deinit) struct membership_rows now = {0};
 
         poll(NULL, 0, WATCH_STEP_MS);
         last = clocks_boot_ns() >= until;
         blocking_set_timeout(db, o->timeout_ns);
-        if (session_require_fresh(db, c, ASSUMED_ALIVE) != CLI_OK ||
+        if (session_require_fresh(db, c, ASSUMED_ALIVE_TEXT) != CLI_OK ||
             session_read_members(db, true, c->name, &now.list, &now.count) != CLI_OK)
             return LIVENESS_UNKNOWN;
-        if (count_changed(c, filter, &now, &first) > 0)
+        if (count_new_heartbeats(c, filter, &now, &first) > 0)
             return LIVENESS_ALIVE;
-        if (count_changed(c, filter, &now, silent) == 0) /* they have ended meanwhile */
-            return LIVENESS_NONE;
+        if (count_new_heartbeats(c, filter, &now, silent) == 0) /* they have ended meanwhile */
+            return LIVENESS_NONE_ALIVE;
     }
     int r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
 
     if (r != BLOCKING_OK) {
-        session_report("a test write failed. " ASSUMED_ALIVE, r, &error);
+        session_report_error("a test write failed. " ASSUMED_ALIVE_TEXT, r, &error);
         return LIVENESS_UNKNOWN;
     }
-    membership_silent_list_deinit(silent);
+    membership_rows_deinit(silent);
     *silent = first;
     first.list = NULL;
-    return LIVENESS_NONE;
+    return LIVENESS_NONE_ALIVE;
 }
 
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *o,
-                                          const struct config *c, struct membership_silent_list *silent)
+                                          const struct config *c, struct membership_rows *silent)
 {
     return watch_members(db, o, c, is_candidate, silent);
 }
@@ -167,7 +166,7 @@ enum liveness membership_watch_successors(struct blocking *db, const struct cli_
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *o,
                                         const struct config *c)
 {
-    _cleanup_(membership_silent_list_deinit) struct membership_silent_list silent = {0};
+    _cleanup_(membership_rows_deinit) struct membership_rows silent = {0};
 
     return watch_members(db, o, c, has_own_name, &silent);
 }
@@ -188,7 +187,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
     /* Galera also answers OK to a write that it does not replicate (R3). */
     if (*ret_retired)
         r = blocking_check_replication(db, COMMIT_LIMIT_NS, &error);
-    return r == BLOCKING_OK ? CLI_OK : session_report("cannot retire the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot retire the lease", r, &error);
 }
 
 int membership_revive(const struct cli_options *o, const struct config *c, bool for_all)
@@ -207,5 +206,5 @@ int membership_revive(const struct cli_options *o, const struct config *c, bool 
     do /* a renewal through another node may conflict */
         r = blocking_exec(db, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
-    return r == BLOCKING_OK ? CLI_OK : session_report("cannot revive the lease", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot revive the lease", r, &error);
 }

@@ -8,28 +8,28 @@ struct membership {
     bool held, stopped, retired;
     char holder[LEASE_NAME_MAX + 1], retired_by[LEASE_NAME_MAX + 1];
     bool has_other_members; /* another member is listed, and has not ended */
-    bool unelectable;       /* this member runs, and says that it cannot lead */
+    bool self_unelectable;  /* this member runs, and says that it cannot lead */
 };
 
 /* CLI_OK, or an exit code after a line on stderr. */
 int membership_read(struct blocking *db, const struct config *config, struct membership *ret);
 
-enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE, LIVENESS_UNKNOWN };
+enum liveness { LIVENESS_UNWATCHED, LIVENESS_ALIVE, LIVENESS_NONE_ALIVE, LIVENESS_UNKNOWN };
 
-/* The members that an earlier watch has found silent. Initialise it with zeros. */
-struct membership_silent_list {
+/* Rows of members, such as those that an earlier watch has found silent. Initialise it with zeros. */
+struct membership_rows {
     struct rows_member *list;
     size_t count;
 };
 
-void membership_silent_list_deinit(struct membership_silent_list *silent);
+void membership_rows_deinit(struct membership_rows *silent);
 
 /*
  * A member is alive if its heartbeat changes while we watch, so no wall clock decides. That takes a second or
  * two, and about a ttl for a silent member. LIVENESS_UNKNOWN: the database does not answer, or writes stall.
  */
 enum liveness membership_watch_successors(struct blocking *db, const struct cli_options *options,
-                                          const struct config *config, struct membership_silent_list *silent);
+                                          const struct config *config, struct membership_rows *silent);
 
 /* The same for a sidecar that has this member's name. */
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *options,

@@ -114,7 +114,7 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
 
     for (;;) {
         struct blocking_error error = {0};
-        int r = blocking_read_successor(*w->db, w->request, query_limit_ns(w), ret, &error);
+        int r = blocking_read_successor(*w->db, w->request_id, query_limit_ns(w), ret, &error);
         uint64_t now = clocks_boot_ns();
         bool leads = r == 0 && ret->member[0];
 
@@ -131,7 +131,7 @@ static bool await_successor(const struct outcome_wait *w, struct blocking_succes
 static void report_successor(const struct outcome_wait *w, const char *previous,
                              struct blocking_successor *ret)
 {
-    const char *to = w->options->to;
+    const char *to = w->options->to_member;
 
     if (!await_successor(w, ret)) {
         output_error(
@@ -163,7 +163,7 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
     if (done && w->hands_over)
         report_successor(w, claimed_by, &successor);
     if (w->options->json)
-        r = print_json(w->request, claimed_by, outcome, done && w->hands_over ? &successor : NULL);
+        r = print_json(w->request_id, claimed_by, outcome, done && w->hands_over ? &successor : NULL);
     return done ? r : CLI_FAILED;
 }
 
@@ -174,7 +174,7 @@ int outcome_await(const struct outcome_wait *w)
     struct progress progress = {0};
 
     for (;;) {
-        int r = blocking_read_outcome(*w->db, w->request, query_limit_ns(w), claimed_by, outcome, &error);
+        int r = blocking_read_outcome(*w->db, w->request_id, query_limit_ns(w), claimed_by, outcome, &error);
 
         if (r == 0 && !outcome[0] && clocks_boot_ns() < w->until_ns) {
             progress_show(&progress, w, claimed_by);
@@ -187,9 +187,10 @@ int outcome_await(const struct outcome_wait *w)
             /* This node may not have applied the request yet. In that case, stay on it and retry. */
             if (r == BLOCKING_MALFORMED ? clocks_boot_ns() < w->until_ns : reconnect(w, error.endpoint))
                 continue;
-            session_report("the request is written and stays; galera-lease history will show its outcome. "
-                           "Cannot read the outcome now",
-                           r, &error);
+            session_report_error(
+                "the request is written and stays; galera-lease history will show its outcome. "
+                "Cannot read the outcome now",
+                r, &error);
             return CLI_TIMEOUT; /* not a failure: it may happen yet */
         }
         if (outcome[0])

@@ -9,7 +9,7 @@ struct outcome_wait {
     const struct cli_options *options;
     struct config *config; /* its endpoints change their order */
     struct blocking **db;
-    uint64_t request;
+    uint64_t request_id;
     uint64_t requested_ns, until_ns; /* CLOCK_BOOTTIME */
     bool hands_over;                 /* step-down or switchover: also wait for a new leader */
 };

@@ -20,17 +20,17 @@ struct plan_step {
     void *context;
 };
 
-static void step_free(struct plan_step *step)
+static void step_deinit(struct plan_step *step)
 {
     free(step->line);
     free(step->path);
     free(step->text);
 }
 
-void plan_free(struct plan *plan)
+void plan_deinit(struct plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++)
-        step_free(&plan->steps[i]);
+        step_deinit(&plan->steps[i]);
     free(plan->steps);
     *plan = (struct plan){0};
 }
@@ -42,7 +42,7 @@ static void add_step(struct plan *plan, struct plan_step step, bool complete)
 
     if (!steps) {
         output_error("out of memory. Nothing was changed");
-        step_free(&step);
+        step_deinit(&step);
         plan->refused = true;
         return;
     }
@@ -50,7 +50,7 @@ static void add_step(struct plan *plan, struct plan_step step, bool complete)
     steps[plan->count++] = step;
 }
 
-static char *join(const char *first, const char *second)
+static char *join_words(const char *first, const char *second)
 {
     char *text;
 
@@ -93,7 +93,7 @@ void plan_systemctl(struct plan *plan, const char *format, ...)
     _cleanup_(freep) char *words = format_line(format, arguments);
 
     va_end(arguments);
-    char *line = join("systemctl", words);
+    char *line = join_words("systemctl", words);
 
     add_step(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
 }
@@ -133,7 +133,7 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
         plan->refused = true;
         return false;
     }
-    struct plan_step step = {STEP_WRITE, join("write", path), strdup(path), strdup(text)};
+    struct plan_step step = {STEP_WRITE, join_words("write", path), strdup(path), strdup(text)};
 
     add_step(plan, step, step.line && step.path && step.text);
     return true;
@@ -143,7 +143,7 @@ bool plan_remove(struct plan *plan, const char *path)
 {
     if (!has_our_header(path))
         return false;
-    struct plan_step step = {STEP_REMOVE, join("remove", path), strdup(path)};
+    struct plan_step step = {STEP_REMOVE, join_words("remove", path), strdup(path)};
 
     add_step(plan, step, step.line && step.path);
     return true;
@@ -185,7 +185,7 @@ static int remove_now(const char *path)
     return CLI_OK;
 }
 
-int plan_command_now(const char *line)
+int plan_run_command_now(const char *line)
 {
     int status = subprocess_run(line);
 
@@ -199,7 +199,7 @@ int plan_command_now(const char *line)
 static int run_step(const struct plan_step *step)
 {
     switch (step->kind) {
-    case STEP_COMMAND: return plan_command_now(step->line);
+    case STEP_COMMAND: return plan_run_command_now(step->line);
     case STEP_WRITE: return plan_write_now(step->path, step->text, 0644);
     case STEP_REMOVE: return remove_now(step->path);
     case STEP_CALL_WITH_PATH: step->path_fn(step->context); return CLI_OK;

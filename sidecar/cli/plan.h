@@ -19,7 +19,7 @@ struct plan {
     bool refused; /* a step could not be planned, and stderr says why */
 };
 
-void plan_free(struct plan *plan);
+void plan_deinit(struct plan *plan);
 
 __attribute__((format(printf, 4, 5))) void plan_call(struct plan *plan, plan_fn fn, void *context,
                                                      const char *format, ...);
@@ -45,4 +45,4 @@ int plan_run(const struct plan *plan, bool dry_run);
 
 /* For use in a step. CLI_OK, or CLI_FAILED after a line on stderr. */
 int plan_write_now(const char *path, const char *text, unsigned mode); /* also makes its directory */
-int plan_command_now(const char *line);
+int plan_run_command_now(const char *line);

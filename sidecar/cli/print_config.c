@@ -95,8 +95,8 @@ static json_t *value_json(const void *base, const struct option_row *o)
     case OPTION_URL:
     case OPTION_PATH: return json_string(value);
     case OPTION_DURATION: return duration_json(number_of(base, o));
-    case OPTION_SWITCH: return json_boolean(*(const bool *)value);
-    case OPTION_COUNT: return json_integer((json_int_t)number_of(base, o));
+    case OPTION_BOOL: return json_boolean(*(const bool *)value);
+    case OPTION_NUMBER: return json_integer((json_int_t)number_of(base, o));
     case OPTION_UNITS: return units_json(value);
     case OPTION_ENDPOINTS: return texts_json(value, ((const struct config *)base)->endpoint_count);
     case OPTION_PATHS:
@@ -161,10 +161,10 @@ static void put_times(FILE *out, const struct lease_timing *t)
     char expanded[FORMULA_MAX], value[32];
 
     fprintf(out, "\n# Derived times:\n");
-    for (size_t i = 0; i < times_row_count; i++) {
-        const struct times_row *row = &times_rows[i];
+    for (size_t i = 0; i < times_derived_count; i++) {
+        const struct times_derived_row *row = &times_derived[i];
 
-        times_substitute(row->formula, t, expanded, sizeof expanded);
+        times_substitute_values(row->formula, t, expanded, sizeof expanded);
         format_duration(row->value_ns(t), value, sizeof value);
         fprintf(out, "#   %s = %s\n#     = %s = %s: %s\n", row->name, row->formula, expanded, value,
                 row->description);
@@ -181,7 +181,7 @@ static void put_rules(FILE *out, const struct lease_timing *t)
         const struct times_rule *rule = &times_rules[i];
         bool broken = lease_timing_violates(t, rule->problem);
 
-        times_substitute(rule->formula, t, expanded, sizeof expanded);
+        times_substitute_values(rule->formula, t, expanded, sizeof expanded);
         fprintf(out, "#   %-6s %s", broken ? "BROKEN" : "holds", rule->formula);
         if (summable && strcmp(expanded, rule->formula) != 0)
             fprintf(out, ": %s", expanded);
@@ -215,16 +215,16 @@ static json_t *option_json(const struct config *c, size_t i)
     json_object_set_new(j, "line", origin->line ? json_integer(origin->line) : json_null());
     json_object_set_new(j, "follows",
                         origin->line == 0 && o->derived_from ? json_string(o->derived_from) : json_null());
-    json_object_set_new(j, "reload", json_boolean(o->flags & OPTION_RELOAD));
+    json_object_set_new(j, "reload", json_boolean(o->flags & OPTION_RELOADABLE));
     return j;
 }
 
-static json_t *time_json(const struct lease_timing *t, const struct times_row *row)
+static json_t *time_json(const struct lease_timing *t, const struct times_derived_row *row)
 {
     uint64_t ns = row->value_ns(t);
     char expanded[FORMULA_MAX];
 
-    times_substitute(row->formula, t, expanded, sizeof expanded);
+    times_substitute_values(row->formula, t, expanded, sizeof expanded);
     return json_pack("{s:o, s:I, s:s, s:s, s:s, s:s}", "value", duration_json(ns), "ns", (json_int_t)ns,
                      "name", row->name, "formula", row->formula, "with_values", expanded, "means",
                      row->description);
@@ -235,7 +235,7 @@ static json_t *rule_json(const struct lease_timing *t, const struct times_rule *
     bool broken = lease_timing_violates(t, rule->problem);
     char expanded[FORMULA_MAX];
 
-    times_substitute(rule->formula, t, expanded, sizeof expanded);
+    times_substitute_values(rule->formula, t, expanded, sizeof expanded);
     return json_pack("{s:s, s:s, s:b, s:s}", "formula", rule->formula, "with_values",
                      times_are_summable(t) ? expanded : "", "holds", !broken, "why",
                      broken ? lease_timing_problem_text(rule->problem) : "");
@@ -247,8 +247,8 @@ int print_config_json(const struct config *c, bool valid, FILE *out)
 
     for (size_t i = 0; valid && i < option_row_count; i++)
         json_array_append_new(options, option_json(c, i));
-    for (size_t i = 0; times_are_summable(&c->timing) && i < times_row_count; i++)
-        json_array_append_new(times, time_json(&c->timing, &times_rows[i]));
+    for (size_t i = 0; times_are_summable(&c->timing) && i < times_derived_count; i++)
+        json_array_append_new(times, time_json(&c->timing, &times_derived[i]));
     for (size_t i = 0; i < times_rule_count; i++)
         json_array_append_new(rules, rule_json(&c->timing, &times_rules[i]));
     json_t *all = json_pack("{s:s, s:o, s:o, s:o}", "file", c->file, "options", options, "times", times,

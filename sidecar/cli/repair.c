@@ -7,17 +7,17 @@
 #include "cli/cli.h"
 #include "util/cleanup.h"
 
-#define READ_DAMAGED                                                                                         \
+#define READ_DAMAGED_SQL                                                                                     \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
     "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
     "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
 
-static int read_damaged(struct blocking *db, const char *lease, struct table **ret,
-                        struct blocking_error *ret_error)
+static int query_damaged_row(struct blocking *db, const char *lease, struct table **ret,
+                             struct blocking_error *ret_error)
 {
-    char sql[sizeof READ_DAMAGED + LEASE_NAME_MAX];
+    char sql[sizeof READ_DAMAGED_SQL + LEASE_NAME_MAX];
 
-    snprintf(sql, sizeof sql, READ_DAMAGED, lease);
+    snprintf(sql, sizeof sql, READ_DAMAGED_SQL, lease);
     return blocking_query(db, false, sql, ret, ret_error);
 }
 
@@ -26,14 +26,14 @@ bool repair_needed(struct blocking *db, const char *lease)
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error;
 
-    return read_damaged(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
+    return query_damaged_row(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
 }
 
-static int read_malformed(struct blocking *db, const char *lease, struct lease_row *ret)
+static int read_damaged_as_held(struct blocking *db, const char *lease, struct lease_row *ret)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
-    int r = read_damaged(db, lease, &t, &error);
+    int r = query_damaged_row(db, lease, &t, &error);
 
     /* An account without privileges gets the first error for a missing view, too. */
     if (error.error == ER_TABLEACCESS_DENIED_ERROR || error.error == ER_NO_SUCH_TABLE)
@@ -41,7 +41,7 @@ static int read_malformed(struct blocking *db, const char *lease, struct lease_r
                                        "version that cannot repair it. No request was written\n"
                                        "      do: galera-lease init, then repeat this");
     if (r != BLOCKING_OK)
-        return session_report("cannot read the lease", r, &error);
+        return session_report_error("cannot read the lease", r, &error);
     *ret = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX};
     if (!table_u64(t, 0, 0, &ret->version.epoch) || !table_u64(t, 0, 1, &ret->version.counter))
         return output_fail(CLI_FAILED, "the lease row has changed just now. No request was written\n"
@@ -51,8 +51,8 @@ static int read_malformed(struct blocking *db, const char *lease, struct lease_r
     return CLI_OK;
 }
 
-int repair_read_lease(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
-                      bool *ret_malformed)
+int repair_read_lease_leniently(struct blocking *db, bool causal, const char *lease, struct lease_row *ret,
+                                bool *ret_malformed)
 {
     struct blocking_error error = {0};
     bool found = false;
@@ -61,8 +61,8 @@ int repair_read_lease(struct blocking *db, bool causal, const char *lease, struc
     if (ret_malformed)
         *ret_malformed = r == BLOCKING_MALFORMED;
     if (r == BLOCKING_MALFORMED)
-        return read_malformed(db, lease, ret);
+        return read_damaged_as_held(db, lease, ret);
     if (r != BLOCKING_OK)
-        return session_report("cannot read the lease", r, &error);
+        return session_report_error("cannot read the lease", r, &error);
     return found ? CLI_OK : session_read_lease(db, false, lease, ret); /* for its message */
 }

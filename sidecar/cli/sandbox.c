@@ -43,9 +43,9 @@ static const char settings[] =
     "# A library then falls back to an older system call.\n"
     "SystemCallErrorNumber=ENOSYS\n";
 
-bool sandbox_text(const struct config *c, char *buf, size_t size)
+bool sandbox_format_drop_in(const struct config *c, char *buf, size_t size)
 {
-    if (sandbox_custom_program(c))
+    if (sandbox_any_custom_option(c))
         return false;
     int length = snprintf(buf, size, "%s%s", settings, sandbox_needs_system_write(c) ? "" : PROTECT_SYSTEM);
 
@@ -56,8 +56,8 @@ bool sandbox_is_outdated(const struct config *c)
 {
     char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
 
-    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
+    snprintf(path, sizeof path, SANDBOX_DROP_IN_PATH, c->name);
     if (fsio_read(path, text, sizeof text, NULL) < 0 || !strstr(text, SANDBOX_VARIABLE))
         return false;
-    return sandbox_custom_program(c) || (sandbox_needs_system_write(c) && strstr(text, PROTECT_SYSTEM));
+    return sandbox_any_custom_option(c) || (sandbox_needs_system_write(c) && strstr(text, PROTECT_SYSTEM));
 }

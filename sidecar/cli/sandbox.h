@@ -5,11 +5,12 @@
 
 #include "config/config.h"
 
-#define SANDBOX_DROP_IN   "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf" /* %s: the lease */
+#define SANDBOX_DROP_IN_PATH "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf" /* %s: the lease   \
+                                                                                           */
 #define SANDBOX_TEXT_SIZE 4096
 
 /* False: this configuration gets no sandbox, because it has a hook or a command of its own. */
-bool sandbox_text(const struct config *config, char *buf, size_t size);
+bool sandbox_format_drop_in(const struct config *config, char *buf, size_t size);
 
 /* Does this host have the drop-in, although the configuration no longer fits it? */
 bool sandbox_is_outdated(const struct config *config);

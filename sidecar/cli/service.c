@@ -18,11 +18,11 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define NEEDRESTART        "/etc/needrestart"
-#define EXEMPTION_PATH     NEEDRESTART "/conf.d/galera-lease-%s.conf"
-#define TEMPLATE           "/galera-lease@.service"
+#define NEEDRESTART_DIR    "/etc/needrestart"
+#define EXEMPTION_PATH     NEEDRESTART_DIR "/conf.d/galera-lease-%s.conf"
+#define TEMPLATE_FILE      "/galera-lease@.service"
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
-#define START_NS           (5 * LEASE_NS_PER_S)
+#define START_TIMEOUT_NS   (5 * LEASE_NS_PER_S)
 #define POLL_MS            100
 #define CGROUP_MAX         4096
 
@@ -72,12 +72,12 @@ static json_t *read_status(const struct config *c, bool only_fresh)
     return fresh || !only_fresh ? steal_ptr(status) : NULL;
 }
 
-json_t *service_fresh_status(const struct config *c)
+json_t *service_read_fresh_status(const struct config *c)
 {
     return read_status(c, true);
 }
 
-json_t *service_last_status(const struct config *c)
+json_t *service_read_last_status(const struct config *c)
 {
     return read_status(c, false);
 }
@@ -86,7 +86,7 @@ json_t *service_last_status(const struct config *c)
 int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";
-    json_auto_t *status = service_fresh_status(c);
+    json_auto_t *status = service_read_fresh_status(c);
     long long pid = json_integer_value(json_object_get(status, "pid"));
 
     if (!status)
@@ -115,7 +115,7 @@ static void quote_perl(const char *text, char *buf, size_t size)
 }
 
 /* Also without needrestart: it may be installed later. */
-static void plan_exemption(struct plan *plan, const struct config *c, const char *units)
+static void plan_needrestart_exemption(struct plan *plan, const struct config *c, const char *units)
 {
     char path[PATH_MAX], text[4 * CONFIG_UNITS_SIZE], name[2 * CONFIG_PATH_MAX];
 
@@ -139,7 +139,7 @@ static bool template_is_installed(const struct config *c)
     char template[PATH_MAX], instance[PATH_MAX];
 
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
-        snprintf(template, sizeof template, "%s" TEMPLATE, directories[i]);
+        snprintf(template, sizeof template, "%s" TEMPLATE_FILE, directories[i]);
         snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", directories[i], c->name);
         if (access(template, F_OK) == 0 || access(instance, F_OK) == 0)
             return true;
@@ -153,25 +153,26 @@ static int link_template(void *context)
     int r = fsio_mkdir_p(UNIT_LOCAL_DIRECTORY, 0755);
 
     (void)context;
-    unlink(UNIT_LOCAL_DIRECTORY TEMPLATE); /* a link into a prefix that is gone */
-    if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE, UNIT_LOCAL_DIRECTORY TEMPLATE) < 0)
+    unlink(UNIT_LOCAL_DIRECTORY TEMPLATE_FILE); /* a link into a prefix that is gone */
+    if (r == 0 && symlink(GALERA_LEASE_UNITDIR TEMPLATE_FILE, UNIT_LOCAL_DIRECTORY TEMPLATE_FILE) < 0)
         r = -errno;
     if (r < 0)
-        output_error(UNIT_LOCAL_DIRECTORY TEMPLATE " cannot be written: %s", strerror(-r));
+        output_error(UNIT_LOCAL_DIRECTORY TEMPLATE_FILE " cannot be written: %s", strerror(-r));
     return r == 0 ? CLI_OK : CLI_FAILED;
 }
 
 /* For a prefix that systemd does not search. */
-static bool plan_link(struct plan *plan, const struct config *c, bool dry_run)
+static bool plan_template_link(struct plan *plan, const struct config *c, bool dry_run)
 {
     if (template_is_installed(c))
         return false;
-    if (access(GALERA_LEASE_UNITDIR TEMPLATE, F_OK) == 0) {
-        plan_call(plan, link_template, NULL, "link %s to %s", UNIT_LOCAL_DIRECTORY TEMPLATE,
-                  GALERA_LEASE_UNITDIR TEMPLATE);
+    if (access(GALERA_LEASE_UNITDIR TEMPLATE_FILE, F_OK) == 0) {
+        plan_call(plan, link_template, NULL, "link %s to %s", UNIT_LOCAL_DIRECTORY TEMPLATE_FILE,
+                  GALERA_LEASE_UNITDIR TEMPLATE_FILE);
         return true;
     }
-    output_error("%s is missing: install the package, or run ninja install", GALERA_LEASE_UNITDIR TEMPLATE);
+    output_error("%s is missing: install the package, or run ninja install",
+                 GALERA_LEASE_UNITDIR TEMPLATE_FILE);
     plan->refused = plan->refused || !dry_run;
     return false;
 }
@@ -179,18 +180,19 @@ static bool plan_link(struct plan *plan, const struct config *c, bool dry_run)
 bool service_plan_files(struct plan *plan, const struct config *c, const char *units, bool dry_run)
 {
     char path[PATH_MAX], text[SANDBOX_TEXT_SIZE];
-    bool linked = plan_link(plan, c, dry_run);
+    bool linked = plan_template_link(plan, c, dry_run);
 
-    plan_exemption(plan, c, units);
-    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
-    return (sandbox_text(c, text, sizeof text) ? plan_write(plan, path, text) : plan_remove(plan, path)) ||
+    plan_needrestart_exemption(plan, c, units);
+    snprintf(path, sizeof path, SANDBOX_DROP_IN_PATH, c->name);
+    return (sandbox_format_drop_in(c, text, sizeof text) ? plan_write(plan, path, text)
+                                                         : plan_remove(plan, path)) ||
            linked;
 }
 
 static int remove_empty_needrestart(void *context)
 {
     (void)context;
-    (void)rmdir(NEEDRESTART);
+    (void)rmdir(NEEDRESTART_DIR);
     return CLI_OK;
 }
 
@@ -201,13 +203,13 @@ bool service_plan_remove_files(struct plan *plan, const struct config *c)
     snprintf(path, sizeof path, EXEMPTION_PATH, c->name);
     if (plan_remove(plan, path))
         plan_call_quietly(plan, remove_empty_needrestart, NULL);
-    snprintf(path, sizeof path, SANDBOX_DROP_IN, c->name);
+    snprintf(path, sizeof path, SANDBOX_DROP_IN_PATH, c->name);
     return plan_remove(plan, path);
 }
 
-const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
+const char *service_read_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 {
-    json_auto_t *status = service_fresh_status(c);
+    json_auto_t *status = service_read_fresh_status(c);
 
     snprintf(ret, ROWS_WORD_MAX + 1, "%s", status_file_text(status, "role"));
     return ret;
@@ -216,11 +218,11 @@ const char *service_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 /* systemd reports the sidecar as started before it has checked its configuration, name and database. */
 int service_await_start(const struct config *c)
 {
-    uint64_t boot_until = clocks_boot_ns() + START_NS;
+    uint64_t boot_until = clocks_boot_ns() + START_TIMEOUT_NS;
     uint64_t name_until = boot_until + lease_timing_peer_timeout_ns(&c->timing);
 
     for (;; poll(NULL, 0, POLL_MS)) {
-        json_auto_t *status = service_last_status(c);
+        json_auto_t *status = service_read_last_status(c);
         bool booting = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
         bool name_pending = json_is_false(json_object_get(status, "name_confirmed"));
 
@@ -230,7 +232,7 @@ int service_await_start(const struct config *c)
     char role[ROWS_WORD_MAX + 1];
     struct service s = service_read(c);
 
-    if (s.running && service_role(c, role)[0])
+    if (s.running && service_read_role(c, role)[0])
         return CLI_OK;
     return output_fail(
         CLI_FAILED, "the sidecar %s, so this host does not compete for the lease: journalctl -u %s says why",

@@ -37,8 +37,8 @@ bool service_plan_remove_files(struct plan *plan, const struct config *config);
 int service_await_start(const struct config *config);
 
 /* The status of the local sidecar, or NULL if none runs. The first also returns NULL if it is stale. */
-json_t *service_fresh_status(const struct config *config);
-json_t *service_last_status(const struct config *config);
+json_t *service_read_fresh_status(const struct config *config);
+json_t *service_read_last_status(const struct config *config);
 
 /* The role in the status of the local sidecar; "": none answers. */
-const char *service_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);
+const char *service_read_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);

@@ -22,8 +22,8 @@ void session_find_config(struct cli_options *o)
     globfree(&found);
 }
 
-int session_load_with_errors(const struct cli_options *o, bool verify_hooks, struct config *ret,
-                             struct config_errors *errors)
+int session_load_config_with_errors(const struct cli_options *o, bool verify_hooks, struct config *ret,
+                                    struct config_errors *errors)
 {
     if (o->config_path[0] == '\0') {
         errors->timing_invalid = true;
@@ -45,7 +45,7 @@ int session_load_config(const struct cli_options *o, bool verify_hooks, struct c
 {
     static struct config_errors errors;
 
-    return session_load_with_errors(o, verify_hooks, ret, &errors);
+    return session_load_config_with_errors(o, verify_hooks, ret, &errors);
 }
 
 int session_read_password(const struct cli_options *o, const struct config *c, const char **ret)
@@ -91,15 +91,15 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     if (session_read_password(o, c, &k.password) != CLI_OK)
         return CLI_USAGE;
     k.local_socket = access_first_socket(endpoints, c->endpoint_count);
-    config_tls(c, &tls);
+    config_get_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 
     if (only_index)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
-        return r == 0 ? CLI_OK : session_report_connect(r, &error);
+        return r == 0 ? CLI_OK : session_report_connect_error(r, &error);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        session_report_connect(r, &errors[i]);
+        session_report_connect_error(r, &errors[i]);
     return CLI_UNREACHABLE;
 }
 
@@ -124,7 +124,7 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
 
     if (!found) /* without a row, the caller's next statement reports that */
         return r == BLOCKING_OK ? CLI_OK
-                                : session_report("cannot tell whether writes are stalled", r, &error);
+                                : session_report_error("cannot tell whether writes are stalled", r, &error);
     if (r == BLOCKING_MALFORMED) /* its holder may still lead by pulses */
         row = (struct lease_row){.state = LEASE_ROW_HELD, .ttl_ms = UINT32_MAX, .holder = "the holder"};
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
@@ -142,7 +142,7 @@ int session_read_lease(struct blocking *db, bool causal, const char *lease, stru
     int r = blocking_read_lease(db, causal, lease, ret, &found, &error);
 
     if (r != 0)
-        return session_report("cannot read the lease", r, &error);
+        return session_report_error("cannot read the lease", r, &error);
     if (found)
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
@@ -152,8 +152,8 @@ int session_read_lease(struct blocking *db, bool causal, const char *lease, stru
                        lease);
 }
 
-int session_open_lease(const struct cli_options *o, const struct config *c, bool writes, bool causal,
-                       struct blocking **ret_db, struct lease_row *ret_row)
+int session_open_and_read_lease(const struct cli_options *o, const struct config *c, bool writes, bool causal,
+                                struct blocking **ret_db, struct lease_row *ret_row)
 {
     int r = session_open(o, c, writes, ret_db);
 
@@ -166,7 +166,7 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
     struct blocking_error error = {0};
     int r = blocking_read_members(db, causal, lease, ret, ret_count, &error);
 
-    return r == BLOCKING_OK ? CLI_OK : session_report("cannot read the members", r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report_error("cannot read the members", r, &error);
 }
 
 int session_query(struct blocking *db, const char *what, struct table **ret, const char *format, ...)
@@ -181,7 +181,7 @@ int session_query(struct blocking *db, const char *what, struct table **ret, con
     va_end(arguments);
     int r = fits ? blocking_query(db, false, sql, ret, &error) : -E2BIG;
 
-    return r == BLOCKING_OK ? CLI_OK : session_report(what, r, &error);
+    return r == BLOCKING_OK ? CLI_OK : session_report_error(what, r, &error);
 }
 
 static const char *result_text(int result)
@@ -205,7 +205,7 @@ static const char *schema_hint(const struct blocking_error *e)
     }
 }
 
-int session_report(const char *what, int result, const struct blocking_error *e)
+int session_report_error(const char *what, int result, const struct blocking_error *e)
 {
     if (result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
@@ -223,9 +223,9 @@ int session_report(const char *what, int result, const struct blocking_error *e)
 }
 
 /* Client error codes (CR_*) mean that no server answered. */
-int session_report_connect(int result, const struct blocking_error *e)
+int session_report_connect_error(int result, const struct blocking_error *e)
 {
     bool silent = e->error == 0 || (e->error >= CR_MIN_ERROR && e->error <= CR_MAX_ERROR);
 
-    return session_report(silent ? "cannot reach the database" : "cannot use the database", result, e);
+    return session_report_error(silent ? "cannot reach the database" : "cannot use the database", result, e);
 }

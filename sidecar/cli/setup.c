@@ -17,13 +17,13 @@
 #include "util/macro.h"
 #include "util/parse.h"
 
-#define TEXT_MAX       32768
-#define PROBE_NS       (5 * LEASE_NS_PER_S)
-#define LOGIN_TRIES    25
-#define LOGIN_PAUSE_MS 200
-#define INIT_NS        (60 * LEASE_NS_PER_S)
+#define TEXT_MAX         32768
+#define PROBE_TIMEOUT_NS (5 * LEASE_NS_PER_S)
+#define LOGIN_TRIES      25
+#define LOGIN_PAUSE_MS   200
+#define INIT_TIMEOUT_NS  (60 * LEASE_NS_PER_S)
 
-void setup_program_of(const char *command, char *buf, size_t size)
+void setup_extract_program(const char *command, char *buf, size_t size)
 {
     size_t length = strcspn(command, " ");
 
@@ -34,14 +34,14 @@ void setup_program_of(const char *command, char *buf, size_t size)
     snprintf(buf, size, "%.*s", (int)length, command);
 }
 
-void setup_lease_name(const struct cli_options *o, char *buf, size_t size)
+void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size)
 {
     char program[CONFIG_TEXT_MAX];
 
     if (o->units[0])
         snprintf(program, sizeof program, "%.*s", (int)strcspn(o->units, " "), o->units);
     else
-        setup_program_of(o->command, program, sizeof program);
+        setup_extract_program(o->command, program, sizeof program);
     const char *slash = strrchr(program, '/');
 
     snprintf(buf, size, "%s", slash ? slash + 1 : program);
@@ -80,12 +80,12 @@ static int make_password(void *context)
     format_hex(bytes, sizeof bytes, text + strlen(text));
     strcat(text, "\n");
     f->made_password = true;
-    return plan_write_now(SETUP_PASSWORD, text, 0600);
+    return plan_write_now(SETUP_PASSWORD_FILE, text, 0600);
 }
 
-static bool format_config(const struct setup *s, const char *path, char ret[TEXT_MAX])
+static bool format_config_or_report(const struct setup *s, const char *path, char ret[TEXT_MAX])
 {
-    bool fits = setup_text(s, ret, TEXT_MAX);
+    bool fits = setup_format_config(s, ret, TEXT_MAX);
 
     if (!fits)
         output_error("%s would be too long", path);
@@ -96,7 +96,7 @@ static int write_config(const struct setup *s, const char *path)
 {
     char text[TEXT_MAX];
 
-    return format_config(s, path, text) ? plan_write_now(path, text, 0644) : CLI_FAILED;
+    return format_config_or_report(s, path, text) ? plan_write_now(path, text, 0644) : CLI_FAILED;
 }
 
 /* Connects as the sidecar would. Retries, because the changes of init may not have reached this node yet. */
@@ -126,10 +126,10 @@ static bool probe_node(const struct config *c, const char *text, const char *clu
                                 .tls = &tls,
                                 .user = c->user,
                                 .password = password,
-                                .limit_ns = PROBE_NS,
+                                .limit_ns = PROBE_TIMEOUT_NS,
                                 .require_lease_support = true};
 
-    config_tls(c, &tls);
+    config_get_tls(c, &tls);
     if (access_endpoint_parse(text, &endpoint) != ACCESS_OK ||
         access_password_read(c->password_file, password) != ACCESS_OK)
         return false;
@@ -171,13 +171,13 @@ static void warn_about_single_node(const struct setup *s)
 /* Two hosts were enabled at the same time, and the other one has made the account. */
 static int handle_init_failure(const struct first_host *f)
 {
-    blocking_set_timeout(f->db, PROBE_NS);
-    struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD);
+    blocking_set_timeout(f->db, PROBE_TIMEOUT_NS);
+    struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD_FILE);
 
-    if (logins.other == 0)
+    if (logins.other_password == 0)
         return CLI_FAILED; /* init has printed the reason */
-    if (f->made_password && logins.same == 0)
-        unlink(SETUP_PASSWORD);
+    if (f->made_password && logins.same_password == 0)
+        unlink(SETUP_PASSWORD_FILE);
     return setup_refuse_second_host(f->db);
 }
 
@@ -191,7 +191,7 @@ static int run_init(void *context)
         (int)sizeof init.config_path)
         return CLI_USAGE;
     if (!init.timeout_given)
-        init.timeout_ns = INIT_NS;
+        init.timeout_ns = INIT_TIMEOUT_NS;
     int r = write_config(&f->setup, init.config_path);
 
     if (r == CLI_OK)
@@ -243,7 +243,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                            f->name);
     *s = (struct setup){.name = f->name,
                         .unit = o->units[0] ? units->names : NULL,
-                        .excluded = o->excluded,
+                        .excluded_units = o->excluded_units,
                         .accept_risk = o->accept_risk,
                         .command = o->command};
     int r = setup_probe(o, s, &f->db, ca, sizeof ca);
@@ -251,13 +251,13 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
     if (r != CLI_OK)
         return r;
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
-    if (access(SETUP_PASSWORD, F_OK) < 0)
-        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD);
+    if (access(SETUP_PASSWORD_FILE, F_OK) < 0)
+        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
     if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
         s->tls_ca = f->ca_path;
     }
-    if (r != CLI_OK || !format_config(s, o->config_path, text))
+    if (r != CLI_OK || !format_config_or_report(s, o->config_path, text))
         return CLI_FAILED;
     plan_call(plan, run_init, f, "galera-lease init");
     if (o->dry_run)

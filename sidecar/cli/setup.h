@@ -9,19 +9,19 @@
 #include "cli/cli.h"
 #include "cli/units.h"
 
-#define SETUP_USER     "galera_lease"
-#define SETUP_PASSWORD "/etc/galera-lease/password"
+#define SETUP_USER          "galera_lease"
+#define SETUP_PASSWORD_FILE "/etc/galera-lease/password"
 
 /* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
-void setup_program_of(const char *command, char *buf, size_t size);
+void setup_extract_program(const char *command, char *buf, size_t size);
 
 /* The default lease name for --unit or --command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
-void setup_lease_name(const struct cli_options *options, char *buf, size_t size);
+void setup_derive_lease_name(const struct cli_options *options, char *buf, size_t size);
 
 /* The values for a new configuration. */
 struct setup {
     const char *name, *unit, *command; /* one of the last two is NULL */
-    const char *excluded;              /* a list, like unit */
+    const char *excluded_units;        /* a list, like unit */
     bool accept_risk;
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
@@ -32,7 +32,7 @@ struct setup {
 };
 
 /* The text of the file; false: it does not fit. */
-bool setup_text(const struct setup *setup, char *buf, size_t size);
+bool setup_format_config(const struct setup *setup, char *buf, size_t size);
 
 /* The state of the steps. The caller sets the first two fields, and closes @db. */
 struct first_host {
@@ -58,7 +58,7 @@ int setup_probe(const struct cli_options *options, struct setup *setup, struct b
 
 /* The accounts of @user: how many log in with the password on this host, and how many with another one. */
 struct setup_logins {
-    size_t all, same, other;
+    size_t total, same_password, other_password;
 };
 
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
@@ -67,7 +67,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
 int setup_refuse_second_host(struct blocking *db);
 
 /* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
-const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
+const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
 
 /* Does it belong to root or to the server's user? Otherwise its owner would get the administrator's login. */
 bool setup_socket_is_trusted(const char *path);

@@ -71,22 +71,22 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     snprintf(sql, sizeof sql, "SELECT Host FROM mysql.global_priv WHERE User = '%s'", user);
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return logins; /* init reports the error */
-    logins.all = t->rows;
+    logins.total = t->rows;
     if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
         return logins;
     for (size_t i = 0; i < t->rows; i++) {
         enum login login =
             login_compare_account(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
 
-        logins.same += login == LOGIN_SAME;
-        logins.other += login == LOGIN_DIFFERS;
+        logins.same_password += login == LOGIN_SAME;
+        logins.other_password += login == LOGIN_DIFFERS;
     }
     explicit_bzero(password, sizeof password);
     return logins;
 }
 
 /* The address is untrusted: any member can write it, and root pastes the printed command. */
-const char *setup_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2])
+const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2])
 {
     bool plain = isalnum((unsigned char)address[0]) || address[0] == ':';
 
@@ -112,17 +112,17 @@ int setup_refuse_second_host(struct blocking *db)
                        "  scp -rp %s:/etc/galera-lease /etc/\n"
                        "  galera-lease enable\n"
                        "If no host uses that password any more, add --change-password here",
-                       setup_scp_host(address, host));
+                       setup_format_scp_host(address, host));
 }
 
 /* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
 static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 {
-    struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD);
+    struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD_FILE);
 
-    if (logins.all == 0 || o->change_password)
+    if (logins.total == 0 || o->change_password)
         return CLI_OK;
-    return access(SETUP_PASSWORD, F_OK) == 0 && (logins.same > 0 || logins.other == 0)
+    return access(SETUP_PASSWORD_FILE, F_OK) == 0 && (logins.same_password > 0 || logins.other_password == 0)
                ? CLI_OK
                : setup_refuse_second_host(db);
 }

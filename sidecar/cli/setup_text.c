@@ -23,13 +23,13 @@ static void add_units(FILE *f, const struct setup *s)
     char text[3 * CONFIG_UNITS_SIZE];
 
     fprintf(f, "controller_unit = %s;\n", wordlist_quote(s->unit, text, sizeof text));
-    if (s->excluded[0])
-        fprintf(f, "controller_exclude = %s;\n", wordlist_quote(s->excluded, text, sizeof text));
+    if (s->excluded_units[0])
+        fprintf(f, "controller_exclude = %s;\n", wordlist_quote(s->excluded_units, text, sizeof text));
     if (s->accept_risk)
         fprintf(f, "controller_accept_risk = true;\n");
 }
 
-bool setup_text(const struct setup *s, char *buf, size_t size)
+bool setup_format_config(const struct setup *s, char *buf, size_t size)
 {
     _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
 
@@ -49,7 +49,7 @@ bool setup_text(const struct setup *s, char *buf, size_t size)
     if (s->endpoint_count > 1)
         fprintf(f, "own_node_first = true;\n");
     fprintf(f, "user = \"" SETUP_USER "\";\n"
-               "password_file = \"" SETUP_PASSWORD "\";\n");
+               "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
     if (s->tls_ca)
         add_quoted(f, "tls_ca", s->tls_ca);
     if (s->unencrypted)

@@ -37,7 +37,7 @@ static bool leads_here(const struct config *c, const struct lease_row *row)
 {
     char role[ROWS_WORD_MAX + 1];
 
-    return strcmp(service_role(c, role), "leader") == 0 && row->state == LEASE_ROW_HELD &&
+    return strcmp(service_read_role(c, role), "leader") == 0 && row->state == LEASE_ROW_HELD &&
            strcmp(row->holder, c->member) == 0;
 }
 
@@ -46,13 +46,13 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options opts = *o;
     struct blocking_error error = {0};
-    int r = session_open_lease(o, c, false, false, &s->db, &s->row);
+    int r = session_open_and_read_lease(o, c, false, false, &s->db, &s->row);
 
     if (r != CLI_OK)
         return r;
     r = read_members(c, s, &error);
     if (r != BLOCKING_OK)
-        return session_report("cannot read the members", r, &error);
+        return session_report_error("cannot read the members", r, &error);
 
     opts.timeout_ns = sub_u64(end_ns, clocks_boot_ns()) / 2 / c->endpoint_count;
     for (size_t i = 0; i < c->endpoint_count && freshness_leader_unknown(&s->freshness); i++)

@@ -8,12 +8,12 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-#define ARGUMENTS_MAX 4096
+#define CMDLINE_MAX 4096
 
 /* Is @program what process @pid runs, by itself or by an interpreter? */
 static bool process_runs_program(const char *pid, const char *program)
 {
-    char path[64], arguments[ARGUMENTS_MAX] = "";
+    char path[64], arguments[CMDLINE_MAX] = "";
     size_t size = 0;
 
     snprintf(path, sizeof path, "/proc/%.20s/cmdline", pid);
@@ -32,7 +32,7 @@ int stray_command_refuse(const char *command)
     char program[CONFIG_TEXT_MAX];
     _cleanup_(closedirp) DIR *processes = opendir("/proc");
 
-    setup_program_of(command, program, sizeof program);
+    setup_extract_program(command, program, sizeof program);
     for (const struct dirent *e; processes && (e = readdir(processes));) {
         if (!isdigit((unsigned char)e->d_name[0]) || !process_runs_program(e->d_name, program))
             continue;

@@ -10,16 +10,16 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define TENTH_MS     100
-#define POLL_MS      50
-#define HEARTBEAT_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
+#define TENTH_SECOND_MS  100
+#define POLL_MS          50
+#define HEARTBEAT_LAG_NS (500 * LEASE_NS_PER_MS) /* for a heartbeat to reach our node */
 
 void successor_print(const struct blocking_successor *s, const char *previous)
 {
     printf("%s leads %s with epoch %" PRIu64, s->member, strcmp(s->member, previous) == 0 ? "again" : "now",
            s->epoch);
     /* Round to tenths of a second: the clocks of two hosts are not more exact. */
-    uint64_t tenths = (s->gap_ms + TENTH_MS / 2) / TENTH_MS;
+    uint64_t tenths = (s->gap_ms + TENTH_SECOND_MS / 2) / TENTH_SECOND_MS;
 
     if (s->gap_known)
         printf("; no controller acted for about %" PRIu64 ".%" PRIu64 " s", tenths / 10,
@@ -49,7 +49,7 @@ static void print_reasons(const struct listing *l, const char *except)
     for (const struct rows_member *m = l->members; m < l->members + l->count; m++) {
         if (listing_state_char(l, m) == '-' || strcmp(m->member.name, except) == 0)
             continue;
-        listing_comment(l, m, comment, sizeof comment);
+        listing_format_comment(l, m, comment, sizeof comment);
         fprintf(stderr, "  %s: %s\n", m->member.name, comment);
     }
 }
@@ -91,7 +91,7 @@ static void warn_about_no_candidate(const struct listing *l)
 void successor_await_candidate(struct blocking *db, const struct config *c, const struct lease_row *row,
                                const struct cli_options *o)
 {
-    uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_NS;
+    uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_LAG_NS;
     uint64_t until_ns = clocks_boot_ns() + min_u64(wait_ns, o->timeout_ns / 4);
     struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
 
@@ -102,12 +102,12 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
         if (blocking_read_members(db, false, c->name, &members, &listing.count, &error) != 0)
             return;
         listing.members = members;
-        enum availability availability = successor_availability(&listing, o->to);
+        enum availability availability = successor_availability(&listing, o->to_member);
 
         if (availability == AVAILABILITY_UNCLEAR && clocks_boot_ns() < until_ns)
             continue;
         /* In a stall all members look silent, also the leader. */
-        if (availability != AVAILABILITY_READY && !o->to && listing_has_leader(&listing))
+        if (availability != AVAILABILITY_READY && !o->to_member && listing_has_leader(&listing))
             warn_about_no_candidate(&listing);
         return;
     }

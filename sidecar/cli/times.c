@@ -37,7 +37,7 @@ static uint64_t takeover_ns(const struct lease_timing *t)
     return watch_ns(t) + t->poll_ns + ELECTION_NS;
 }
 
-const struct times_row times_rows[] = {
+const struct times_derived_row times_derived[] = {
     {"deadline", "ttl - ttl/100", deadline_ns,
      "how long a leader trusts a renewal, counted on its own clock from before it was sent"},
     {"demote_at", "deadline - (demote_budget + kill_budget + margin)", demote_at_ns,
@@ -53,7 +53,7 @@ const struct times_row times_rows[] = {
     {"takeover", "watch + poll + 300ms", takeover_ns,
      "the longest time from a dead leader's last renewal until the controller starts elsewhere"},
 };
-const size_t times_row_count = ARRAY_SIZE(times_rows);
+const size_t times_derived_count = ARRAY_SIZE(times_derived);
 
 const struct times_rule times_rules[] = {
     {LEASE_TIMING_TTL_RANGE, "1s <= ttl <= 1h"},
@@ -69,7 +69,8 @@ const size_t times_rule_count = ARRAY_SIZE(times_rules);
 bool times_are_summable(const struct lease_timing *t)
 {
     for (size_t i = 0; i < option_row_count; i++)
-        if ((option_rows[i].flags & OPTION_TIMING) && *option_time(t, &option_rows[i]) > SUMMABLE_MAX_NS)
+        if ((option_rows[i].flags & OPTION_TIMING) &&
+            *option_timing_field(t, &option_rows[i]) > SUMMABLE_MAX_NS)
             return false;
     return true;
 }
@@ -79,18 +80,18 @@ static bool find_value(const char *word, const struct lease_timing *t, uint64_t 
     const struct option_row *o = option_find(word);
 
     if (o && (o->flags & OPTION_TIMING)) {
-        *ret_ns = *option_time(t, o);
+        *ret_ns = *option_timing_field(t, o);
         return true;
     }
-    for (size_t i = 0; i < times_row_count; i++)
-        if (strcmp(times_rows[i].name, word) == 0) {
-            *ret_ns = times_rows[i].value_ns(t);
+    for (size_t i = 0; i < times_derived_count; i++)
+        if (strcmp(times_derived[i].name, word) == 0) {
+            *ret_ns = times_derived[i].value_ns(t);
             return true;
         }
     return false;
 }
 
-void times_substitute(const char *formula, const struct lease_timing *t, char *buf, size_t size)
+void times_substitute_values(const char *formula, const struct lease_timing *t, char *buf, size_t size)
 {
     char word[64], value[32];
     uint64_t ns;

@@ -9,7 +9,7 @@
 
 #include "core/timing.h"
 
-struct times_row {
+struct times_derived_row {
     const char *name, *formula;
     uint64_t (*value_ns)(const struct lease_timing *t);
     const char *description;
@@ -20,8 +20,8 @@ struct times_rule {
     const char *formula; /* true for valid times */
 };
 
-extern const struct times_row times_rows[];
-extern const size_t times_row_count;
+extern const struct times_derived_row times_derived[];
+extern const size_t times_derived_count;
 extern const struct times_rule times_rules[];
 extern const size_t times_rule_count;
 
@@ -29,4 +29,4 @@ extern const size_t times_rule_count;
 bool times_are_summable(const struct lease_timing *t);
 
 /* @formula with each name replaced by its value. */
-void times_substitute(const char *formula, const struct lease_timing *t, char *buf, size_t size);
+void times_substitute_values(const char *formula, const struct lease_timing *t, char *buf, size_t size);

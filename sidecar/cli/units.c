@@ -18,7 +18,7 @@
 static_assert(CONFIG_UNITS_SIZE == UNIT_SET_NAMES_SIZE && CONFIG_UNITS_MAX == UNIT_SET_MAX,
               "a configuration holds every set");
 
-void units_free(struct units *units)
+void units_deinit(struct units *units)
 {
     unit_set_free(&units->set);
 }
@@ -62,14 +62,14 @@ static void find_problems(struct shape *shape, const char *run_dir, struct shape
     shape_check(shape, ret);
 }
 
-static void warn(const struct shape_problems *problems)
+static void warn_about_problems(const struct shape_problems *problems)
 {
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
         output_error("warning: %s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
 }
 
 /* @override says how to accept the risk. */
-static int refuse(const struct shape_problems *problems, bool accept_risk, const char *override)
+static int refuse_problems(const struct shape_problems *problems, bool accept_risk, const char *override)
 {
     bool refused = false, acceptable = true;
 
@@ -88,28 +88,28 @@ static int refuse(const struct shape_problems *problems, bool accept_risk, const
     return CLI_FAILED;
 }
 
-int units_choose(const struct cli_options *o, struct units *units)
+int units_expand_and_check(const struct cli_options *o, struct units *units)
 {
     _cleanup_(manager_close) struct manager m = new_manager();
     char named[UNIT_SET_NAMES_SIZE];
-    struct shape shape = {.set = &units->set, .excluded = o->excluded, .named = named};
+    struct shape shape = {.set = &units->set, .excluded = o->excluded_units, .named = named};
     struct shape_problems problems;
 
     strcpy(named, units->names);
-    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->excluded));
+    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->excluded_units));
 
     if (r != CLI_OK)
         return r;
     printf("the controller is: %s\n", units->names);
     fflush(stdout);
     find_problems(&shape, "/run/galera-lease", &problems);
-    r = refuse(&problems, o->accept_risk, "add --accept-risk");
+    r = refuse_problems(&problems, o->accept_risk, "add --accept-risk");
     if (r == CLI_OK)
-        warn(&problems);
+        warn_about_problems(&problems);
     return r;
 }
 
-int units_verify(const struct config *c, struct units *units, bool quiet)
+int units_check_configured(const struct config *c, struct units *units, bool quiet)
 {
     struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
     struct shape_problems problems;
@@ -117,12 +117,13 @@ int units_verify(const struct config *c, struct units *units, bool quiet)
 
     find_problems(&shape, c->run_dir, &problems);
     if (!drop_in_any_legacy(&units->set))
-        r = refuse(&problems, c->controller_accept_risk, "set controller_accept_risk = true on every host");
+        r = refuse_problems(&problems, c->controller_accept_risk,
+                            "set controller_accept_risk = true on every host");
     else
         for (size_t i = 0; i < problems.count; i++)
-            units->legacy_accepted |= !problems.list[i].acceptable || !c->controller_accept_risk;
+            units->legacy_risk_accepted |= !problems.list[i].acceptable || !c->controller_accept_risk;
     if (r == CLI_OK && !quiet)
-        warn(&problems);
+        warn_about_problems(&problems);
     return r;
 }
 

@@ -13,20 +13,21 @@
 struct units {
     struct unit_set set;
     char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
-    bool legacy_accepted;            /* 0.1.0 enabled the units; the current rules refuse them */
+    bool legacy_risk_accepted;       /* 0.1.0 enabled the units; the current rules refuse them */
     const struct config *config;     /* for the steps of units_plan_gate() */
 };
 
-void units_free(struct units *units);
+void units_deinit(struct units *units);
 
 /* Reads the units in the list @names. If systemd does not answer, a dry run goes on with the bare names. */
 int units_read(const struct cli_options *options, const char *names, struct units *ret);
 
 /* On the first host: adds the units that belong to the named ones, and refuses what we cannot control. */
-int units_choose(const struct cli_options *options, struct units *units);
+int units_expand_and_check(const struct cli_options *options, struct units *units);
 
-/* Refuses configured units that we cannot control. @quiet: units_choose() has printed the warnings. */
-int units_verify(const struct config *config, struct units *units, bool quiet);
+/* Refuses configured units that we cannot control. @quiet: units_expand_and_check() has printed the warnings.
+ */
+int units_check_configured(const struct config *config, struct units *units, bool quiet);
 
 /* Finds a configuration, other than the file @except, that has one of the units. */
 const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
@@ -41,13 +42,14 @@ bool units_all_loaded(const struct units *units);
 
 /* The drop-ins (units_drop_in.c). Each unit has one: the gate of enable, or the block of disable. */
 bool units_any_gated(const struct config *config, const struct units *units);
-bool units_blocked(const struct config *config, const struct units *units);
+bool units_are_blocked(const struct config *config, const struct units *units);
 
 /* The one drop-in whose removal lifts the block for all units. Returns @ret. */
 const char *units_block_path(const struct units *units, char ret[PATH_MAX]);
 
 /* Lists the members and former members that are not under another lease. */
-void units_list_own(const struct config *config, const struct units *units, char ret[UNIT_SET_NAMES_SIZE]);
+void units_list_for_lease(const struct config *config, const struct units *units,
+                          char ret[UNIT_SET_NAMES_SIZE]);
 
 /* Plans the gates, and a reload if they or an earlier step (@reload) need one. Running units keep running. */
 void units_plan_gate(struct plan *plan, const struct config *config, struct units *units, bool reload);

@@ -48,7 +48,7 @@ void units_plan_stop(struct plan *plan, const struct config *c, const struct uni
 {
     char own[UNIT_SET_NAMES_SIZE], names[UNIT_SET_NAMES_SIZE] = "";
 
-    units_list_own(c, units, own);
+    units_list_for_lease(c, units, own);
     UNIT_SET_FOREACH (u, &units->set)
         if (wordlist_has(own, u->id) && (!unit_info_inactive(u) || (may_start && unit_info_loaded(u))))
             wordlist_add(names, sizeof names, u->id);

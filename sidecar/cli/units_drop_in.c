@@ -37,7 +37,7 @@ bool units_any_gated(const struct config *c, const struct units *units)
     return false;
 }
 
-bool units_blocked(const struct config *c, const struct units *units)
+bool units_are_blocked(const struct config *c, const struct units *units)
 {
     return drop_in_probe(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
 }
@@ -93,7 +93,7 @@ static void refuse_other_lease(struct plan *plan, const char *unit, const char *
 static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir,
-                                              c->controller_accept_risk || units->legacy_accepted};
+                                              c->controller_accept_risk || units->legacy_risk_accepted};
     char path[PATH_MAX], text[DROP_IN_SIZE];
     bool reload = false;
 
@@ -130,7 +130,7 @@ static void report_former_members(const struct config *c, const struct unit_set 
 /* True: the drop-in of 0.1.0 must stay for now. */
 static bool keeps_legacy_drop_in(const struct config *c, const struct units *units, bool legacy_sidecar)
 {
-    if (units->legacy_accepted && units->set.count == 1) {
+    if (units->legacy_risk_accepted && units->set.count == 1) {
         printf("the drop-in of the earlier version stays until these warnings are fixed\n");
         return true;
     }
@@ -145,7 +145,7 @@ static bool keeps_legacy_drop_in(const struct config *c, const struct units *uni
 
 void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
 {
-    json_auto_t *status = service_last_status(c);
+    json_auto_t *status = service_read_last_status(c);
     const char *sidecar_units = json_string_value(json_object_get(status, "units"));
     bool write_gates = !keeps_legacy_drop_in(c, units, status && !sidecar_units);
 
@@ -165,7 +165,7 @@ void units_plan_gate(struct plan *plan, const struct config *c, struct units *un
             c->name);
 }
 
-void units_list_own(const struct config *c, const struct units *units, char ret[UNIT_SET_NAMES_SIZE])
+void units_list_for_lease(const struct config *c, const struct units *units, char ret[UNIT_SET_NAMES_SIZE])
 {
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, &units->set)
@@ -181,7 +181,7 @@ static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const s
     char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX];
     bool reload = false;
 
-    units_list_own(c, units, names);
+    units_list_for_lease(c, units, names);
     WORDLIST_FOREACH (name, names) {
         const struct unit_info *u = unit_set_find(&units->set, name.word);
 

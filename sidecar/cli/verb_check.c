@@ -113,7 +113,7 @@ static bool read_config(const struct cli_options *o, struct config *c, struct fi
 }
 
 /* The configurations of the hooks themselves: with an error in one, the controller does not start here. */
-static void check_hooks(const struct config *c, struct findings *f)
+static void check_hook_configs(const struct config *c, struct findings *f)
 {
     static const char unreadable[] = "Permission denied";
     static struct config_errors errors;
@@ -146,7 +146,7 @@ static void check_files(const struct cli_options *o, const struct config *c, str
     if (config_load(o->config_path, hook_verify, &verified, &errors) == 0 && errors.nonfatal_count == 0)
         findings_add(f, FINDING_OK, "config", c->file, NULL,
                      "no mistakes; hooks, password file and certificates can be used");
-    check_hooks(c, f);
+    check_hook_configs(c, f);
     for (size_t i = 0; i < errors.count; i++)
         findings_add(f, FINDING_FAIL, "config", NULL, "fix it: the sidecar does not start like this", "%s",
                      errors.list[i]);
@@ -177,7 +177,7 @@ static void collect_facts(const struct cli_options *o, const struct config *c, c
     login.limit_ns = o->timeout_ns / 4;
     doctor_collect_database(&login, facts);
     doctor_collect_http(facts);
-    if (o->hooks)
+    if (o->run_check_hook)
         doctor_collect_check_hook(facts);
 }
 

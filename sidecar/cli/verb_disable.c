@@ -14,8 +14,8 @@
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 
-#define PLAN_AGAIN (-1) /* a step has found that the state has changed */
-#define SCHEMA_NS  (60 * LEASE_NS_PER_S)
+#define PLAN_AGAIN        (-1) /* a step has found that the state has changed */
+#define SCHEMA_TIMEOUT_NS (60 * LEASE_NS_PER_S)
 
 struct disable {
     const struct cli_options *options;
@@ -24,9 +24,9 @@ struct disable {
     struct service service;
     struct departure_facts facts;
     enum departure departure;
-    struct membership_silent_list silent;
+    struct membership_rows silent_members;
     bool sidecar_can_detach; /* it is new enough to leave the units alone */
-    bool unelectable;        /* the sidecar reported that before its end */
+    bool self_unelectable;   /* the sidecar reported that before its end */
     bool retire_failed;
 };
 
@@ -34,9 +34,9 @@ static int read_host(struct disable *d)
 {
     const struct config *c = &d->config;
     char role[ROWS_WORD_MAX + 1];
-    json_auto_t *status = service_last_status(c);
+    json_auto_t *status = service_read_last_status(c);
 
-    units_free(&d->units);
+    units_deinit(&d->units);
     int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
 
     if (r != CLI_OK)
@@ -46,17 +46,17 @@ static int read_host(struct disable *d)
     d->facts = (struct departure_facts){
         .member = c->member,
         .has_units = d->units.set.count > 0,
-        .enabled = d->service.enabled || d->service.running,
-        .gated = units_any_gated(c, &d->units),
-        .blocked = units_blocked(c, &d->units),
-        .detached = unit_is_detached(c->run_dir),
-        .leads = wordlist_has("promoting leader demoting", service_role(c, role)),
-        .may_lead = c->priority > 0 && !d->unelectable && units_all_loaded(&d->units)};
+        .service_enabled = d->service.enabled || d->service.running,
+        .units_gated = units_any_gated(c, &d->units),
+        .units_blocked = units_are_blocked(c, &d->units),
+        .units_detached = unit_is_detached(c->run_dir),
+        .leads = wordlist_has("promoting leader demoting", service_read_role(c, role)),
+        .may_lead = c->priority > 0 && !d->self_unelectable && units_all_loaded(&d->units)};
     return service_refuse_other_sidecar(c, &d->service);
 }
 
 /* Without an answer from the database, disable still works: another member may lead then. */
-static int decide(struct disable *d)
+static int read_state_and_decide(struct disable *d)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct departure_facts *f = &d->facts;
@@ -64,18 +64,21 @@ static int decide(struct disable *d)
 
     if (r != CLI_OK)
         return r;
-    f->db_read = f->has_units && !f->blocked && session_open(d->options, &d->config, true, &db) == CLI_OK &&
-                 session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
-                 membership_read(db, &d->config, &f->lease) == CLI_OK;
-    if (!f->db_read)
+    f->db_answered = f->has_units && !f->units_blocked &&
+                     session_open(d->options, &d->config, true, &db) == CLI_OK &&
+                     session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
+                     membership_read(db, &d->config, &f->lease) == CLI_OK;
+    if (!f->db_answered)
         f->lease = (struct membership){0};
-    d->unelectable = d->unelectable || (f->lease.unelectable && d->service.running && !f->leads);
-    f->lease.unelectable = d->unelectable; /* the row of a sidecar that has crashed is out of date */
+    d->self_unelectable =
+        d->self_unelectable || (f->lease.self_unelectable && d->service.running && !f->leads);
+    f->lease.self_unelectable =
+        d->self_unelectable; /* the row of a sidecar that has crashed is out of date */
     if (departure_decide(f) == DEPARTURE_UNDECIDED)
-        f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent);
+        f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent_members);
     d->departure = departure_decide(f);
-    if (d->departure == DEPARTURE_LAST && d->retire_failed)
-        d->departure = DEPARTURE_UNKNOWN;
+    if (d->departure == DEPARTURE_LAST_MEMBER && d->retire_failed)
+        d->departure = DEPARTURE_OTHER_MAY_LEAD;
     return CLI_OK;
 }
 
@@ -90,7 +93,7 @@ static int upgrade_schema(void *context)
     int r = admin_open(d->options, &d->config, &db);
 
     if (r == CLI_OK) {
-        blocking_set_timeout(db, SCHEMA_NS);
+        blocking_set_timeout(db, SCHEMA_TIMEOUT_NS);
         if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
             return CLI_OK;
     }
@@ -101,7 +104,7 @@ static int upgrade_schema(void *context)
     return r == CLI_OK ? CLI_FAILED : r;
 }
 
-static int retire(void *context)
+static int retire_lease(void *context)
 {
     struct disable *d = context;
     bool retired = false;
@@ -116,7 +119,7 @@ static int retire(void *context)
     return retired ? CLI_OK : PLAN_AGAIN;
 }
 
-static int detach(void *context)
+static int detach_units(void *context)
 {
     const struct disable *d = context;
     int r = unit_detach(d->config.run_dir);
@@ -131,42 +134,43 @@ static int detach(void *context)
 static int replan_if_last(void *context)
 {
     struct disable *d = context;
-    int r = decide(d);
+    int r = read_state_and_decide(d);
 
-    return r == CLI_OK && d->departure == DEPARTURE_LAST ? PLAN_AGAIN : r;
+    return r == CLI_OK && d->departure == DEPARTURE_LAST_MEMBER ? PLAN_AGAIN : r;
 }
 
 /* The sidecar of an earlier version stops the units, and so may a demote hook of the user. */
 static int replan_if_stopped(void *context)
 {
     const struct disable *d = context;
-    _cleanup_(units_free) struct units now = {0};
+    _cleanup_(units_deinit) struct units now = {0};
     int r = units_read(d->options, d->config.controller_unit, &now);
 
     return r == CLI_OK && units_all_running(&d->units) && !units_all_running(&now) ? PLAN_AGAIN : r;
 }
 
-static void plan_sidecar_off(struct plan *plan, const struct disable *d)
+static void plan_disable_sidecar(struct plan *plan, const struct disable *d)
 {
-    if (d->facts.enabled)
+    if (d->facts.service_enabled)
         plan_systemctl(plan, "disable --now %s", d->service.name);
 }
 
-/* The mark of detach() stays until the last step. So a second run knows that the first one did not finish. */
-static void plan_last_member(struct plan *plan, struct disable *d)
+/* The mark of detach_units() stays until the last step. So a second run knows that the first one did not
+ * finish. */
+static void plan_leave_as_last(struct plan *plan, struct disable *d)
 {
     const struct membership *lease = &d->facts.lease;
 
-    if (d->facts.db_read && !lease->can_retire)
+    if (d->facts.db_answered && !lease->can_retire)
         plan_call(plan, upgrade_schema, d, "upgrade the schema");
     if (lease->retired)
-        plan_call_quietly(plan, retire, d); /* undoes an enable that did not finish */
-    else if (d->facts.db_read)
-        plan_call(plan, retire, d, "retire the lease %s: no other member can lead", d->config.name);
+        plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
+    else if (d->facts.db_answered)
+        plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
     if (d->sidecar_can_detach)
-        plan_call_quietly(plan, detach, d);
-    plan_sidecar_off(plan, d);
-    plan_call_quietly(plan, detach, d);
+        plan_call_quietly(plan, detach_units, d);
+    plan_disable_sidecar(plan, d);
+    plan_call_quietly(plan, detach_units, d);
     plan_call_quietly(plan, replan_if_stopped, d);
     units_plan_enable(plan, &d->units);
     bool reload = service_plan_remove_files(plan, &d->config);
@@ -177,13 +181,13 @@ static void plan_last_member(struct plan *plan, struct disable *d)
     plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
-static void plan_leave(struct plan *plan, struct disable *d)
+static void plan_leave_to_others(struct plan *plan, struct disable *d)
 {
-    bool blocks = d->departure != DEPARTURE_NONE;
+    bool blocks = d->departure != DEPARTURE_NOT_UNDER_LEASE;
 
     plan_call_with_path(plan, unit_attach, d->config.run_dir);
-    plan_sidecar_off(plan, d);
-    if (blocks && d->facts.enabled)
+    plan_disable_sidecar(plan, d);
+    if (blocks && d->facts.service_enabled)
         plan_call_quietly(plan, replan_if_last, d);
     bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
 
@@ -191,22 +195,24 @@ static void plan_leave(struct plan *plan, struct disable *d)
         plan_systemctl(plan, "daemon-reload");
     if (!blocks)
         return;
-    units_plan_stop(plan, &d->config, &d->units, d->facts.enabled);
+    units_plan_stop(plan, &d->config, &d->units, d->facts.service_enabled);
     plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
 static const char *departure_text(enum departure departure)
 {
     switch (departure) {
-    case DEPARTURE_SUCCESSOR: return " Another member can run it.";
-    case DEPARTURE_STOPPED: return " The lease is stopped, so no host runs it until galera-lease start.";
-    case DEPARTURE_RETIRED: return " The last member runs it without the lease.";
+    case DEPARTURE_HAS_SUCCESSOR: return " Another member can run it.";
+    case DEPARTURE_LEASE_STOPPED:
+        return " The lease is stopped, so no host runs it until galera-lease start.";
+    case DEPARTURE_RETIRED_BY_OTHER: return " The last member runs it without the lease.";
     case DEPARTURE_CANNOT_LEAD:
         return " This host could not lead: galera-lease list shows whether another does.";
-    case DEPARTURE_UNKNOWN: return " It is not known whether another member runs it: see galera-lease list.";
+    case DEPARTURE_OTHER_MAY_LEAD:
+        return " It is not known whether another member runs it: see galera-lease list.";
     case DEPARTURE_UNDECIDED:
-    case DEPARTURE_NONE:
-    case DEPARTURE_LAST:
+    case DEPARTURE_NOT_UNDER_LEASE:
+    case DEPARTURE_LAST_MEMBER:
     case DEPARTURE_ALREADY_BLOCKED: break;
     }
     return "";
@@ -221,11 +227,11 @@ static void print_result(const struct disable *d, bool changed)
         printf("Nothing to change: this host does not compete for the lease %s\n", lease);
     if (changed && d->options->dry_run)
         return;
-    if (d->departure == DEPARTURE_LAST)
+    if (d->departure == DEPARTURE_LAST_MEMBER)
         printf("%s keeps running here without a lease: no other member was there to take it. No member can "
                "lead until galera-lease enable is run on this host\n",
                unit);
-    else if (d->departure != DEPARTURE_NONE)
+    else if (d->departure != DEPARTURE_NOT_UNDER_LEASE)
         printf("%s is stopped and disabled here: nothing can start it, also after a boot or a purge.%s\n"
                "To run it without the lease, make sure that no other host does, and remove %s\n",
                unit, departure_text(d->departure), units_block_path(&d->units, path));
@@ -257,13 +263,13 @@ int verb_disable(const struct cli_options *o)
     if (r == CLI_OK)
         r = check_admin_login(o, &d.config);
     /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
-    while (r == CLI_OK && (r = decide(&d)) == CLI_OK) {
-        _cleanup_(plan_free) struct plan plan = {0};
+    while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
+        _cleanup_(plan_deinit) struct plan plan = {0};
 
-        if (d.departure == DEPARTURE_LAST)
-            plan_last_member(&plan, &d);
+        if (d.departure == DEPARTURE_LAST_MEMBER)
+            plan_leave_as_last(&plan, &d);
         else
-            plan_leave(&plan, &d);
+            plan_leave_to_others(&plan, &d);
         changed = changed || plan_has_changes(&plan);
         r = plan_run(&plan, o->dry_run);
         if (r != PLAN_AGAIN)
@@ -273,7 +279,7 @@ int verb_disable(const struct cli_options *o)
     }
     if (r == CLI_OK)
         print_result(&d, changed);
-    units_free(&d.units);
-    membership_silent_list_deinit(&d.silent);
+    units_deinit(&d.units);
+    membership_rows_deinit(&d.silent_members);
     return r;
 }

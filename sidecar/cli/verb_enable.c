@@ -18,18 +18,18 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define POLL_MS  100
-#define PROBE_NS (3 * LEASE_NS_PER_S)
+#define POLL_MS          100
+#define PROBE_TIMEOUT_NS (3 * LEASE_NS_PER_S)
 
 struct enable {
     struct cli_options options;
     struct config config;
-    struct units chosen; /* by --unit */
-    struct units units;  /* by the configuration */
+    struct units requested_units; /* by --unit */
+    struct units units;           /* by the configuration */
     struct first_host first_host;
     struct service service;
     struct membership lease;
-    bool is_first; /* there is no configuration yet */
+    bool is_first_host; /* there is no configuration yet */
 };
 
 static int check_other_leases(const struct cli_options *o, const struct units *units)
@@ -50,36 +50,36 @@ static int choose_config(struct enable *e)
 {
     struct cli_options *o = &e->options;
     char name[CONFIG_TEXT_MAX];
-    int r = enable_options_check(o);
+    int r = enable_options_check_usage(o);
 
     if (r == CLI_OK && o->units[0])
-        r = units_read(o, o->units, &e->chosen);
+        r = units_read(o, o->units, &e->requested_units);
     if (r != CLI_OK)
         return r;
-    if (o->config_path[0] == '\0' && !units_find_in_configs(&e->chosen, "", o->config_path)) {
-        setup_lease_name(o, name, sizeof name);
+    if (o->config_path[0] == '\0' && !units_find_in_configs(&e->requested_units, "", o->config_path)) {
+        setup_derive_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
-    e->is_first = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
-                  starts_with(o->config_path, SERVICE_CONFIG_DIR);
-    if (e->is_first && o->units[0])
-        r = units_choose(o, &e->chosen);
-    return r == CLI_OK ? check_other_leases(o, &e->chosen) : r;
+    e->is_first_host = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
+                       starts_with(o->config_path, SERVICE_CONFIG_DIR);
+    if (e->is_first_host && o->units[0])
+        r = units_expand_and_check(o, &e->requested_units);
+    return r == CLI_OK ? check_other_leases(o, &e->requested_units) : r;
 }
 
-static int read_host(struct enable *e)
+static int read_and_check_host(struct enable *e)
 {
     const struct cli_options *o = &e->options;
     const struct config *c = &e->config;
     int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
 
     e->service = service_read(c);
-    if (r == CLI_OK && !e->is_first)
-        r = enable_options_compare(o, c, &e->units);
+    if (r == CLI_OK && !e->is_first_host)
+        r = enable_options_match_config(o, c, &e->units);
     if (r == CLI_OK)
         r = check_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])
-        r = units_verify(c, &e->units, e->is_first);
+        r = units_check_configured(c, &e->units, e->is_first_host);
     if (r == CLI_OK)
         r = service_refuse_other_sidecar(c, &e->service);
     if (r == CLI_OK && c->controller_command[0] && !e->service.running)
@@ -119,15 +119,15 @@ static int check_duplicate_name(const struct enable *e, struct blocking *db)
 }
 
 /* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
-static int read_lease(struct enable *e, struct plan *plan)
+static int read_and_check_lease(struct enable *e, struct plan *plan)
 {
     _cleanup_(blocking_closep) struct blocking *own_db = NULL;
     struct lease_row row;
-    int r = e->is_first ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own_db);
+    int r = e->is_first_host ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own_db);
 
-    if (r == CLI_OK && !e->is_first && !own_db)
-        r = session_open_lease(&e->options, &e->config, false, true, &own_db, &row);
-    struct blocking *db = e->is_first ? e->first_host.db : own_db;
+    if (r == CLI_OK && !e->is_first_host && !own_db)
+        r = session_open_and_read_lease(&e->options, &e->config, false, true, &own_db, &row);
+    struct blocking *db = e->is_first_host ? e->first_host.db : own_db;
 
     if (r == CLI_OK)
         r = membership_read(db, &e->config, &e->lease);
@@ -143,10 +143,10 @@ static int require_lease(void *context)
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct lease_row row;
 
-    return session_open_lease(&e->options, &e->config, false, true, &db, &row);
+    return session_open_and_read_lease(&e->options, &e->config, false, true, &db, &row);
 }
 
-static int adopt(void *context)
+static int adopt_controller(void *context)
 {
     const struct enable *e = context;
 
@@ -183,7 +183,7 @@ static int revive_when_controlled(void *context)
     char role[ROWS_WORD_MAX + 1];
 
     for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
-        if (wordlist_has("follower promoting leader", service_role(c, role)))
+        if (wordlist_has("follower promoting leader", service_read_role(c, role)))
             return revive_for_all(context);
     return output_fail(CLI_TIMEOUT,
                        "the sidecar has neither taken over nor stopped the controller, so no other member "
@@ -223,7 +223,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     if (e->lease.retired && !retired_here(e))
         plan_call(plan, revive_for_all, e, "revive the lease %s", c->name);
     if (adopts)
-        plan_call(plan, adopt, e, "systemctl enable --now %s", e->service.name);
+        plan_call(plan, adopt_controller, e, "systemctl enable --now %s", e->service.name);
     else if (!e->service.running || !e->service.enabled)
         plan_systemctl(plan, "enable --now %s", e->service.name);
     plan_call_quietly(plan, await_start, e);
@@ -251,11 +251,11 @@ static void warn_about_side_effects(const struct enable *e)
 /* @units: as they were before the plan. */
 static void warn_about_two_controllers(const struct enable *e, const struct units *units)
 {
-    _cleanup_(units_free) struct units now = {0};
+    _cleanup_(units_deinit) struct units now = {0};
     char role[ROWS_WORD_MAX + 1];
 
     if (!units_any_active(units) || retired_here(e) ||
-        (e->config.name[0] && service_role(&e->config, role)[0]) ||
+        (e->config.name[0] && service_read_role(&e->config, role)[0]) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
     output_error(
@@ -270,7 +270,7 @@ static void warn_about_stalls(const struct config *c)
     static struct doctor_facts facts;
     static struct findings findings;
     char password[ACCESS_PASSWORD_MAX + 1] = "";
-    const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_NS};
+    const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
 
     if (c->password_file[0] && access_password_read(c->password_file, password) != ACCESS_OK)
         return;
@@ -301,29 +301,29 @@ static void print_next_steps(const struct config *c, bool first)
                "  4. There: galera-lease enable\n");
 }
 
-static int enable(struct enable *e)
+static int plan_and_run(struct enable *e)
 {
-    _cleanup_(plan_free) struct plan plan = {0};
+    _cleanup_(plan_deinit) struct plan plan = {0};
     const struct cli_options *o = &e->options;
-    int r = e->is_first ? setup_plan(&plan, &e->first_host, &e->chosen)
-                        : service_load_config(o, true, &e->config);
+    int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
+                             : service_load_config(o, true, &e->config);
 
     if (r == CLI_OK)
-        r = read_host(e);
+        r = read_and_check_host(e);
     if (r == CLI_OK)
-        r = read_lease(e, &plan);
+        r = read_and_check_lease(e, &plan);
     if (r != CLI_OK)
         return r;
     plan_host(&plan, e);
     if (!plan.refused)
         warn_about_side_effects(e);
     r = plan_run(&plan, o->dry_run);
-    if (r == CLI_OK && !(e->is_first && o->dry_run))
+    if (r == CLI_OK && !(e->is_first_host && o->dry_run))
         warn_about_stalls(&e->config);
     if (r == CLI_OK && !plan_has_changes(&plan))
         printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
     else if (r == CLI_OK && !o->dry_run)
-        print_next_steps(&e->config, e->is_first);
+        print_next_steps(&e->config, e->is_first_host);
     return r;
 }
 
@@ -336,10 +336,10 @@ int verb_enable(const struct cli_options *given)
     e = (struct enable){.options = *given, .first_host = {.options = &e.options, .config = &e.config}};
     int r = choose_config(&e);
 
-    if (r == CLI_OK && (r = enable(&e)) != CLI_OK)
-        warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.chosen);
+    if (r == CLI_OK && (r = plan_and_run(&e)) != CLI_OK)
+        warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
     blocking_close(e.first_host.db);
-    units_free(&e.chosen);
-    units_free(&e.units);
+    units_deinit(&e.requested_units);
+    units_deinit(&e.units);
     return r;
 }

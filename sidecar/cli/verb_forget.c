@@ -14,7 +14,7 @@ static int report_refusal(const struct cli_options *o, int r, const struct block
         return output_verb_fail(CLI_TIMEOUT, "forget",
                                 "%s: %s: galera-lease list shows whether %s is still there", error->endpoint,
                                 error->text, o->member);
-    return session_report("nothing was changed", r, error);
+    return session_report_error("nothing was changed", r, error);
 }
 
 int verb_forget(const struct cli_options *o)

@@ -14,7 +14,7 @@
 
 #define SINCE_DEFAULT_NS (LEASE_NS_PER_S * 3600 * 24)
 #define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* a character has up to four bytes */
-#define SHOWN_MAX        500                     /* the newest rows; fits easily in one answer */
+#define SHOWN_ROWS_MAX   500                     /* the newest rows; fits easily in one answer */
 
 enum { AT, MEMBER, EPOCH, WHAT, REASON, WHO, COLUMNS };
 
@@ -37,7 +37,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
     int r = session_query(
         db, "cannot read the history", &t,
         "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d", lease,
-        SHOWN_MAX);
+        SHOWN_ROWS_MAX);
 
     if (r != CLI_OK)
         return r;
@@ -48,7 +48,7 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
         "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
         "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND%s "
         "ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
-        lease, since_ns / LEASE_NS_PER_S, condition, SHOWN_MAX + 1);
+        lease, since_ns / LEASE_NS_PER_S, condition, SHOWN_ROWS_MAX + 1);
 }
 
 /* Database text is untrusted: no control character may reach the terminal. */
@@ -58,14 +58,14 @@ static const char *copy_cell(const struct table *t, size_t row, size_t column, c
     return buf;
 }
 
-static const char *explanation(const struct table *t, size_t row)
+static const char *explain_row(const struct table *t, size_t row)
 {
     return reason_explain_row(table_text(t, row, REASON), table_text(t, row, WHO));
 }
 
 static size_t first_shown_row(const struct table *t)
 {
-    return t->rows > SHOWN_MAX ? t->rows - SHOWN_MAX : 0;
+    return t->rows > SHOWN_ROWS_MAX ? t->rows - SHOWN_ROWS_MAX : 0;
 }
 
 static int print_table(const struct table *t)
@@ -82,8 +82,8 @@ static int print_table(const struct table *t)
         r = line ? 0 : -1;
         for (size_t c = 0; r == 0 && c < COLUMNS; c++) {
             copy_cell(t, i, c, text, sizeof text);
-            if (c == REASON && explanation(t, i)[0])
-                strbuf_append(text, sizeof text, " (%s)", explanation(t, i));
+            if (c == REASON && explain_row(t, i)[0])
+                strbuf_append(text, sizeof text, " (%s)", explain_row(t, i));
             r = scols_line_set_data(line, c, text);
         }
     }
@@ -109,14 +109,14 @@ static int print_json(const struct table *t)
                                 is_number ? json_integer((json_int_t)epoch)
                                           : json_string(copy_cell(t, i, c, text, sizeof text)));
         }
-        json_object_set_new(event, "explanation", json_string(explanation(t, i)));
+        json_object_set_new(event, "explanation", json_string(explain_row(t, i)));
         json_array_append_new(list, event);
     }
     return output_json(stdout, list);
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
-static int read_current(const struct cli_options *o, const struct config *c, struct snapshot *s)
+static int read_current_snapshot(const struct cli_options *o, const struct config *c, struct snapshot *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options options = *o;
@@ -147,7 +147,7 @@ int verb_history(const struct cli_options *o)
     int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = read_current(o, &config, &snapshot);
+        r = read_current_snapshot(o, &config, &snapshot);
     if (r == CLI_OK)
         r = read_history(snapshot.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
     if (r != CLI_OK || !table)
@@ -161,6 +161,6 @@ int verb_history(const struct cli_options *o)
     if (first_shown_row(table) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",
-                     SHOWN_MAX);
+                     SHOWN_ROWS_MAX);
     return CLI_OK;
 }

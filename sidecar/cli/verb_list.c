@@ -26,7 +26,7 @@ static int read_notices(const struct snapshot *s, const char *lease, struct tabl
         r = session_query(s->db, "cannot read the alarms", ret_alarms,
                           "SELECT at, member, what, reason, epoch FROM galera_lease.event "
                           "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at LIMIT %d",
-                          lease, LISTING_ALARMS + 1);
+                          lease, LISTING_ALARMS_MAX + 1);
     if (r == CLI_OK && bar_is_set(&s->row))
         r = session_query(s->db, "cannot read who stopped or retired the lease", ret_bar,
                           "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops "
@@ -39,7 +39,7 @@ static int read_notices(const struct snapshot *s, const char *lease, struct tabl
 static void read_local_reason(const struct config *config, struct listing *listing)
 {
     static char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
-    json_auto_t *status = service_fresh_status(config);
+    json_auto_t *status = service_read_fresh_status(config);
 
     if (!status)
         return;
@@ -74,7 +74,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
                                  crash_loop_window(&config->timing, config->restart_window_ns),
                                  &listing.crash_loop, &error);
     if (r != 0)
-        return session_report("cannot read the history", r, &error);
+        return session_report_error("cannot read the history", r, &error);
     /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
     if (code == CLI_NO_LEADER && blocking_check_replication(db, LEASE_NS_PER_S, &error) == BLOCKING_FAILED &&
         (error.error == WORKER_ERROR_NOT_REPLICATED || error.error == WORKER_ERROR_ENGINE)) {

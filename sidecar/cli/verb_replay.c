@@ -11,7 +11,7 @@
 #include "util/build_version.h"
 #include "util/cleanup.h"
 
-enum outcome { AS_RECORDED, DIFFERS, DAMAGED, OTHER_CORE };
+enum outcome { OUTCOME_AS_RECORDED, OUTCOME_DIFFERS, OUTCOME_DAMAGED, OUTCOME_OTHER_CORE };
 
 struct trace_reader {
     struct replay replay;
@@ -28,7 +28,7 @@ struct trace_reader {
 static enum outcome set_damaged(struct trace_reader *r, const char *what)
 {
     r->error = (struct replay_error){.what = what};
-    return DAMAGED;
+    return OUTCOME_DAMAGED;
 }
 
 /* ------------------------------------------------------------------ as a scenario */
@@ -70,11 +70,11 @@ static void add_scenario_line(struct trace_reader *r, const char *line)
 static enum outcome outcome_of(enum replay_result result)
 {
     switch (result) {
-    case REPLAY_OK: return AS_RECORDED;
-    case REPLAY_DIFFERS: return DIFFERS;
+    case REPLAY_OK: return OUTCOME_AS_RECORDED;
+    case REPLAY_DIFFERS: return OUTCOME_DIFFERS;
     case REPLAY_DAMAGED: break;
     }
-    return DAMAGED;
+    return OUTCOME_DAMAGED;
 }
 
 /* A line with its newline; the last one may lack it. */
@@ -87,7 +87,7 @@ static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t l
         return set_damaged(r, "this line contains a zero byte");
     enum outcome outcome = outcome_of(replay_line(&r->replay, line, &r->error));
 
-    if (outcome == AS_RECORDED && r->as_scenario)
+    if (outcome == OUTCOME_AS_RECORDED && r->as_scenario)
         add_scenario_line(r, line);
     return outcome;
 }
@@ -95,9 +95,9 @@ static enum outcome replay_one_line(struct trace_reader *r, char *line, size_t l
 static enum outcome replay_file(struct trace_reader *r, FILE *f)
 {
     static char line[TRACE_STATE_MAX];
-    enum outcome outcome = AS_RECORDED;
+    enum outcome outcome = OUTCOME_AS_RECORDED;
 
-    while (outcome == AS_RECORDED) {
+    while (outcome == OUTCOME_AS_RECORDED) {
         size_t length = 0;
         int c;
 
@@ -113,7 +113,7 @@ static enum outcome replay_file(struct trace_reader *r, FILE *f)
             return set_damaged(r, "this line is too long for a trace");
         outcome = replay_one_line(r, line, length);
     }
-    if (outcome != AS_RECORDED || !ferror(f))
+    if (outcome != OUTCOME_AS_RECORDED || !ferror(f))
         return outcome;
     r->line = 0;
     return set_damaged(r, strerror(errno));
@@ -123,9 +123,9 @@ static enum outcome replay_file(struct trace_reader *r, FILE *f)
 static enum outcome replay_files(struct trace_reader *r, const char *path)
 {
     static const char *const formats[] = {"%s.1", "%s"};
-    enum outcome outcome = AS_RECORDED;
+    enum outcome outcome = OUTCOME_AS_RECORDED;
 
-    for (unsigned i = 0; i < 2 && outcome == AS_RECORDED; i++) {
+    for (unsigned i = 0; i < 2 && outcome == OUTCOME_AS_RECORDED; i++) {
         r->line = 0;
         if (snprintf(r->path, sizeof r->path, formats[i], path) >= (int)sizeof r->path)
             return set_damaged(r, "the path is too long");
@@ -135,10 +135,11 @@ static enum outcome replay_files(struct trace_reader *r, const char *path)
             continue;
         outcome = f ? replay_file(r, f) : set_damaged(r, strerror(errno));
     }
-    if (outcome == AS_RECORDED)
+    if (outcome == OUTCOME_AS_RECORDED)
         outcome = outcome_of(replay_end(&r->replay, &r->error));
-    return outcome == AS_RECORDED && r->replay.other_core_segments == r->replay.segments ? OTHER_CORE
-                                                                                         : outcome;
+    return outcome == OUTCOME_AS_RECORDED && r->replay.other_core_segments == r->replay.segments
+               ? OUTCOME_OTHER_CORE
+               : outcome;
 }
 
 /* ------------------------------------------------------------------ output */
@@ -191,14 +192,14 @@ static void print_outcome(const struct trace_reader *r, enum outcome outcome, co
     const struct replay *p = &r->replay;
 
     switch (outcome) {
-    case AS_RECORDED: print_as_recorded(p, path); break;
-    case DIFFERS:
+    case OUTCOME_AS_RECORDED: print_as_recorded(p, path); break;
+    case OUTCOME_DIFFERS:
         print_location(r);
         fprintf(stderr, "%s (step %" PRIu64 ")\n", r->error.what, p->steps);
         print_untrusted("recorded:", r->error.recorded);
         print_untrusted("now:     ", r->error.replayed);
         break;
-    case DAMAGED:
+    case OUTCOME_DAMAGED:
         print_location(r);
         if (r->error.column > 0)
             fprintf(stderr, "column %zu: ", r->error.column);
@@ -208,7 +209,7 @@ static void print_outcome(const struct trace_reader *r, enum outcome outcome, co
                     plural(p->steps));
         fprintf(stderr, "\n");
         break;
-    case OTHER_CORE:
+    case OUTCOME_OTHER_CORE:
         fprintf(stderr,
                 "%s: recorded by galera-lease %s with another core; this is %s (core %s): replay it with the "
                 "program that recorded it\n",
@@ -251,7 +252,7 @@ static void print_json(const struct trace_reader *r, enum outcome outcome)
                   (json_int_t)p->runs_cut_short, "segments_by_another_core",
                   (json_int_t)p->other_core_segments, "edges", edges_json(p), "reasons", reasons_json(p));
 
-    if (outcome == DIFFERS || outcome == DAMAGED) {
+    if (outcome == OUTCOME_DIFFERS || outcome == OUTCOME_DAMAGED) {
         json_object_set_new(o, "file", json_string(r->path));
         json_object_set_new(o, "line", json_integer((json_int_t)r->line));
         json_object_set_new(o, "what", json_string(r->error.what));
@@ -285,11 +286,11 @@ int verb_replay(const struct cli_options *o)
 
     if (o->json)
         print_json(&reader, outcome);
-    else if (!o->scenario || outcome != AS_RECORDED)
+    else if (!o->scenario || outcome != OUTCOME_AS_RECORDED)
         print_outcome(&reader, outcome, o->file);
     if (o->scenario)
         code = print_scenario(&reader, o->file);
-    if (outcome != AS_RECORDED)
-        return outcome == DIFFERS ? CLI_FAILED : CLI_USAGE;
+    if (outcome != OUTCOME_AS_RECORDED)
+        return outcome == OUTCOME_DIFFERS ? CLI_FAILED : CLI_USAGE;
     return code;
 }

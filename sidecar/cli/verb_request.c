@@ -15,16 +15,16 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define RELEASE_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
-#define RELEASE_SLACK_NS (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
+#define RELEASE_MISSED_RENEWALS 2 /* missed renewals before the lease is taken from its holder */
+#define RELEASE_SLACK_NS        (500 * LEASE_NS_PER_MS) /* time for the rest of a release */
 
 /* Heartbeats may fail while renewals work. So watch the lease: if it is renewed, its holder is alive. */
 static int refuse_if_renewed(struct blocking *db, const char *lease, struct lease_row *row, uint64_t renew_ns)
 {
     const struct lease_version seen = row->version;
 
-    poll(NULL, 0, (int)((RELEASE_RENEWALS * renew_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
-    int r = repair_read_lease(db, true, lease, row, NULL);
+    poll(NULL, 0, (int)((RELEASE_MISSED_RENEWALS * renew_ns + LEASE_NS_PER_MS - 1) / LEASE_NS_PER_MS));
+    int r = repair_read_lease_leniently(db, true, lease, row, NULL);
 
     if (r != CLI_OK || row->state == LEASE_ROW_FREE ||
         (row->version.epoch == seen.epoch && row->version.counter == seen.counter))
@@ -57,8 +57,8 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
 
     request->epoch = row->version.epoch;
     for (size_t i = 0; i < count; i++) {
-        stopping = stopping || listing_is_stopping(&listing, &members[i]);
-        if (listing_is_active(&listing, &members[i]))
+        stopping = stopping || listing_is_stopping_holder(&listing, &members[i]);
+        if (listing_is_active_holder(&listing, &members[i]))
             return output_fail(CLI_FAILED,
                                "%s holds the lease and its sidecar is alive: %s, and the sidecar stops the "
                                "controller itself",
@@ -72,11 +72,11 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
 }
 
 /* Reads the lease. For a release, also checks that it is allowed. */
-static int read_lease(struct blocking *db, struct blocking_request_args *request,
-                      const struct lease_timing *timing, struct lease_row *row)
+static int read_and_check_lease(struct blocking *db, struct blocking_request_args *request,
+                                const struct lease_timing *timing, struct lease_row *row)
 {
     bool release = request->action == ACTION_RELEASE, malformed = false;
-    int r = release ? repair_read_lease(db, true, request->lease, row, &malformed)
+    int r = release ? repair_read_lease_leniently(db, true, request->lease, row, &malformed)
                     : session_read_lease(db, false, request->lease, row);
 
     if (r == CLI_OK && release)
@@ -96,9 +96,11 @@ static int rule_out_stall(struct blocking *db, struct blocking_request_args *req
     int r = session_require_fresh(db, config, "The release is refused. No request was written");
 
     if (r == CLI_OK)
-        r = repair_read_lease(db, false, request->lease, row, NULL);
+        r = repair_read_lease_leniently(db, false, request->lease, row, NULL);
     /* The stall may have ended just now. */
-    return r == CLI_OK && row->version.counter != counter ? read_lease(db, request, &config->timing, row) : r;
+    return r == CLI_OK && row->version.counter != counter
+               ? read_and_check_lease(db, request, &config->timing, row)
+               : r;
 }
 
 /* Writes the request. Having no leader is a result, not a failure. */
@@ -107,7 +109,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
 {
     struct blocking_error error = {0};
     struct lease_row row;
-    int r = read_lease(db, request, &config->timing, &row);
+    int r = read_and_check_lease(db, request, &config->timing, &row);
 
     if (r == CLI_OK && request->action == ACTION_RELEASE)
         r = rule_out_stall(db, request, config, &row);
@@ -127,7 +129,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
                            "%s: %s: it is unknown whether the request was written: check galera-lease "
                            "history before you ask again",
                            error.endpoint, error.text);
-    int code = session_report("the request was refused", r, &error);
+    int code = session_report_error("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
     return r == BLOCKING_FAILED && error.error == ER_SIGNAL_EXCEPTION && strstr(error.text, "nobody holds")
@@ -138,17 +140,17 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */
 static int check_release_timeout(const struct cli_options *o, const struct lease_timing *timing)
 {
-    uint64_t min_ns = RELEASE_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
+    uint64_t min_ns = RELEASE_MISSED_RENEWALS * timing->renew_ns + RELEASE_SLACK_NS;
 
     if (o->timeout_ns >= min_ns)
         return CLI_OK;
     return output_verb_fail(
         CLI_USAGE, "release",
         "give --timeout %llums or more: the lease is watched for the time of %d renewals first",
-        (unsigned long long)(min_ns / LEASE_NS_PER_MS), RELEASE_RENEWALS);
+        (unsigned long long)(min_ns / LEASE_NS_PER_MS), RELEASE_MISSED_RENEWALS);
 }
 
-static int run_request(const struct cli_options *o, enum action action)
+static int send_request_and_report(const struct cli_options *o, enum action action)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
@@ -170,21 +172,21 @@ static int run_request(const struct cli_options *o, enum action action)
         return r;
     struct blocking_request_args request = {.action = action,
                                             .lease = config.name,
-                                            .target = o->to,
+                                            .target = o->to_member,
                                             .hold_s = o->hold_ns / LEASE_NS_PER_S,
                                             .reason = o->reason ? o->reason : ""};
 
-    r = send_request(db, &request, &config, o, &wait.request);
+    r = send_request(db, &request, &config, o, &wait.request_id);
     if (r != CLI_OK)
         return r;
     if (wait.hands_over && !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
         blocking_set_timeout(db, o->timeout_ns + config.stop_timeout_ns);
     }
-    return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request);
+    return o->wait ? outcome_await(&wait) : outcome_print_pending(o, wait.request_id);
 }
 
-static int report_missing(const char *verb, const char *option, const char *reason)
+static int report_missing_option(const char *verb, const char *option, const char *reason)
 {
     return output_verb_fail(CLI_USAGE, verb, "give %s: %s", option, reason);
 }
@@ -194,14 +196,15 @@ int verb_request(const struct cli_options *o)
     const struct action_spec *a = &action_specs[o->action];
 
     if (a->duration && o->hold_ns == 0)
-        return report_missing(a->verb, "--for TIME", "how long the database may be down, such as 10m");
+        return report_missing_option(a->verb, "--for TIME", "how long the database may be down, such as 10m");
     if (o->action == ACTION_RELEASE && !o->stopped_it)
-        return report_missing(
+        return report_missing_option(
             a->verb, "--i-stopped-it",
             "another member starts its controller as soon as the lease is free; give this option only after "
             "you have stopped the old one yourself (host off, network off, process gone)");
     if (a->why_reason_required && (!o->reason || !o->reason[0]))
-        return report_missing(a->verb, "--reason TEXT", a->why_reason_required);
+        return report_missing_option(a->verb, "--reason TEXT", a->why_reason_required);
     /* A switchover without a name is a step-down. */
-    return run_request(o, o->action == ACTION_SWITCHOVER && !o->to ? ACTION_STEP_DOWN : o->action);
+    return send_request_and_report(o, o->action == ACTION_SWITCHOVER && !o->to_member ? ACTION_STEP_DOWN
+                                                                                      : o->action);
 }

@@ -67,7 +67,7 @@ static int check_config(const struct cli_options *o)
     static struct config_errors errors;
     static struct config config;
     const struct config *c = &config;
-    int r = session_load_with_errors(o, true, &config, &errors);
+    int r = session_load_config_with_errors(o, true, &config, &errors);
 
     if (r == CLI_OK)
         check_host(c, &errors);
@@ -89,7 +89,7 @@ static int print_config(const struct cli_options *o)
 {
     static struct config_errors errors;
     static struct config config;
-    int r = session_load_with_errors(o, false, &config, &errors);
+    int r = session_load_config_with_errors(o, false, &config, &errors);
 
     if (r != CLI_OK && errors.timing_invalid)
         return r;
@@ -106,7 +106,7 @@ static int print_config(const struct cli_options *o)
  */
 static _Noreturn void exit_now(int code)
 {
-    worker_wait_abandoned(CLI_CLOSING_NS);
+    worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
     fflush(NULL);
     _exit(code);
 }

@@ -141,7 +141,7 @@ static void print_protection(const json_t *s)
         print_line("stalls:", "a long write stall stops the controller: galera-lease check says why");
 }
 
-static void print_status(const json_t *s)
+static void print_status_text(const json_t *s)
 {
     json_t *e;
     size_t i;
@@ -173,10 +173,10 @@ static void print_status(const json_t *s)
     print_reload(json_object_get(s, "reload"));
 }
 
-static int show_status(const struct cli_options *o, const json_t *s)
+static int print_text_or_json(const struct cli_options *o, const json_t *s)
 {
     if (!o->json) {
-        print_status(s);
+        print_status_text(s);
         return 0;
     }
     int r = json_dumpf(s, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII);
@@ -207,7 +207,7 @@ static int show_local_status(const struct cli_options *o, const struct config *c
     json_object_set_new(s, "answers", json_boolean(fresh));
     if (!fresh)
         explain_stale_status(c, s, age_s);
-    return show_status(o, s) < 0 || !fresh ? CLI_FAILED : CLI_OK;
+    return print_text_or_json(o, s) < 0 || !fresh ? CLI_FAILED : CLI_OK;
 }
 
 static const struct rows_member *find_member(const struct listing *l, const char *name)
@@ -218,20 +218,20 @@ static const struct rows_member *find_member(const struct listing *l, const char
     return NULL;
 }
 
-static int show_member(const struct cli_options *o, const char *member, const struct listing *l)
+static int show_member_status(const struct cli_options *o, const char *member, const struct listing *l)
 {
     const struct rows_member *m = find_member(l, member);
     char comment[STATUS_TEXT_MAX] = "This member has never been seen.";
 
     if (m)
-        listing_comment(l, m, comment, sizeof comment);
+        listing_format_comment(l, m, comment, sizeof comment);
     json_auto_t *s = json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:o}", "source", "database", "lease",
                                l->lease, "member", member, "role", m ? m->role : "unknown", "epoch",
-                               (json_int_t)(m ? listing_epoch(l, m) : l->row->version.epoch), "holder",
+                               (json_int_t)(m ? listing_member_epoch(l, m) : l->row->version.epoch), "holder",
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
                                comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
 
-    return s && show_status(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
+    return s && print_text_or_json(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
 static int show_database_status(const struct cli_options *o, const struct config *c)
@@ -243,7 +243,7 @@ static int show_database_status(const struct cli_options *o, const struct config
         return r;
     const struct listing listing = snapshot_listing(&snapshot, c);
 
-    return show_member(o, c->member, &listing);
+    return show_member_status(o, c->member, &listing);
 }
 
 int verb_status(const struct cli_options *o)

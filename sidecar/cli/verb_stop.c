@@ -15,23 +15,23 @@
 #define POLL_MS     100
 #define READ_MAX_NS (10 * LEASE_NS_PER_S) /* then another node is tried */
 
-struct job {
+struct bar_job {
     const char *verb;
     const struct cli_options *options;
     const struct config *config;
     uint64_t until_ns; /* CLOCK_BOOTTIME */
-    bool changed;      /* by this call */
-    bool valid;        /* @latest was read after the call */
+    bool bar_changed;  /* by this call */
+    bool latest_valid; /* @latest was read after the call */
     struct snapshot latest;
-    unsigned failures; /* of reads: each moves us to the next endpoint */
+    unsigned read_failures; /* of reads: each moves us to the next endpoint */
 };
 
-static void job_deinit(struct job *job)
+static void job_deinit(struct bar_job *job)
 {
     snapshot_deinit(&job->latest);
 }
 
-static int report_refusal(const struct job *job, int r, const struct blocking_error *error)
+static int report_refusal(const struct bar_job *job, int r, const struct blocking_error *error)
 {
     if (r == BLOCKING_FAILED && answer_procedure_missing(error->error))
         return output_verb_fail(CLI_FAILED, job->verb,
@@ -41,17 +41,18 @@ static int report_refusal(const struct job *job, int r, const struct blocking_er
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
                                 error->text);
-    return session_report("nothing was changed", r, error);
+    return session_report_error("nothing was changed", r, error);
 }
 
 /* Calls the procedure that has the verb's name. @reason NULL: it takes none. */
-static int call_procedure(struct job *job, const char *reason)
+static int call_procedure(struct bar_job *job, const char *reason)
 {
     struct blocking_error error = {0};
     struct strbuf s;
     char sql[1024];
     uint64_t changed = 0;
-    int r = session_open_lease(job->options, job->config, true, false, &job->latest.db, &job->latest.row);
+    int r = session_open_and_read_lease(job->options, job->config, true, false, &job->latest.db,
+                                        &job->latest.row);
 
     if (r != CLI_OK)
         return r;
@@ -65,12 +66,12 @@ static int call_procedure(struct job *job, const char *reason)
     do /* renewals write the same row */
         r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->latest.db, sql, &changed, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error));
-    job->changed = changed != 0;
+    job->bar_changed = changed != 0;
     return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
 }
 
 /* Reads causally: a lagging node may show a free row that is held by now. */
-static void read_state(struct job *job)
+static void read_state(struct bar_job *job)
 {
     struct snapshot *s = &job->latest;
     struct cli_options opts = *job->options;
@@ -80,23 +81,24 @@ static void read_state(struct job *job)
 
     opts.timeout_ns = min_u64(left_ns, READ_MAX_NS);
     for (size_t i = 0; !s->db && i < job->config->endpoint_count; i++)
-        session_open_endpoint(&opts, job->config, (i + job->failures) % job->config->endpoint_count, &s->db);
+        session_open_endpoint(&opts, job->config, (i + job->read_failures) % job->config->endpoint_count,
+                              &s->db);
     free(s->members);
     s->members = NULL;
     s->count = 0;
     if (s->db)
         blocking_set_timeout(s->db, opts.timeout_ns);
-    job->valid = s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 &&
-                 found &&
-                 blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
-    if (!job->valid) {
+    job->latest_valid =
+        s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 && found &&
+        blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
+    if (!job->latest_valid) {
         s->db = blocking_close(s->db);
-        job->failures++;
+        job->read_failures++;
     }
 }
 
 /* False: the time is over. */
-static bool poll_state(struct job *job)
+static bool sleep_and_read_state(struct bar_job *job)
 {
     if (clocks_boot_ns() + POLL_MS * LEASE_NS_PER_MS >= job->until_ns)
         return false;
@@ -105,27 +107,27 @@ static bool poll_state(struct job *job)
     return true;
 }
 
-static bool has_leader(const struct job *job)
+static bool has_leader(const struct bar_job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);
 
-    return job->valid && job->latest.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
+    return job->latest_valid && job->latest.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
 }
 
 /* @code: the exit code if the output can be written. */
-static int print_json(const struct job *job, bool done, int code)
+static int print_json(const struct bar_job *job, bool done, int code)
 {
     const struct lease_row *row = &job->latest.row;
     json_t *j =
         json_pack("{s:s, s:b, s:b, s:s?, s:s?, s:I, s:s?}", "lease", job->config->name, "changed",
-                  job->changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
+                  job->bar_changed, "done", done, "holder", row->state != LEASE_ROW_FREE ? row->holder : NULL,
                   "leader", has_leader(job) ? row->holder : NULL, "epoch", (json_int_t)row->version.epoch,
                   "retired_by", row->retired ? row->retired_by : NULL);
 
     return output_json(stdout, j) == CLI_OK ? code : CLI_FAILED;
 }
 
-static int report_unreadable(const struct job *job)
+static int report_unreadable(const struct bar_job *job)
 {
     return output_verb_fail(CLI_UNREACHABLE, job->verb,
                             "the lease cannot be read now, so it is unknown whether the controller runs. "
@@ -135,30 +137,30 @@ static int report_unreadable(const struct job *job)
 /* ------------------------------------------------------------------ stop */
 
 /* Waits for the release (R6). False: the holder has not renewed for a whole ttl. */
-static bool await_release(struct job *job)
+static bool await_release(struct bar_job *job)
 {
     const struct lease_row *row = &job->latest.row;
     uint64_t counter = row->version.counter, since_ns = clocks_boot_ns();
 
-    while (!job->valid || (row->stopped && row->state != LEASE_ROW_FREE)) {
-        if (!job->valid || row->version.counter != counter) {
+    while (!job->latest_valid || (row->stopped && row->state != LEASE_ROW_FREE)) {
+        if (!job->latest_valid || row->version.counter != counter) {
             counter = row->version.counter;
             since_ns = clocks_boot_ns();
         }
         if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))
             return false;
-        if (!poll_state(job))
+        if (!sleep_and_read_state(job))
             break;
     }
     return true;
 }
 
-static int check_stopped(const struct job *job, bool holder_alive)
+static int check_stopped(const struct bar_job *job, bool holder_alive)
 {
     const struct lease_row *row = &job->latest.row;
     char text[BAR_TEXT_SIZE];
 
-    if (!job->valid)
+    if (!job->latest_valid)
         return report_unreadable(job);
     if (!row->stopped)
         return output_verb_fail(CLI_FAILED, "stop",
@@ -182,7 +184,7 @@ static int check_stopped(const struct job *job, bool holder_alive)
 }
 
 /* Earlier versions repeat their rejected claim, which interrupts the check for a rogue controller (R13). */
-static void warn_about_legacy_members(const struct job *job)
+static void warn_about_legacy_members(const struct bar_job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);
 
@@ -200,7 +202,7 @@ static void warn_about_legacy_members(const struct job *job)
 int verb_stop(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(job_deinit) struct job job = {.verb = "stop", .options = o, .config = &config};
+    _cleanup_(job_deinit) struct bar_job job = {.verb = "stop", .options = o, .config = &config};
 
     if (!o->reason || !o->reason[0])
         return output_verb_fail(CLI_USAGE, "stop",
@@ -215,14 +217,15 @@ int verb_stop(const struct cli_options *o)
         return r;
     if (!o->json) {
         printf("the lease %s %s: no member starts the controller until galera-lease start\n", config.name,
-               job.changed ? "is stopped" : "was stopped already");
+               job.bar_changed ? "is stopped" : "was stopped already");
         fflush(stdout); /* the rest may take a while */
     }
     read_state(&job);
     warn_about_legacy_members(&job);
-    if (o->wait || (job.valid && job.latest.row.retired))
+    if (o->wait || (job.latest_valid && job.latest.row.retired))
         r = check_stopped(&job, !o->wait || await_release(&job));
-    bool done = r == CLI_OK && job.valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
+    bool done =
+        r == CLI_OK && job.latest_valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
 
     if (o->json)
         return print_json(&job, done, r);
@@ -235,19 +238,19 @@ int verb_stop(const struct cli_options *o)
 
 /* ------------------------------------------------------------------ start */
 
-static bool stays_barred(const struct job *job)
+static bool stays_barred(const struct bar_job *job)
 {
     const struct lease_row *row = &job->latest.row;
 
-    return job->valid && (row->stopped || (row->retired && !row->reviving));
+    return job->latest_valid && (row->stopped || (row->retired && !row->reviving));
 }
 
-static int check_started(const struct job *job)
+static int check_started(const struct bar_job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], advice[BAR_TEXT_SIZE];
 
-    if (!job->valid)
+    if (!job->latest_valid)
         return report_unreadable(job);
     if (listing.row->stopped)
         return output_verb_fail(
@@ -261,7 +264,7 @@ static int check_started(const struct job *job)
                                 bar_retired_advice(listing.row, advice, sizeof advice));
     fprintf(stderr, "galera-lease start: nobody leads yet: galera-lease list will show the new leader\n");
     for (size_t i = 0; i < listing.count; i++) {
-        listing_comment(&listing, &listing.members[i], text, sizeof text);
+        listing_format_comment(&listing, &listing.members[i], text, sizeof text);
         fprintf(stderr, "  %s: %s\n", listing.members[i].member.name, text);
     }
     return CLI_NO_LEADER;
@@ -270,7 +273,7 @@ static int check_started(const struct job *job)
 int verb_start(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(job_deinit) struct job job = {
+    _cleanup_(job_deinit) struct bar_job job = {
         .verb = "start", .options = o, .config = &config, .until_ns = clocks_boot_ns() + o->timeout_ns};
     int r = session_load_config(o, false, &config);
 
@@ -279,11 +282,11 @@ int verb_start(const struct cli_options *o)
     if (r != CLI_OK)
         return r;
     if (!o->json) {
-        printf("the lease %s %s\n", config.name, job.changed ? "is started" : "was not stopped");
+        printf("the lease %s %s\n", config.name, job.bar_changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
     read_state(&job);
-    while (o->wait && !has_leader(&job) && !stays_barred(&job) && poll_state(&job)) {
+    while (o->wait && !has_leader(&job) && !stays_barred(&job) && sleep_and_read_state(&job)) {
     }
     if (o->wait || stays_barred(&job))
         r = check_started(&job);

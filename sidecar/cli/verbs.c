@@ -28,17 +28,18 @@ static const struct cli_verb verbs[] = {
     {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
     {"check", QUERY_FLAGS | FLAG_HOOKS, 10, verb_check,
      "find current and future problems, and show how to fix them",
-     .exits = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
-     .usage_exit = CHECK_UNKNOWN},
+     .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
+     .usage_exit_code = CHECK_UNKNOWN},
     {"history", QUERY_FLAGS | FLAG_SINCE, 10, verb_history,
      "what happened to the lease, who asked for it and why"},
     {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_request,
-     "ask the leader to stop its controller and let another lead", .stops = true, .action = ACTION_STEP_DOWN},
+     "ask the leader to stop its controller and let another lead", .stops_controller = true,
+     .action = ACTION_STEP_DOWN},
     {"switchover", QUERY_FLAGS | WAIT_FLAGS | FLAG_TO | FLAG_REASON, 30, verb_request,
-     "ask the leader to hand the lease to the member named by --to", .stops = true,
+     "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
      .action = ACTION_SWITCHOVER},
     {"stop", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_stop,
-     "stop the controller, and keep it stopped on all hosts", .stops = true},
+     "stop the controller, and keep it stopped on all hosts", .stops_controller = true},
     {"start", QUERY_FLAGS | WAIT_FLAGS, 30, verb_start, "end a stop: a member starts the controller again"},
     {"hold", QUERY_FLAGS | WAIT_FLAGS | FLAG_FOR | FLAG_REASON, 10, verb_request,
      "extend the lease, so that the database may be down for a time", .action = ACTION_HOLD},
@@ -88,7 +89,7 @@ static const struct {
 
 #define WORD_MAX 24 /* a longer word is not a misspelt verb */
 
-static const char common_exits[] =
+static const char common_exit_codes_help[] =
     "exit: 0 done, 1 failed, 2 usage or configuration, 3 no leader or nothing found,\n"
     "      4 no database or no quorum, 5 time limit passed, 6 the name is in use\n";
 
@@ -98,16 +99,16 @@ static void print_help(FILE *f)
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
     for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
-    fprintf(f, "%s", common_exits);
+    fprintf(f, "%s", common_exit_codes_help);
 }
 
 static int print_verb_help(const struct cli_verb *v)
 {
     arguments_print_help(v);
-    if (v->exits)
-        printf("\nexit: %s\n", v->exits);
+    if (v->exit_codes_help)
+        printf("\nexit: %s\n", v->exit_codes_help);
     else
-        printf("\n%s", common_exits);
+        printf("\n%s", common_exit_codes_help);
     return CLI_OK;
 }
 
@@ -231,10 +232,10 @@ int cli_main(int argc, char *argv[])
     struct cli_options o = {.timeout_ns = v->timeout_s * LEASE_NS_PER_S, .wait = true, .action = v->action};
     int r = arguments_parse(v, argc - 1, argv + 1, &o);
 
-    if (r == ARGUMENTS_HELP)
+    if (r == ARGUMENTS_HELP_REQUESTED)
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
-        return v->usage_exit ? v->usage_exit : r;
+        return v->usage_exit_code ? v->usage_exit_code : r;
     if (o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command)
         session_find_config(&o);
     return flush_output(v->run(&o));

@@ -30,7 +30,7 @@ static void store_setting(struct config_reader *r, const config_setting_t *s)
 
 static void set_defaults(struct config_reader *r)
 {
-    const config_setting_t *ttl = config_given(r, "ttl");
+    const config_setting_t *ttl = config_find_setting(r, "ttl");
     struct lease_timing *t = &r->config->timing;
 
     for (size_t i = 0; i < option_row_count; i++)
@@ -38,7 +38,7 @@ static void set_defaults(struct config_reader *r)
     /* Set the defaults for the ttl first. The times in the file then override them. */
     if (ttl && config_setting_type(ttl) == CONFIG_TYPE_STRING)
         parse_duration_ns(config_setting_get_string(ttl), &t->ttl_ns);
-    config_default_times(r, t->ttl_ns, t);
+    config_get_default_timing(r, t->ttl_ns, t);
 }
 
 static void set_default_directories(struct config *c)
@@ -59,7 +59,7 @@ static bool parse(struct config_reader *r)
     if (config_read_string(file, r->text.text) == CONFIG_TRUE)
         return true;
     int line = config_error_line(file);
-    struct config_line at = config_text_line(&r->text, line);
+    struct config_line at = config_text_locate_line(&r->text, line);
 
     if (strncmp(config_error_text(file), "syntax error", strlen("syntax error")) == 0)
         config_explain_syntax_error(r, line);
@@ -70,9 +70,11 @@ static bool parse(struct config_reader *r)
     return false;
 }
 
-int config_load(const char *path, config_verify_fn verify, struct config *ret, struct config_errors *errors)
+int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
+                struct config_errors *errors)
 {
-    struct config_reader r = {.path = path, .config = ret, .base = ret, .errors = errors, .verify = verify};
+    struct config_reader r = {
+        .path = path, .config = ret, .base = ret, .errors = errors, .verify_hook = verify};
 
     memset(ret, 0, sizeof *ret);
     snprintf(ret->file, sizeof ret->file, "%s", path);
@@ -85,14 +87,14 @@ int config_load(const char *path, config_verify_fn verify, struct config *ret, s
         set_defaults(&r);
         for (int i = 0; i < config_setting_length(root); i++)
             store_setting(&r, config_setting_get_elem(root, (unsigned)i));
-        config_check(&r);
+        config_complete_and_check(&r);
         config_adapt_to_host(ret);
         set_default_directories(ret);
     } else {
         errors->timing_invalid = true;
     }
     config_destroy(&r.file);
-    config_text_free(&r.text);
+    config_text_deinit(&r.text);
     return errors->count > 0;
 }
 
@@ -101,7 +103,7 @@ const char *config_libexec_dir(const struct config *c)
     return c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR;
 }
 
-const char *config_first_remote(const struct config *c)
+const char *config_first_remote_endpoint(const struct config *c)
 {
     struct access_endpoint endpoint;
 
@@ -114,7 +116,7 @@ const char *config_first_remote(const struct config *c)
 
 const char *config_unencrypted_endpoint(const struct config *config)
 {
-    return config->tls ? NULL : config_first_remote(config);
+    return config->tls ? NULL : config_first_remote_endpoint(config);
 }
 
 const char *config_controller_endpoint(const struct config *config)
@@ -130,17 +132,17 @@ bool config_promotes_with(const struct config *config, const char *name)
     return length >= wanted && strcmp(config->promote + length - wanted, tail) == 0;
 }
 
-bool config_wants_watchdog(const struct config *config)
+bool config_enables_watchdog(const struct config *config)
 {
-    return strcmp(config->watchdog, "automatic") == 0 || config_needs_watchdog(config);
+    return strcmp(config->watchdog, "automatic") == 0 || config_requires_watchdog(config);
 }
 
-bool config_needs_watchdog(const struct config *config)
+bool config_requires_watchdog(const struct config *config)
 {
     return strcmp(config->watchdog, "required") == 0;
 }
 
-void config_tls(const struct config *config, struct access_tls *ret_tls)
+void config_get_tls(const struct config *config, struct access_tls *ret_tls)
 {
     *ret_tls = (struct access_tls){};
     strcpy(ret_tls->ca, config->tls_ca);

@@ -117,14 +117,15 @@ config_errors_add(struct config_errors *errors, enum config_severity severity, c
  * Checks a hook path. Returns enum hook_verdict, with a reason unless it is 0. This is a callback, so that
  * code that only reads a configuration does not depend on the hooks.
  */
-typedef int (*config_verify_fn)(const char *path, char *ret_reason, unsigned size);
+typedef int (*config_verify_hook_fn)(const char *path, char *ret_reason, unsigned size);
 
 /*
  * Returns 0 and fills in @ret; there may be non-fatal errors and warnings. Returns 1 on errors: then only the
  * configured times in @ret are valid, and only if errors->timing_invalid is false. With @verify, it also
  * checks hooks and password file, so call it as the sidecar's user. With NULL it only reads.
  */
-int config_load(const char *path, config_verify_fn verify, struct config *ret, struct config_errors *errors);
+int config_load(const char *path, config_verify_hook_fn verify, struct config *ret,
+                struct config_errors *errors);
 
 /* The endpoint that the controller itself uses. */
 const char *config_controller_endpoint(const struct config *config);
@@ -142,11 +143,11 @@ bool config_promotes_with(const struct config *config, const char *name);
 void config_timing_with_ttl(const struct config *config, uint64_t ttl_ns, struct lease_timing *ret);
 
 /* Is a watchdog configured? Is it required for leading? */
-bool config_wants_watchdog(const struct config *config);
-bool config_needs_watchdog(const struct config *config);
+bool config_enables_watchdog(const struct config *config);
+bool config_requires_watchdog(const struct config *config);
 
 /* The TLS settings for connections to other hosts. */
-void config_tls(const struct config *config, struct access_tls *ret_tls);
+void config_get_tls(const struct config *config, struct access_tls *ret_tls);
 
 /* The first remote endpoint that is configured without TLS; NULL: none. */
 const char *config_unencrypted_endpoint(const struct config *config);

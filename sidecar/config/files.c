@@ -37,7 +37,7 @@ static void check_pem(struct config_reader *r, const struct option_row *o, const
 static void check_hook(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
 {
     char reason[400];
-    int result = r->verify(config_field(r->base, o), reason, sizeof reason);
+    int result = r->verify_hook(config_field(r->base, o), reason, sizeof reason);
 
     if (result == HOOK_HAS_BACKUP)
         config_error_nonfatal(r, given, o->name, "%s", reason);
@@ -49,13 +49,14 @@ static void check_hook(struct config_reader *r, const struct option_row *o, cons
         config_error(r, given, o->name, "hook refused: %s", reason);
 }
 
-void config_check_path(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
+void config_check_option_file(struct config_reader *r, const struct option_row *o,
+                              const config_setting_t *given)
 {
     const unsigned files = OPTION_HOOK | OPTION_PEM | OPTION_SECRET;
     const char *path = config_field(r->base, o);
 
     /* A path that was already refused is empty. */
-    if (!(o->flags & files) || !r->verify || path[0] == '\0')
+    if (!(o->flags & files) || !r->verify_hook || path[0] == '\0')
         return;
     if (o->flags & OPTION_HOOK)
         check_hook(r, o, given);
@@ -66,7 +67,7 @@ void config_check_path(struct config_reader *r, const struct option_row *o, cons
 }
 
 /* A missing file may be created later, or exist only on other hosts. */
-static void check_file(struct config_reader *r, const config_setting_t *given, const char *path)
+static void check_compared_file(struct config_reader *r, const config_setting_t *given, const char *path)
 {
     glob_t found = {0};
     bool exists =
@@ -84,8 +85,8 @@ static void check_file(struct config_reader *r, const config_setting_t *given, c
 
 void config_check_compared_files(struct config_reader *r)
 {
-    for (size_t i = 0; r->verify && i < r->config->files.count; i++)
-        check_file(r, config_given(r, "files"), r->config->files.text[i]);
+    for (size_t i = 0; r->verify_hook && i < r->config->files.count; i++)
+        check_compared_file(r, config_find_setting(r, "files"), r->config->files.text[i]);
 }
 
 /* A socket path may contain almost any character, so it can hide a second endpoint. */
@@ -94,11 +95,11 @@ void config_check_sockets(struct config_reader *r)
     const struct config *c = r->config;
     struct access_endpoint endpoint;
 
-    for (size_t i = 0; i < c->endpoint_count && r->verify; i++)
+    for (size_t i = 0; i < c->endpoint_count && r->verify_hook; i++)
         if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
             strpbrk(endpoint.socket, ",; ") && access(endpoint.socket, F_OK) < 0)
             config_error_nonfatal(
-                r, config_given(r, "endpoints"), "endpoints",
+                r, config_find_setting(r, "endpoints"), "endpoints",
                 "\"%s\" seems to be more than one: put each in its own quotes, with commas between them",
                 c->endpoints[i]);
 }
@@ -106,6 +107,6 @@ void config_check_sockets(struct config_reader *r)
 /* A valid certificate and a valid key may not match, for example if only one was renewed. */
 void config_check_key_pair(struct config_reader *r, const char *name, const char *cert, const char *key)
 {
-    if (r->verify && cert[0] && key[0] && !pem_key_matches(cert, key))
-        config_error_nonfatal(r, config_given(r, name), name, "%s is not the key of %s", key, cert);
+    if (r->verify_hook && cert[0] && key[0] && !pem_key_matches(cert, key))
+        config_error_nonfatal(r, config_find_setting(r, name), name, "%s is not the key of %s", key, cert);
 }

@@ -7,7 +7,7 @@
 #include "util/address.h"
 
 /* Tests the directory of the socket, which exists even while the server is down. */
-static bool has_server(const char *socket)
+static bool socket_directory_exists(const char *socket)
 {
     char directory[sizeof((struct access_endpoint *)0)->socket];
 
@@ -26,7 +26,7 @@ static size_t spread_index(const char *member, size_t count)
 }
 
 /* Puts the local node first, only once, and by its socket if it has one. The other nodes follow in turn. */
-static void own_node_first(struct config *c)
+static void put_own_node_first(struct config *c)
 {
     char listed[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX], nodes[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t count = c->endpoint_count, node_count = 0, own = CONFIG_ENDPOINTS_MAX;
@@ -36,7 +36,8 @@ static void own_node_first(struct config *c)
     c->endpoint_count = 0;
     for (size_t i = 0; i < count; i++) {
         access_endpoint_parse(listed[i], &e);
-        if (e.socket[0] && (has_server(e.socket) || strcmp(listed[i], c->controller_endpoint) == 0))
+        if (e.socket[0] &&
+            (socket_directory_exists(e.socket) || strcmp(listed[i], c->controller_endpoint) == 0))
             strcpy(c->endpoints[c->endpoint_count++], listed[i]);
         if (e.socket[0])
             continue;
@@ -74,6 +75,6 @@ static void resolve_address(struct config *c)
 void config_adapt_to_host(struct config *c)
 {
     if (c->own_node_first)
-        own_node_first(c);
+        put_own_node_first(c);
     resolve_address(c);
 }

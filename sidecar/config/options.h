@@ -8,8 +8,8 @@ enum option_type {
     OPTION_TEXT,      /* printable ASCII */
     OPTION_PATH,      /* absolute path */
     OPTION_DURATION,  /* "20s", "500ms": always with a unit */
-    OPTION_SWITCH,    /* true or false */
-    OPTION_COUNT,     /* whole number, min..max */
+    OPTION_BOOL,      /* true or false */
+    OPTION_NUMBER,    /* whole number, min..max */
     OPTION_ENDPOINTS, /* list of "unix:/path" or "host:port" */
     OPTION_URL,       /* http or https */
     OPTION_EVENTS,    /* list of events to send: "role", "alarm", or a note's name */
@@ -20,13 +20,13 @@ enum option_type {
 };
 
 enum {
-    OPTION_REQUIRED = 1,  /* must be given, and not empty */
-    OPTION_TIMING = 2,    /* part of struct lease_timing: checked as a whole by lease_timing_check() */
-    OPTION_HOOK = 4,      /* verified as a hook before the sidecar runs */
-    OPTION_SUGGESTED = 8, /* optional, but not commented out in the sample */
-    OPTION_PEM = 16,      /* a file that must be readable before the sidecar runs */
-    OPTION_SECRET = 64,   /* a file with a secret: private, as the password file */
-    OPTION_RELOAD = 32,   /* may change while the sidecar runs, also while it leads: SIGHUP */
+    OPTION_REQUIRED = 1,      /* must be given, and not empty */
+    OPTION_TIMING = 2,        /* part of struct lease_timing: checked as a whole by lease_timing_check() */
+    OPTION_HOOK = 4,          /* verified as a hook before the sidecar runs */
+    OPTION_SET_IN_SAMPLE = 8, /* optional, but not commented out in the sample */
+    OPTION_PEM = 16,          /* a file that must be readable before the sidecar runs */
+    OPTION_SECRET = 64,       /* a file with a secret: private, as the password file */
+    OPTION_RELOADABLE = 32,   /* may change while the sidecar runs, also while it leads: SIGHUP */
 };
 
 struct option_row {
@@ -35,7 +35,7 @@ struct option_row {
     unsigned flags;
     size_t offset, size;      /* of the field in struct config */
     const char *default_text; /* as text; NULL: computed (timing from the ttl), or empty */
-    unsigned min, max;        /* OPTION_COUNT; OPTION_DURATION in milliseconds, both 0: checked as a whole */
+    unsigned min, max;        /* OPTION_NUMBER; OPTION_DURATION in milliseconds, both 0: checked as a whole */
     const char *help;
     const char *derived_from; /* for the help: what a computed default derives from */
 };
@@ -47,7 +47,7 @@ const struct option_row *option_find(const char *name);
 
 /* The field of an option with OPTION_TIMING. As with strchr(), write to it only if @timing is not const. */
 struct lease_timing;
-uint64_t *option_time(const struct lease_timing *timing, const struct option_row *o);
+uint64_t *option_timing_field(const struct lease_timing *timing, const struct option_row *o);
 
 /* One group of `webhooks`; offsets are those of struct config_webhook. */
 extern const struct option_row option_webhook_rows[];

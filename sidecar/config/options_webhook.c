@@ -15,7 +15,7 @@ const struct option_row option_webhook_rows[] = {
     {"ca_file", OPTION_PATH, OPTION_PEM, FIELD(ca_file), "", 0, 0,
      "CA certificates for it, as PEM; empty: the system's CAs"},
     {"timeout", OPTION_DURATION, 0, FIELD(timeout_ns), "10s", 100, 60000, "time for one delivery"},
-    {"tries", OPTION_COUNT, 0, FIELD(tries), "5", 1, 20,
+    {"tries", OPTION_NUMBER, 0, FIELD(tries), "5", 1, 20,
      "delivery attempts for one notice, after pauses of 1s, 2s, 4s ... 1m"},
 };
 const size_t option_webhook_row_count = ARRAY_SIZE(option_webhook_rows);

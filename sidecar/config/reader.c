@@ -26,7 +26,7 @@ void config_errors_add(struct config_errors *e, enum config_severity severity, c
 
 struct config_line config_location(const struct config_reader *r, const config_setting_t *setting)
 {
-    return config_text_line(&r->text, setting ? (int)config_setting_source_line(setting) : 0);
+    return config_text_locate_line(&r->text, setting ? (int)config_setting_source_line(setting) : 0);
 }
 
 void config_report(struct config_reader *r, enum config_severity severity, struct config_line at,
@@ -34,7 +34,7 @@ void config_report(struct config_reader *r, enum config_severity severity, struc
 {
     char text[400], number[16] = "";
     int prefix_length = snprintf(text, sizeof text, "%s%s", severity == CONFIG_WARNING ? "warning: " : "",
-                                 r->prefix ? r->prefix : "");
+                                 r->message_prefix ? r->message_prefix : "");
     va_list args;
 
     va_start(args, format);

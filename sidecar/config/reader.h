@@ -10,10 +10,10 @@
 struct config_reader {
     const char *path;
     struct config *config;
-    void *base;         /* where values are stored: config, or the group that is being read */
-    const char *prefix; /* message prefix inside a group: "webhooks: "; NULL: none */
+    void *base;                 /* where values are stored: config, or the group that is being read */
+    const char *message_prefix; /* message prefix inside a group: "webhooks: "; NULL: none */
     struct config_errors *errors;
-    config_verify_fn verify;
+    config_verify_hook_fn verify_hook;
     struct config_text text;
     config_t file; /* parsed from text */
 };
@@ -24,13 +24,13 @@ static inline void *config_field(void *base, const struct option_row *o)
 }
 
 /* The setting of the option @name; NULL: the file does not have it. */
-static inline const config_setting_t *config_given(const struct config_reader *r, const char *name)
+static inline const config_setting_t *config_find_setting(const struct config_reader *r, const char *name)
 {
     return config_lookup(&r->file, name);
 }
 
 /* config.c: the first endpoint on another host; NULL: none. */
-const char *config_first_remote(const struct config *config);
+const char *config_first_remote_endpoint(const struct config *config);
 
 /* reader.c */
 
@@ -48,7 +48,7 @@ __attribute__((format(printf, 4, 5))) void config_report(struct config_reader *r
 #define config_warn(r, ...)           config_report_option(r, CONFIG_WARNING, __VA_ARGS__)
 
 /* An error at the line of the option @name itself. */
-#define config_reject(r, name, ...) config_error(r, config_given(r, name), name, __VA_ARGS__)
+#define config_reject_option(r, name, ...) config_error(r, config_find_setting(r, name), name, __VA_ARGS__)
 
 /* syntax.c: reports what is wrong with r->text, which libconfig refuses at @line. */
 void config_explain_syntax_error(struct config_reader *r, int line);
@@ -72,14 +72,15 @@ void config_warn_about_host(struct config_reader *r, const struct option_row *o,
 void config_store_webhooks(struct config_reader *r, const config_setting_t *s);
 
 /* validate.c: checks the whole configuration for missing and conflicting options. */
-void config_check(struct config_reader *r);
+void config_complete_and_check(struct config_reader *r);
 
 /* timing.c */
 void config_check_timing(struct config_reader *r);
-void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret);
+void config_get_default_timing(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret);
 
-/* files.c: these check files on this host. They do nothing without r->verify. */
-void config_check_path(struct config_reader *r, const struct option_row *o, const config_setting_t *given);
+/* files.c: these check files on this host. They do nothing without r->verify_hook. */
+void config_check_option_file(struct config_reader *r, const struct option_row *o,
+                              const config_setting_t *given);
 void config_check_compared_files(struct config_reader *r);
 void config_check_sockets(struct config_reader *r);
 void config_check_key_pair(struct config_reader *r, const char *name, const char *cert, const char *key);

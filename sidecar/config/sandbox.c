@@ -8,7 +8,7 @@
 #include "controller/controller.h"
 #include "util/macro.h"
 
-const char *sandbox_custom_driver(const struct config *c)
+const char *sandbox_custom_driver_option(const struct config *c)
 {
     const char *const hooks[][2] = {
         {"promote", c->promote}, {"demote", c->demote}, {"fence", c->fence}, {"check", c->check}};
@@ -24,15 +24,15 @@ const char *sandbox_custom_driver(const struct config *c)
     return NULL;
 }
 
-const char *sandbox_custom_program(const struct config *c)
+const char *sandbox_any_custom_option(const struct config *c)
 {
-    const char *driver = sandbox_custom_driver(c);
+    const char *driver = sandbox_custom_driver_option(c);
 
     return driver ? driver : c->precheck[0] ? "precheck" : c->notify[0] ? "notify" : NULL;
 }
 
 /* Follows symbolic links. For a directory that does not exist yet, checks its nearest parent. */
-static bool is_in_system(const char *directory)
+static bool is_in_system_directory(const char *directory)
 {
     static const char *const system_dirs[] = {"/usr", "/etc", "/boot", "/efi"};
     char path[PATH_MAX], real[PATH_MAX];
@@ -54,5 +54,5 @@ static bool is_in_system(const char *directory)
 
 bool sandbox_needs_system_write(const struct config *c)
 {
-    return is_in_system(c->run_dir) || is_in_system(c->state_dir);
+    return is_in_system_directory(c->run_dir) || is_in_system_directory(c->state_dir);
 }

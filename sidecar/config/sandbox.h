@@ -10,10 +10,10 @@
 #define SANDBOX_VARIABLE "GALERA_LEASE_SANDBOX" /* the drop-in sets it for the sidecar */
 
 /* The first option with a custom program that starts, stops or checks the controller. NULL: none. */
-const char *sandbox_custom_driver(const struct config *config);
+const char *sandbox_custom_driver_option(const struct config *config);
 
 /* The same, but the precheck and notify hooks count, too. */
-const char *sandbox_custom_program(const struct config *config);
+const char *sandbox_any_custom_option(const struct config *config);
 
 /* Is run_dir or state_dir in /usr, /etc or /boot? Then the sandbox must leave those writable. */
 bool sandbox_needs_system_write(const struct config *config);

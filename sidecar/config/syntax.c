@@ -11,8 +11,8 @@
 #include "config/tokens.h"
 #include "util/macro.h"
 
-#define DEPTH_MAX 32
-#define SHOWN_MAX 60 /* bytes shown of a word, which may be as long as the file */
+#define DEPTH_MAX       32
+#define SHOWN_BYTES_MAX 60 /* bytes shown of a word, which may be as long as the file */
 
 struct parser {
     struct config_reader *r;
@@ -37,7 +37,7 @@ __attribute__((format(printf, 2, 3))) static void report(struct parser *p, const
         return;
     for (const char *at = p->r->text.text; at < p->token.at; at++)
         p->line += *at == '\n';
-    struct config_line at = config_text_line(&p->r->text, p->line);
+    struct config_line at = config_text_locate_line(&p->r->text, p->line);
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
@@ -46,9 +46,9 @@ __attribute__((format(printf, 2, 3))) static void report(struct parser *p, const
     p->done = true;
 }
 
-static bool matches(const struct token *t, const char *pattern)
+static bool token_matches(const struct token *t, const char *pattern)
 {
-    char word[SHOWN_MAX + 2];
+    char word[SHOWN_BYTES_MAX + 2];
     regex_t compiled;
     bool found = false;
 
@@ -62,12 +62,12 @@ static bool matches(const struct token *t, const char *pattern)
 
 static bool is_name(const struct token *t)
 {
-    return t->kind == TOKEN_WORD && matches(t, "^[a-z*][-a-z0-9_*]*$");
+    return t->kind == TOKEN_WORD && token_matches(t, "^[a-z*][-a-z0-9_*]*$");
 }
 
 static int shown_length(const struct token *t)
 {
-    return t->length < SHOWN_MAX ? (int)t->length : SHOWN_MAX;
+    return t->length < SHOWN_BYTES_MAX ? (int)t->length : SHOWN_BYTES_MAX;
 }
 
 /* The length in bytes of a wrong quote character at @text, such as a typographic quote; 0: none. */
@@ -105,16 +105,18 @@ static void check_word(struct parser *p, const char *name)
     const struct option_row *o = option_find(name);
     size_t quote = wrong_quote_length(t->at);
 
-    if (matches(t, "^(true|false|[-+]?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(e[-+]?[0-9]+)?L?L?|0x[0-9a-f]+L?L?)$"))
+    if (token_matches(
+            t, "^(true|false|[-+]?([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(e[-+]?[0-9]+)?L?L?|0x[0-9a-f]+L?L?)$"))
         return;
     struct token following = token_next(t->at + t->length);
 
-    if (is_name(t) && (token_is(&following, '=') || token_is(&following, ':'))) { /* the next option */
+    if (is_name(t) &&
+        (token_is_punct(&following, '=') || token_is_punct(&following, ':'))) { /* the next option */
         p->token = p->assignment;
         report(p, "%s: its value is missing", name);
     } else if (quote > 0)
         report(p, "%s: %.*s is the wrong kind of quote: write \"...\"", name, (int)quote, t->at);
-    else if (o && o->type == OPTION_SWITCH)
+    else if (o && o->type == OPTION_BOOL)
         report(p, "%s: %.*s is neither true nor false", name, shown_length(t), t->at);
     else
         report(p, "%s: %.*s needs quotes around it: \"%.*s\"", name, shown_length(t), t->at, shown_length(t),
@@ -129,13 +131,13 @@ static void check_value(struct parser *p, const char *name);
 /* Starts after the opening bracket. */
 static void check_list(struct parser *p, const char *name, char end)
 {
-    while (!p->done && !token_is(&p->token, end)) {
+    while (!p->done && !token_is_punct(&p->token, end)) {
         check_value(p, name);
-        if (p->done || token_is(&p->token, end))
+        if (p->done || token_is_punct(&p->token, end))
             break;
         if (p->token.kind == TOKEN_END)
             report(p, "%s: the \"%c\" that ends its list is missing", name, end);
-        else if (!token_is(&p->token, ','))
+        else if (!token_is_punct(&p->token, ','))
             report(p, "%s: a \",\" or the \"%c\" that ends its list is missing before \"%.*s\"", name, end,
                    shown_length(&p->token), p->token.at);
         advance(p);
@@ -153,12 +155,12 @@ static void check_value(struct parser *p, const char *name)
     } else if (p->token.kind == TOKEN_STRING) {
         while (p->token.kind == TOKEN_STRING)
             advance(p);
-    } else if (token_is(&p->token, '(') || token_is(&p->token, '[')) {
-        char end = token_is(&p->token, '(') ? ')' : ']';
+    } else if (token_is_punct(&p->token, '(') || token_is_punct(&p->token, '[')) {
+        char end = token_is_punct(&p->token, '(') ? ')' : ']';
 
         advance(p);
         check_list(p, name, end);
-    } else if (token_is(&p->token, '{')) {
+    } else if (token_is_punct(&p->token, '{')) {
         advance(p);
         check_settings(p, '}');
         advance(p);
@@ -171,18 +173,18 @@ static void check_value(struct parser *p, const char *name)
 /* Up to the bracket @end; '\0': to the end of the text. */
 static void check_settings(struct parser *p, char end)
 {
-    char name[SHOWN_MAX + 1];
+    char name[SHOWN_BYTES_MAX + 1];
 
-    while (!p->done && !token_is(&p->token, end) && p->token.kind != TOKEN_END) {
-        if (matches(&p->token, "^@include$")) {
+    while (!p->done && !token_is_punct(&p->token, end) && p->token.kind != TOKEN_END) {
+        if (token_matches(&p->token, "^@include$")) {
             report(p, "write it alone on its line: @include \"FILE\"");
             return;
         }
-        if (end != '\0' && (token_is(&p->token, ')') || token_is(&p->token, ']'))) {
+        if (end != '\0' && (token_is_punct(&p->token, ')') || token_is_punct(&p->token, ']'))) {
             report(p, "a \"%c\" is missing before the \"%c\"", end, *p->token.at);
             return;
         }
-        if (token_is(&p->token, ';') || token_is(&p->token, ',')) {
+        if (token_is_punct(&p->token, ';') || token_is_punct(&p->token, ',')) {
             report(p, "there is an extra \"%c\"", *p->token.at);
             return;
         }
@@ -193,14 +195,14 @@ static void check_settings(struct parser *p, char end)
         }
         snprintf(name, sizeof name, "%.*s", (int)p->token.length, p->token.at);
         advance(p);
-        if (!token_is(&p->token, '=') && !token_is(&p->token, ':')) {
+        if (!token_is_punct(&p->token, '=') && !token_is_punct(&p->token, ':')) {
             report(p, "%s: a \"=\" is missing after it", name);
             return;
         }
         p->assignment = p->token;
         advance(p);
         check_value(p, name);
-        if (token_is(&p->token, ';') || token_is(&p->token, ','))
+        if (token_is_punct(&p->token, ';') || token_is_punct(&p->token, ','))
             advance(p);
     }
     if (end != '\0' && p->token.kind == TOKEN_END)
@@ -212,7 +214,7 @@ static void check_settings(struct parser *p, char end)
 void config_explain_syntax_error(struct config_reader *r, int line)
 {
     struct parser p = {.r = r, .line = 1, .token = token_next(r->text.text)};
-    struct config_line at = config_text_line(&r->text, line);
+    struct config_line at = config_text_locate_line(&r->text, line);
 
     check_settings(&p, '\0');
     if (r->errors->count == 0)

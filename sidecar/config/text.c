@@ -82,7 +82,7 @@ static bool skip_to(struct config_text *t, struct source *s, const char *end)
 /* ---- reading one file ---- */
 
 /* Converts in place; the text never grows. Returns NULL or an error text. */
-static const char *decode(char *text, size_t length)
+static const char *normalise_text(char *text, size_t length)
 {
     const unsigned char *b = (const unsigned char *)text;
     size_t from = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, to = 0;
@@ -102,11 +102,11 @@ static const char *decode(char *text, size_t length)
 /* The whole file at @path, or NULL with what is wrong. */
 static char *load_file(const char *path, const char **ret_problem)
 {
-    char *text = malloc(CONFIG_FILE_MAX + 1);
+    char *text = malloc(CONFIG_FILE_SIZE_MAX + 1);
     size_t length = 0;
-    int r = text ? fsio_read(path, text, CONFIG_FILE_MAX + 1, &length) : -ENOMEM;
+    int r = text ? fsio_read(path, text, CONFIG_FILE_SIZE_MAX + 1, &length) : -ENOMEM;
 
-    *ret_problem = text && r == 0 ? decode(text, length)
+    *ret_problem = text && r == 0 ? normalise_text(text, length)
                    : r == -EFBIG  ? "is larger than 1 MB"
                                   : "cannot be read";
     if (!*ret_problem)
@@ -115,7 +115,7 @@ static char *load_file(const char *path, const char **ret_problem)
     return NULL;
 }
 
-static const char *store_name(struct config_text *t, const char *name)
+static const char *store_file_name(struct config_text *t, const char *name)
 {
     char **grown = realloc(t->files, (t->file_count + 1) * sizeof *grown);
 
@@ -128,7 +128,7 @@ static const char *store_name(struct config_text *t, const char *name)
 
 /* ---- included files ---- */
 
-/* NOLINTBEGIN(misc-no-recursion): CONFIG_DEPTH_MAX bounds it */
+/* NOLINTBEGIN(misc-no-recursion): CONFIG_INCLUDE_DEPTH_MAX bounds it */
 
 static int append_file(struct config_reader *r, struct config_text *t, struct source *s);
 
@@ -149,7 +149,8 @@ static void find_include(struct config_reader *r, const struct source *s, const 
 }
 
 /* @text is the file name, with its quotes. */
-static int include(struct config_reader *r, struct config_text *t, struct source *s, const struct token *text)
+static int append_included_file(struct config_reader *r, struct config_text *t, struct source *s,
+                                const struct token *text)
 {
     char name[PATH_MAX], path[2 * PATH_MAX];
     struct source in = {.line = 1, .depth = s->depth + 1};
@@ -157,7 +158,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
 
     snprintf(name, sizeof name, "%.*s", (int)text->length - 2, text->at + 1);
     find_include(r, s, name, path, sizeof path);
-    if (in.depth > CONFIG_DEPTH_MAX)
+    if (in.depth > CONFIG_INCLUDE_DEPTH_MAX)
         problem = "exceeds the limit of included files: do the files include each other?";
     else
         in.text = load_file(path, &problem);
@@ -165,7 +166,7 @@ static int include(struct config_reader *r, struct config_text *t, struct source
         config_report(r, CONFIG_ERROR, location(s), "@include: %s %s", path, problem);
         return 1;
     }
-    in.name = store_name(t, path);
+    in.name = store_file_name(t, path);
     int result = in.name ? append_file(r, t, &in) : -ENOMEM;
 
     free(in.text);
@@ -201,8 +202,8 @@ static bool in_list(const struct source *s)
  */
 static bool is_trailing_comma(const struct source *s, const struct token *token, const struct token *next)
 {
-    return token_is(token, ',') && in_list(s) &&
-           (token_is(next, ',') || token_is(next, ')') || token_is(next, ']'));
+    return token_is_punct(token, ',') && in_list(s) &&
+           (token_is_punct(next, ',') || token_is_punct(next, ')') || token_is_punct(next, ']'));
 }
 
 static bool is_number(const struct token *token)
@@ -248,14 +249,14 @@ static int append_file(struct config_reader *r, struct config_text *t, struct so
     while (result == 0) {
         struct token token = token_next(s->at), next;
 
-        if (token.comment && skip_to(t, s, token.comment))
+        if (token.unclosed_comment && skip_to(t, s, token.unclosed_comment))
             config_report(r, CONFIG_WARNING, location(s),
                           "a comment is not closed: nothing after its \"/*\" is read");
         if (!skip_to(t, s, token.at))
             return -ENOMEM;
         if (token.kind == TOKEN_END)
             return 0;
-        if (token.kind == TOKEN_UNCLOSED) {
+        if (token.kind == TOKEN_UNCLOSED_STRING) {
             config_report(r, CONFIG_ERROR, location(s), "a quote is opened and not closed on this line");
             return 1;
         }
@@ -263,7 +264,7 @@ static int append_file(struct config_reader *r, struct config_text *t, struct so
         if (token.length == strlen("@include") && strncmp(token.at, "@include", token.length) == 0 &&
             next.kind == TOKEN_STRING && begins_line(s, token.at)) {
             s->at = next.at + next.length;
-            result = include(r, t, s, &next);
+            result = append_included_file(r, t, s, &next);
         } else if (!append_token(t, s, &token, &next)) {
             result = -ENOMEM;
         }
@@ -285,7 +286,7 @@ int config_text_read(struct config_reader *r, const char *path, struct config_te
         config_report(r, CONFIG_ERROR, (struct config_line){path}, "%s", problem);
         return 1;
     }
-    s.name = store_name(ret, path);
+    s.name = store_file_name(ret, path);
     result = s.name ? append_file(r, ret, &s) : -ENOMEM;
     free(s.text);
     if (result < 0)
@@ -293,7 +294,7 @@ int config_text_read(struct config_reader *r, const char *path, struct config_te
     return result != 0;
 }
 
-void config_text_free(struct config_text *t)
+void config_text_deinit(struct config_text *t)
 {
     for (size_t i = 0; i < t->file_count; i++)
         free(t->files[i]);
@@ -303,7 +304,7 @@ void config_text_free(struct config_text *t)
     *t = (struct config_text){0};
 }
 
-struct config_line config_text_line(const struct config_text *t, int line)
+struct config_line config_text_locate_line(const struct config_text *t, int line)
 {
     /* The text starts with an extra line end. */
     return line >= 2 && (size_t)line - 2 < t->line_count ? t->lines[line - 2] : (struct config_line){NULL, 0};

@@ -7,8 +7,8 @@
  */
 #include <stddef.h>
 
-#define CONFIG_FILE_MAX  (1u << 20)
-#define CONFIG_DEPTH_MAX 10 /* maximum nesting of includes */
+#define CONFIG_FILE_SIZE_MAX     (1u << 20)
+#define CONFIG_INCLUDE_DEPTH_MAX 10 /* maximum nesting of includes */
 
 /* Marks two strings of a list with no comma between them. libconfig joins them silently. */
 #define CONFIG_JOIN_MARK '\x1f'
@@ -29,7 +29,7 @@ struct config_text {
 
 /* Returns 0, or 1 after reporting an error. Free @ret in both cases. */
 int config_text_read(struct config_reader *r, const char *path, struct config_text *ret);
-void config_text_free(struct config_text *text);
+void config_text_deinit(struct config_text *text);
 
 /* The source of line @line; { NULL, 0 }: none. */
-struct config_line config_text_line(const struct config_text *text, int line);
+struct config_line config_text_locate_line(const struct config_text *text, int line);

@@ -6,7 +6,7 @@
 #include "config/watchdog.h"
 #include "util/format.h"
 
-#define WATCHDOG_MIN_S 1 /* the shortest time-out of most devices */
+#define WATCHDOG_MIN_TIMEOUT_S 1 /* the shortest time-out of most devices */
 
 /* Is it one of the times whose default derives from the ttl? */
 static bool derives_from_ttl(const struct option_row *o)
@@ -16,14 +16,14 @@ static bool derives_from_ttl(const struct option_row *o)
 
 static void compute_defaults(uint64_t ttl_ns, bool watchdog, struct lease_timing *ret)
 {
-    uint64_t margin_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
+    uint64_t margin_ns = feed_margin_ns(WATCHDOG_MIN_TIMEOUT_S, 1);
 
     lease_timing_defaults(ttl_ns, ret);
     if (watchdog && ret->margin_ns < margin_ns)
         ret->margin_ns = margin_ns;
 }
 
-void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret)
+void config_get_default_timing(const struct config_reader *r, uint64_t ttl_ns, struct lease_timing *ret)
 {
     const char *watchdog = "off";
 
@@ -33,10 +33,10 @@ void config_default_times(const struct config_reader *r, uint64_t ttl_ns, struct
 
 void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct lease_timing *ret)
 {
-    compute_defaults(ttl_ns, config_wants_watchdog(c), ret);
+    compute_defaults(ttl_ns, config_enables_watchdog(c), ret);
     for (size_t i = 0; i < option_row_count; i++)
         if (derives_from_ttl(&option_rows[i]) && c->origins[i].line != 0)
-            *option_time(ret, &option_rows[i]) = *option_time(&c->timing, &option_rows[i]);
+            *option_timing_field(ret, &option_rows[i]) = *option_timing_field(&c->timing, &option_rows[i]);
 }
 
 /* Shows the calculation for times that were refused. */
@@ -62,15 +62,15 @@ static const struct option_row *reset_offending_option(struct config_reader *r,
 {
     struct lease_timing *t = &r->config->timing, defaults;
 
-    config_default_times(r, t->ttl_ns, &defaults);
+    config_get_default_timing(r, t->ttl_ns, &defaults);
     for (size_t i = 0; i < option_row_count && problem != LEASE_TIMING_TTL_RANGE; i++) {
         const struct option_row *o = &option_rows[i];
         struct lease_timing alone = defaults, without = *t;
 
-        if (!derives_from_ttl(o) || !config_given(r, o->name))
+        if (!derives_from_ttl(o) || !config_find_setting(r, o->name))
             continue;
-        *option_time(&alone, o) = *option_time(t, o);
-        *option_time(&without, o) = *option_time(&defaults, o);
+        *option_timing_field(&alone, o) = *option_timing_field(t, o);
+        *option_timing_field(&without, o) = *option_timing_field(&defaults, o);
         if (lease_timing_check(&alone) == problem || lease_timing_check(&without) != problem) {
             *t = without;
             return o;
@@ -91,7 +91,7 @@ static void check_rules(struct config_reader *r)
         const struct option_row *o = reset_offending_option(r, problem);
         const char *name = o ? o->name : "ttl";
 
-        config_reject(r, name, "%s (%s)", lease_timing_problem_text(problem), calculation);
+        config_reject_option(r, name, "%s (%s)", lease_timing_problem_text(problem), calculation);
         if (!o)
             break;
     }
@@ -102,7 +102,7 @@ static void check_watchdog_ttl(struct config_reader *r)
 {
     const struct lease_timing *t = &r->config->timing;
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
-    const struct feed_lease lease = config_watchdog_lease(t);
+    const struct feed_lease lease = config_watchdog_lease_times(t);
     char left[32], early[32];
 
     /* A renew that is longer than the lease has its own message. */
@@ -110,17 +110,18 @@ static void check_watchdog_ttl(struct config_reader *r)
         return;
     format_duration(valid_ns - t->renew_ns, left, sizeof left);
     format_duration(FEED_EARLY_NS, early, sizeof early);
-    config_reject(r, "ttl",
-                  "too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its shortest "
-                  "timeout (%ds) and %s",
-                  left, WATCHDOG_MIN_S, early);
+    config_reject_option(
+        r, "ttl",
+        "too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its shortest "
+        "timeout (%ds) and %s",
+        left, WATCHDOG_MIN_TIMEOUT_S, early);
 }
 
 /* The watchdog must reset the host after the fence has had its time, but before the deadline. */
-static void check_watchdog(struct config_reader *r)
+static void check_watchdog_times(struct config_reader *r)
 {
     const struct config *c = r->config;
-    uint64_t needed_ns = feed_margin_ns(WATCHDOG_MIN_S, 1);
+    uint64_t needed_ns = feed_margin_ns(WATCHDOG_MIN_TIMEOUT_S, 1);
     char margin[32], needed[32], early[32];
 
     if (c->timing.margin_ns >= needed_ns) {
@@ -130,15 +131,15 @@ static void check_watchdog(struct config_reader *r)
     format_duration(c->timing.margin_ns, margin, sizeof margin);
     format_duration(needed_ns, needed, sizeof needed);
     format_duration(FEED_EARLY_NS, early, sizeof early);
-    config_reject(
+    config_reject_option(
         r, "margin",
         "%s is too short for a watchdog: its shortest timeout (%ds) and %s before the deadline add up to %s",
-        margin, WATCHDOG_MIN_S, early, needed);
+        margin, WATCHDOG_MIN_TIMEOUT_S, early, needed);
 }
 
 void config_check_timing(struct config_reader *r)
 {
     check_rules(r);
-    if (config_wants_watchdog(r->config))
-        check_watchdog(r);
+    if (config_enables_watchdog(r->config))
+        check_watchdog_times(r);
 }

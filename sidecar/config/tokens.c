@@ -48,7 +48,8 @@ static struct token string_at(const char *text)
         end += end[0] == '\\' && end[1] && end[1] != '\n' ? 2 : 1;
     bool closed = *end == '"';
 
-    return (struct token){closed ? TOKEN_STRING : TOKEN_UNCLOSED, text, (size_t)(end - text) + closed, NULL};
+    return (struct token){closed ? TOKEN_STRING : TOKEN_UNCLOSED_STRING, text, (size_t)(end - text) + closed,
+                          NULL};
 }
 
 struct token token_next(const char *text)
@@ -70,7 +71,7 @@ struct token token_next(const char *text)
     return (struct token){TOKEN_WORD, text, (size_t)(end - text), NULL};
 }
 
-bool token_is(const struct token *token, char punct)
+bool token_is_punct(const struct token *token, char punct)
 {
     return token->kind == TOKEN_PUNCT && *token->at == punct;
 }

@@ -5,17 +5,17 @@
 
 enum token_kind {
     TOKEN_END,
-    TOKEN_STRING,   /* in quotes, on one line */
-    TOKEN_WORD,     /* a name, a number, or a string that lacks quotes */
-    TOKEN_PUNCT,    /* one of = : , ; ( ) [ ] { } */
-    TOKEN_UNCLOSED, /* a text whose quote is not closed on its line */
+    TOKEN_STRING,          /* in quotes, on one line */
+    TOKEN_WORD,            /* a name, a number, or a string that lacks quotes */
+    TOKEN_PUNCT,           /* one of = : , ; ( ) [ ] { } */
+    TOKEN_UNCLOSED_STRING, /* a text whose quote is not closed on its line */
 };
 
 struct token {
     enum token_kind kind;
     const char *at;
-    size_t length;       /* the search for the next token starts after it */
-    const char *comment; /* with TOKEN_END: the start of an unclosed comment; NULL: none */
+    size_t length;                /* the search for the next token starts after it */
+    const char *unclosed_comment; /* with TOKEN_END: the start of an unclosed comment; NULL: none */
 };
 
 /*
@@ -24,4 +24,4 @@ struct token {
  */
 struct token token_next(const char *text);
 
-bool token_is(const struct token *token, char punct);
+bool token_is_punct(const struct token *token, char punct);

@@ -19,9 +19,10 @@ static void set_shipped_hooks(struct config_reader *r)
     char *const hooks[] = {c->promote, c->demote, c->fence, c->check};
 
     if (c->controller_unit[0] && c->controller_command[0])
-        config_reject(r, "controller_command", "controller_unit is also set: remove one of them");
-    if ((c->controller_unit[0] == '\0' && c->controller_command[0] == '\0') || config_given(r, "promote") ||
-        config_given(r, "demote") || config_given(r, "fence") || config_given(r, "check"))
+        config_reject_option(r, "controller_command", "controller_unit is also set: remove one of them");
+    if ((c->controller_unit[0] == '\0' && c->controller_command[0] == '\0') ||
+        config_find_setting(r, "promote") || config_find_setting(r, "demote") ||
+        config_find_setting(r, "fence") || config_find_setting(r, "check"))
         return;
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         snprintf(hooks[i], CONFIG_PATH_MAX, "%s/hooks/%s", config_libexec_dir(c),
@@ -32,11 +33,11 @@ static void check_each_option(struct config_reader *r)
 {
     for (size_t i = 0; i < option_row_count; i++) {
         const struct option_row *o = &option_rows[i];
-        const config_setting_t *given = config_given(r, o->name);
+        const config_setting_t *given = config_find_setting(r, o->name);
 
         if ((o->flags & OPTION_REQUIRED) && !given && ((const char *)config_field(r->base, o))[0] == '\0')
             config_error(r, NULL, o->name, "is missing (%s)", o->help);
-        config_check_path(r, o, given);
+        config_check_option_file(r, o, given);
     }
 }
 
@@ -46,10 +47,11 @@ static void check_standalone(struct config_reader *r)
     const struct config *c = r->config;
 
     if (c->standalone && c->endpoint_count > 1)
-        config_reject(r, "standalone",
-                      "true is for a single endpoint, but there are %zu: servers that are not in one cluster "
-                      "would each have a leader",
-                      c->endpoint_count);
+        config_reject_option(
+            r, "standalone",
+            "true is for a single endpoint, but there are %zu: servers that are not in one cluster "
+            "would each have a leader",
+            c->endpoint_count);
 }
 
 static void check_choices(struct config_reader *r)
@@ -57,16 +59,17 @@ static void check_choices(struct config_reader *r)
     const struct config *c = r->config;
 
     if (!wordlist_has("auto off", c->cgroup))
-        config_reject(r, "cgroup", "\"%s\" is neither \"auto\" nor \"off\"", c->cgroup);
+        config_reject_option(r, "cgroup", "\"%s\" is neither \"auto\" nor \"off\"", c->cgroup);
     if (!wordlist_has("error warning info debug", c->log_level))
-        config_reject(r, "log_level", "\"%s\" is not one of \"error\", \"warning\", \"info\", \"debug\"",
-                      c->log_level);
+        config_reject_option(
+            r, "log_level", "\"%s\" is not one of \"error\", \"warning\", \"info\", \"debug\"", c->log_level);
     if (!wordlist_has("off automatic required", c->watchdog))
-        config_reject(r, "watchdog", "\"%s\" is not one of \"off\", \"automatic\", \"required\"",
-                      c->watchdog);
+        config_reject_option(r, "watchdog", "\"%s\" is not one of \"off\", \"automatic\", \"required\"",
+                             c->watchdog);
     /* R9 reads the new epoch on this endpoint. A typo must not silently select another node. */
     if (c->controller_endpoint[0] && !config_has_endpoint(c, c->controller_endpoint))
-        config_reject(r, "controller_endpoint", "\"%s\" is not among the endpoints", c->controller_endpoint);
+        config_reject_option(r, "controller_endpoint", "\"%s\" is not among the endpoints",
+                             c->controller_endpoint);
 }
 
 /* The default is the host name. Never truncate it: two hosts could get the same member name (R10). */
@@ -74,7 +77,7 @@ static void set_default_member(struct config_reader *r)
 {
     char host[256] = "";
 
-    if (config_given(r, "member"))
+    if (config_find_setting(r, "member"))
         return;
     gethostname(host, sizeof host - 1);
     if (parse_name_valid(host))
@@ -93,8 +96,8 @@ static void check_dependencies(struct config_reader *r)
                                            {"require_match", "files"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-        if (config_given(r, names[i][0]) && !config_given(r, names[i][1]))
-            config_reject(r, names[i][0], "has no effect without %s", names[i][1]);
+        if (config_find_setting(r, names[i][0]) && !config_find_setting(r, names[i][1]))
+            config_reject_option(r, names[i][0], "has no effect without %s", names[i][1]);
 }
 
 /* All paths and their digests must fit into one published line. */
@@ -106,9 +109,10 @@ static void check_files_length(struct config_reader *r)
     for (size_t i = 0; i < files->count; i++)
         length += strlen(files->text[i]) + DRIFT_ENTRY_OVERHEAD;
     if (length > DRIFT_DIGEST_MAX)
-        config_reject(r, "files", "their paths are too long: %zu characters in total, but only %zu fit",
-                      length - files->count * DRIFT_ENTRY_OVERHEAD,
-                      DRIFT_DIGEST_MAX - files->count * DRIFT_ENTRY_OVERHEAD);
+        config_reject_option(r, "files",
+                             "their paths are too long: %zu characters in total, but only %zu fit",
+                             length - files->count * DRIFT_ENTRY_OVERHEAD,
+                             DRIFT_DIGEST_MAX - files->count * DRIFT_ENTRY_OVERHEAD);
 }
 
 /* Is the option absent or ""? A refused value does not count: it was already reported. */
@@ -116,12 +120,12 @@ static bool is_unset(const struct config_reader *r, const char *name)
 {
     const char *text = NULL;
 
-    return !config_given(r, name) ||
+    return !config_find_setting(r, name) ||
            (config_lookup_string(&r->file, name, &text) == CONFIG_TRUE && text[0] == '\0');
 }
 
 /* Only a local socket can authenticate by OS user. Other endpoints need a password. */
-static void check_password(struct config_reader *r)
+static void check_tcp_has_password(struct config_reader *r)
 {
     const struct config *c = r->config;
     struct access_endpoint endpoint;
@@ -129,10 +133,11 @@ static void check_password(struct config_reader *r)
     for (size_t i = 0; i < c->endpoint_count && is_unset(r, "password_file"); i++) {
         if (access_endpoint_parse(c->endpoints[i], &endpoint) != ACCESS_OK || endpoint.socket[0])
             continue;
-        config_reject(r, "endpoints",
-                      "\"%s\" is reached over TCP, but there is no password_file: unix_socket authentication "
-                      "works on a local socket only",
-                      c->endpoints[i]);
+        config_reject_option(
+            r, "endpoints",
+            "\"%s\" is reached over TCP, but there is no password_file: unix_socket authentication "
+            "works on a local socket only",
+            c->endpoints[i]);
         return;
     }
 }
@@ -141,25 +146,27 @@ static void check_both_or_none(struct config_reader *r, const char *cert_name, c
                                const char *key_name, const char *key)
 {
     if (!cert[0] != !key[0])
-        config_report(r, CONFIG_ERROR, config_location(r, config_given(r, cert[0] ? cert_name : key_name)),
+        config_report(r, CONFIG_ERROR,
+                      config_location(r, config_find_setting(r, cert[0] ? cert_name : key_name)),
                       "%s and %s: only one of them is given", cert_name, key_name);
 }
 
 static void check_tls(struct config_reader *r)
 {
     const struct config *c = r->config;
-    const char *remote = config_first_remote(c);
+    const char *remote = config_first_remote_endpoint(c);
 
     if (!c->tls && c->tls_ca[0])
-        config_reject(r, "tls", "is false although tls_ca is set: remove one of them");
+        config_reject_option(r, "tls", "is false although tls_ca is set: remove one of them");
     if (c->tls && remote && is_unset(r, "tls_ca"))
-        config_reject(r, "endpoints",
-                      "\"%s\" is on another host, but there is no tls_ca to verify it; to connect without "
-                      "encryption, write tls = false",
-                      remote);
+        config_reject_option(
+            r, "endpoints",
+            "\"%s\" is on another host, but there is no tls_ca to verify it; to connect without "
+            "encryption, write tls = false",
+            remote);
     check_both_or_none(r, "tls_cert", c->tls_cert, "tls_key", c->tls_key);
     if (c->tls_cert[0] && !c->tls_ca[0])
-        config_reject(r, "tls_cert", "has no effect without tls_ca");
+        config_reject_option(r, "tls_cert", "has no effect without tls_ca");
 }
 
 static void check_http(struct config_reader *r)
@@ -169,24 +176,24 @@ static void check_http(struct config_reader *r)
     socklen_t size;
 
     if (c->http_listen[0] && parse_socket_address(c->http_listen, &address, &size) < 0)
-        config_reject(
+        config_reject_option(
             r, "http_listen",
             "\"%s\" is not a numeric address with a port, like \"127.0.0.1:8008\" or \"[::1]:8008\"",
             c->http_listen);
     if (redirect_check(c->http_redirect) < 0)
-        config_reject(r, "http_redirect",
-                      "\"%s\" is not an http:// or https:// URL with {address} and {port} in it",
-                      c->http_redirect);
+        config_reject_option(r, "http_redirect",
+                             "\"%s\" is not an http:// or https:// URL with {address} and {port} in it",
+                             c->http_redirect);
     if (strstr(c->address, "//"))
-        config_error_nonfatal(r, config_given(r, "address"), "address",
+        config_error_nonfatal(r, config_find_setting(r, "address"), "address",
                               "\"%s\" is a URL: write the host alone, and its port as controller_port",
                               c->address);
     check_both_or_none(r, "http_tls_cert", c->http_tls_cert, "http_tls_key", c->http_tls_key);
     if (c->http_tls_cert[0] && !c->http_listen[0])
-        config_reject(r, "http_tls_cert", "has no effect without http_listen");
+        config_reject_option(r, "http_tls_cert", "has no effect without http_listen");
 }
 
-void config_check(struct config_reader *r)
+void config_complete_and_check(struct config_reader *r)
 {
     struct config *c = r->config;
 
@@ -199,7 +206,7 @@ void config_check(struct config_reader *r)
     config_check_compared_files(r);
     check_files_length(r);
     config_check_sockets(r);
-    check_password(r);
+    check_tcp_has_password(r);
     check_tls(r);
     check_http(r);
     config_check_key_pair(r, "tls_key", c->tls_cert, c->tls_key);

@@ -57,7 +57,7 @@ static void store_name(struct config_reader *r, const struct option_row *o, cons
 }
 
 /* True if 0 turns the option off. That 0 needs neither a unit nor quotes. */
-static bool may_be_zero(const struct option_row *o)
+static bool zero_turns_off(const struct option_row *o)
 {
     return o->type == OPTION_DURATION && o->min == 0 && o->max != 0;
 }
@@ -68,7 +68,7 @@ static void store_duration(struct config_reader *r, const struct option_row *o, 
     char min[64], max[32];
     uint64_t ns;
 
-    if (may_be_zero(o) && strcmp(text, "0") == 0)
+    if (zero_turns_off(o) && strcmp(text, "0") == 0)
         text = "0s";
     if (parse_duration_ns(text, &ns) < 0) {
         const char *advice = parse_duration_advice(text, min, sizeof min);
@@ -97,8 +97,8 @@ static void store_count(struct config_reader *r, const struct option_row *o, con
 }
 
 /* The text of any option but a list, from the file or (@where NULL) from the table. */
-static void store_text(struct config_reader *r, const struct option_row *o, const char *text,
-                       const config_setting_t *where)
+static void store_by_type(struct config_reader *r, const struct option_row *o, const char *text,
+                          const config_setting_t *where)
 {
     switch (o->type) {
     case OPTION_NAME: store_name(r, o, text, where); break;
@@ -106,8 +106,8 @@ static void store_text(struct config_reader *r, const struct option_row *o, cons
     case OPTION_UNITS:
     case OPTION_TEXT: store_string(r, o, text, where); break;
     case OPTION_DURATION: store_duration(r, o, text, where); break;
-    case OPTION_COUNT: store_count(r, o, text, where); break;
-    case OPTION_SWITCH: *(bool *)config_field(r->base, o) = strcmp(text, "true") == 0; break;
+    case OPTION_NUMBER: store_count(r, o, text, where); break;
+    case OPTION_BOOL: *(bool *)config_field(r->base, o) = strcmp(text, "true") == 0; break;
     case OPTION_URL: store_url(r, o, text, where); break;
     case OPTION_ENDPOINTS:
     case OPTION_EVENTS:
@@ -125,26 +125,26 @@ void config_store_value(struct config_reader *r, const struct option_row *o, con
     if (o->type == OPTION_ENDPOINTS || o->type == OPTION_PATHS || o->type == OPTION_PATTERNS ||
         o->type == OPTION_EVENTS || (o->type == OPTION_UNITS && type != CONFIG_TYPE_STRING)) {
         config_store_list(r, o, s);
-    } else if (o->type == OPTION_COUNT && type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
+    } else if (o->type == OPTION_NUMBER && type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
         config_error(r, s, o->name, "must be a whole number without quotes");
-    } else if (o->type == OPTION_COUNT || (may_be_zero(o) && type == CONFIG_TYPE_INT)) {
+    } else if (o->type == OPTION_NUMBER || (zero_turns_off(o) && type == CONFIG_TYPE_INT)) {
         snprintf(number, sizeof number, "%lld", config_setting_get_int64(s));
-        store_text(r, o, number, s);
-    } else if (o->type == OPTION_SWITCH && type != CONFIG_TYPE_BOOL) {
+        store_by_type(r, o, number, s);
+    } else if (o->type == OPTION_BOOL && type != CONFIG_TYPE_BOOL) {
         config_error(r, s, o->name, "must be true or false, without quotes");
-    } else if (o->type == OPTION_SWITCH) {
-        store_text(r, o, config_setting_get_bool(s) ? "true" : "false", s);
+    } else if (o->type == OPTION_BOOL) {
+        store_by_type(r, o, config_setting_get_bool(s) ? "true" : "false", s);
     } else if (type != CONFIG_TYPE_STRING) {
         config_error(r, s, o->name, "must be a string in quotes%s",
                      o->type == OPTION_DURATION ? " with its unit, like \"20s\"" : "");
         r->errors->timing_invalid = r->errors->timing_invalid || (o->flags & OPTION_TIMING);
     } else {
-        store_text(r, o, config_setting_get_string(s), s);
+        store_by_type(r, o, config_setting_get_string(s), s);
     }
 }
 
 void config_store_default(struct config_reader *r, const struct option_row *o)
 {
     if (o->default_text)
-        store_text(r, o, o->default_text, NULL);
+        store_by_type(r, o, o->default_text, NULL);
 }

@@ -6,10 +6,10 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define TTL_MAX_S 3600
-#define SILENT_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */
+#define TTL_MAX_S         3600
+#define ENOUGH_SILENCE_NS (10 * LEASE_NS_PER_S) /* outlasts the loss of a node at default timeouts */
 
-struct feed_lease config_watchdog_lease(const struct lease_timing *t)
+struct feed_lease config_watchdog_lease_times(const struct lease_timing *t)
 {
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
 
@@ -18,18 +18,19 @@ struct feed_lease config_watchdog_lease(const struct lease_timing *t)
 
 /*
  * The shortest margin and ttl for the device. The database may then be silent for as long as before, up to
- * SILENT_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are none.
+ * ENOUGH_SILENCE_NS: otherwise the advice would cost the leader its lease when a node dies. False: there are
+ * none.
  */
 static bool find_fitting_times(const struct config *c, uint32_t min_timeout_s, uint32_t expiries,
                                struct lease_timing *ret)
 {
     uint64_t margin_ns = max_u64(feed_margin_ns(min_timeout_s, expiries), c->timing.margin_ns);
-    uint64_t silent_ns = min_u64(lease_timing_silent_ns(&c->timing), SILENT_NS);
+    uint64_t silent_ns = min_u64(lease_timing_silent_ns(&c->timing), ENOUGH_SILENCE_NS);
 
     for (uint64_t s = (c->timing.ttl_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S; s <= TTL_MAX_S; s++) {
         config_timing_with_ttl(c, s * LEASE_NS_PER_S, ret);
         ret->margin_ns = margin_ns;
-        const struct feed_lease lease = config_watchdog_lease(ret);
+        const struct feed_lease lease = config_watchdog_lease_times(ret);
 
         if (lease_timing_check(ret) == LEASE_TIMING_OK && lease_timing_silent_ns(ret) >= silent_ns &&
             feed_min_timeout_limit_s(&lease, expiries) >= min_timeout_s)
@@ -52,8 +53,8 @@ static void advise_driver(const char *verb, enum device_driver driver, char *buf
         verb, module ? module : "this device's driver");
 }
 
-void config_watchdog_advice(const struct config *c, enum device_state state, enum device_driver driver,
-                            uint32_t min_timeout_s, char *buf, size_t size)
+void config_watchdog_format_advice(const struct config *c, enum device_state state, enum device_driver driver,
+                                   uint32_t min_timeout_s, char *buf, size_t size)
 {
     uint32_t expiries = device_driver_expiries(driver);
     const char *module = device_driver_module(driver);
@@ -78,29 +79,29 @@ void config_watchdog_advice(const struct config *c, enum device_state state, enu
              (uint64_t)min_timeout_s * expiries, driver_advice);
 }
 
-void config_watchdog_probe(const struct config *c, struct config_watchdog *ret)
+void config_watchdog_probe(const struct config *c, struct config_watchdog_verdict *ret)
 {
-    const struct feed_lease lease = config_watchdog_lease(&c->timing);
+    const struct feed_lease lease = config_watchdog_lease_times(&c->timing);
     struct device_facts facts;
 
-    *ret = (struct config_watchdog){0};
-    if (!config_wants_watchdog(c))
+    *ret = (struct config_watchdog_verdict){0};
+    if (!config_enables_watchdog(c))
         return;
     enum device_state state = device_probe(c->watchdog_device, c->run_dir, &lease, &facts);
 
     if (state == DEVICE_DENIED)
         return;
     snprintf(ret->fault, sizeof ret->fault, "%s", device_state_text(state));
-    config_watchdog_advice(c, state, facts.driver, facts.times.min_timeout_s, ret->advice,
-                           sizeof ret->advice);
+    config_watchdog_format_advice(c, state, facts.driver, facts.times.min_timeout_s, ret->advice,
+                                  sizeof ret->advice);
 }
 
 void config_watchdog_check(const struct config *c, struct config_errors *e)
 {
-    struct config_watchdog w;
+    struct config_watchdog_verdict w;
 
     config_watchdog_probe(c, &w);
-    bool needed = config_needs_watchdog(c), is_error = needed && w.advice[0];
+    bool needed = config_requires_watchdog(c), is_error = needed && w.advice[0];
 
     if (w.fault[0])
         config_errors_add(e, is_error ? CONFIG_NONFATAL : CONFIG_WARNING,

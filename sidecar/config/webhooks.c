@@ -3,7 +3,7 @@
 
 #include "config/reader.h"
 
-static const struct option_row *find_option(const char *name)
+static const struct option_row *find_webhook_option(const char *name)
 {
     for (size_t i = 0; i < option_webhook_row_count; i++)
         if (strcmp(option_webhook_rows[i].name, name) == 0)
@@ -18,7 +18,7 @@ static void store_webhook(struct config_reader *r, const config_setting_t *group
         config_store_default(r, &option_webhook_rows[i]);
     for (int i = 0; i < config_setting_length(group); i++) {
         const config_setting_t *s = config_setting_get_elem(group, (unsigned)i);
-        const struct option_row *o = find_option(config_setting_name(s));
+        const struct option_row *o = find_webhook_option(config_setting_name(s));
 
         if (o)
             config_store_value(r, o, s);
@@ -31,7 +31,7 @@ static void store_webhook(struct config_reader *r, const config_setting_t *group
 
         if ((o->flags & OPTION_REQUIRED) && !given)
             config_error(r, group, o->name, "is missing (%s)", o->help);
-        config_check_path(r, o, given);
+        config_check_option_file(r, o, given);
     }
     if (!config_setting_get_member(group, "events"))
         w->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
@@ -48,7 +48,7 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
                      CONFIG_WEBHOOKS_MAX);
         return;
     }
-    r->prefix = "webhooks: ";
+    r->message_prefix = "webhooks: ";
     for (int i = 0; i < count; i++) {
         const config_setting_t *group = config_setting_get_elem(s, (unsigned)i);
 
@@ -58,6 +58,6 @@ void config_store_webhooks(struct config_reader *r, const config_setting_t *s)
             config_report(r, CONFIG_ERROR, config_location(r, group),
                           "entry %d is not a group, like { url = \"https://host/path\"; }", i + 1);
     }
-    r->prefix = NULL;
+    r->message_prefix = NULL;
     r->base = r->config;
 }

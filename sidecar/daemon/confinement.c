@@ -18,7 +18,7 @@ static bool is_read_only(const char *directory)
 /* A custom fence may fail in the sandbox, and that would show only when it is needed. */
 bool confinement_allows_config(const struct config *c)
 {
-    const char *option = sandbox_custom_driver(c);
+    const char *option = sandbox_custom_driver_option(c);
 
     if (!getenv(SANDBOX_VARIABLE))
         return true;
@@ -31,8 +31,8 @@ bool confinement_allows_config(const struct config *c)
                   HINT, "lease=%s option=%s", c->name, option);
         return false;
     }
-    if (sandbox_custom_program(c))
+    if (sandbox_any_custom_option(c))
         log_warning("sandbox", "This hook runs in the sandbox of the sidecar's unit, and may fail there",
-                    HINT, "lease=%s option=%s", c->name, sandbox_custom_program(c));
+                    HINT, "lease=%s option=%s", c->name, sandbox_any_custom_option(c));
     return true;
 }

@@ -74,7 +74,7 @@ void fitness_update_endpoint(struct node *n)
 
 void fitness_update_watchdog(struct node *n)
 {
-    bool watchdog_missing = config_needs_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
+    bool watchdog_missing = config_requires_watchdog(n->config) && guardian_watchdog_fault(n) != NULL;
 
     if (watchdog_missing == n->fitness.watchdog_missing)
         return;

@@ -36,9 +36,9 @@ static int make_page(struct node *n)
     snprintf(p.state_dir, sizeof p.state_dir, "%s", c->state_dir);
     snprintf(p.unit, sizeof p.unit, "%s", c->controller_unit);
     snprintf(p.watchdog_device, sizeof p.watchdog_device, "%s", c->watchdog_device);
-    if (config_wants_watchdog(c))
-        p.watchdog = config_needs_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
-    p.watchdog_lease = config_watchdog_lease(&c->timing);
+    if (config_enables_watchdog(c))
+        p.watchdog = config_requires_watchdog(c) ? PAGE_WATCHDOG_REQUIRED : PAGE_WATCHDOG_AUTOMATIC;
+    p.watchdog_lease = config_watchdog_lease_times(&c->timing);
     return page_create(&p, &n->guardian.page, &n->guardian.page_fd);
 }
 
@@ -117,7 +117,7 @@ static void log_watchdog_state(struct node *n)
     n->guardian.watchdog_logged = state;
     if (fault)
         log_warning("watchdog",
-                    config_needs_watchdog(c)
+                    config_requires_watchdog(c)
                         ? "The watchdog cannot be used: this member does not lead"
                         : "The watchdog cannot be used: a host that cannot stop its controller is not reset",
                     "Run galera-lease check. See watchdog in galera-lease.conf(5)",
@@ -243,7 +243,7 @@ const char *guardian_watchdog_fault(const struct node *n)
 {
     enum device_state state = watchdog_state(n);
 
-    return config_wants_watchdog(n->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
+    return config_enables_watchdog(n->config) && state != DEVICE_USABLE && state != DEVICE_ARMED
                ? device_state_text(state)
                : NULL;
 }
@@ -254,20 +254,21 @@ void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
     enum device_state state = watchdog_state(n); /* first: the guardian writes it last */
     const char *fault = guardian_watchdog_fault(n);
 
-    ret->configured = config_wants_watchdog(n->config);
+    ret->configured = config_enables_watchdog(n->config);
     ret->armed = state == DEVICE_ARMED;
     if (!ret->configured)
         return;
     snprintf(ret->device, sizeof ret->device, "%s", n->config->watchdog_device);
     snprintf(ret->fault, sizeof ret->fault, "%s", fault ? fault : "");
     snprintf(ret->fault_name, sizeof ret->fault_name, "%s", fault ? device_state_name(state) : "");
-    config_watchdog_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
-                           atomic_load(&page->watchdog_min_timeout_s), ret->advice, sizeof ret->advice);
+    config_watchdog_format_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
+                                  atomic_load(&page->watchdog_min_timeout_s), ret->advice,
+                                  sizeof ret->advice);
 }
 
 void guardian_on_stop_confirmed(struct node *n)
 {
     atomic_store(&n->guardian.page->stop_confirmed, true);
-    if (config_wants_watchdog(n->config))
+    if (config_enables_watchdog(n->config))
         guardian_process_wake(&n->guardian.process);
 }

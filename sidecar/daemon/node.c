@@ -334,7 +334,7 @@ static int start_client(struct node *n)
     k.standalone = c->standalone;
     strcpy(k.password_file, c->password_file);
     strcpy(k.run_dir, c->run_dir);
-    config_tls(c, &k.tls);
+    config_get_tls(c, &k.tls);
     return client_new(&k, on_answer, n, &n->client);
 }
 

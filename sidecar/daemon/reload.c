@@ -64,8 +64,8 @@ static bool option_equal(const struct option_row *o, const struct config *a, con
                 return false;
         return a->endpoint_count == b->endpoint_count;
     case OPTION_DURATION:
-    case OPTION_SWITCH:
-    case OPTION_COUNT:
+    case OPTION_BOOL:
+    case OPTION_NUMBER:
     case OPTION_EVENTS:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
@@ -78,7 +78,7 @@ static const char *format_option(const struct option_row *o, const struct config
 {
     uint64_t value = 0;
 
-    if (o->type != OPTION_COUNT && o->type != OPTION_DURATION)
+    if (o->type != OPTION_NUMBER && o->type != OPTION_DURATION)
         return log_quote(option_value(c, o), buf, size);
     memcpy(&value, option_value(c, o), sizeof value);
     if (o->type == OPTION_DURATION)
@@ -133,7 +133,7 @@ static void apply_config(struct reload *r)
     r->status.waits_for_restart[0] = '\0';
     for (size_t i = 0; i < option_row_count; i++) {
         bool changed = !option_equal(&option_rows[i], c, &r->loaded),
-             reloadable = option_rows[i].flags & OPTION_RELOAD;
+             reloadable = option_rows[i].flags & OPTION_RELOADABLE;
 
         if (changed && !reloadable && warn_needs_restart(r, i)) {
             strbuf_append(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",

@@ -1,10 +1,10 @@
 /* The watchdog: for the sidecar that runs, and for the one that starts next. */
 #include "doctor/check.h"
 
-static void report_fault(const struct config *c, const struct config_watchdog *w, const char *when,
+static void report_fault(const struct config *c, const struct config_watchdog_verdict *w, const char *when,
                          struct findings *f)
 {
-    bool needed = config_needs_watchdog(c);
+    bool needed = config_requires_watchdog(c);
 
     findings_add(
         f, needed ? FINDING_FAIL : FINDING_WARN, "watchdog", c->watchdog_device,
@@ -16,7 +16,7 @@ static void report_fault(const struct config *c, const struct config_watchdog *w
 void doctor_check_watchdog(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
-    const struct config_watchdog *now = &h->watchdog, *next = &h->next_watchdog;
+    const struct config_watchdog_verdict *now = &h->watchdog, *next = &h->next_watchdog;
 
     if (!doctor_sidecar_responds(h)) {
         if (next->fault[0])

@@ -63,7 +63,7 @@ void doctor_collect_certificates(struct doctor_facts *facts)
     struct access_tls tls;
 
     facts->now = time(NULL);
-    config_tls(c, &tls);
+    config_get_tls(c, &tls);
     if (tls.ca[0]) {
         read_certificates(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
         read_certificates(facts, CERTIFICATE_CLIENT, c->tls_cert);

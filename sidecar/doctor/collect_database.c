@@ -118,7 +118,7 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
 
     if (!n || access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
         return;
-    config_tls(l->config, &tls);
+    config_get_tls(l->config, &tls);
     if (blocking_open(&k, &db, &error) != BLOCKING_OK)
         return;
     d->endpoint = n->endpoint;

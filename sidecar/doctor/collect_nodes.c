@@ -135,7 +135,7 @@ static int open_node(const struct doctor_login *l, const struct doctor_node *n, 
         return -1;
     for (size_t i = 0; as_sidecar && i < l->config->endpoint_count && !k.local_socket.socket[0]; i++)
         access_endpoint_parse(l->config->endpoints[i], &k.local_socket);
-    config_tls(l->config, &tls);
+    config_get_tls(l->config, &tls);
     return blocking_open(&k, ret, ret_error);
 }
 

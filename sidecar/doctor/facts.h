@@ -129,8 +129,8 @@ struct doctor_host {
     char last_output[DOCTOR_TEXT_MAX];  /* ... and its last line; empty: none */
     long long age_s, pid;               /* from the status file */
     bool guardian_up, regression;
-    struct config_watchdog watchdog;               /* as the running sidecar reports it */
-    struct config_watchdog next_watchdog;          /* as this build and this configuration would find it */
+    struct config_watchdog_verdict watchdog;       /* as the running sidecar reports it */
+    struct config_watchdog_verdict next_watchdog;  /* as this build and this configuration would find it */
     bool guardian_executable, launcher_executable; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */

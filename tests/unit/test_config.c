@@ -31,7 +31,7 @@ static void write_file(const char *text)
     assert_int_equal(fsio_replace(path, text, strlen(text), 0600, false), 0);
 }
 
-static int load(const char *text, config_verify_fn verify)
+static int load(const char *text, config_verify_hook_fn verify)
 {
     write_file(text);
     return config_load(path, verify, &config, &errors);
@@ -404,7 +404,7 @@ static void test_sample_has_every_option(void **state)
         snprintf(commented_prefix, sizeof commented_prefix, "# %s = ", o->name);
         for (char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
             const char *start =
-                o->flags & (OPTION_REQUIRED | OPTION_SUGGESTED) ? active_prefix : commented_prefix;
+                o->flags & (OPTION_REQUIRED | OPTION_SET_IN_SAMPLE) ? active_prefix : commented_prefix;
 
             if (!starts_with(line, start))
                 continue;
@@ -414,12 +414,12 @@ static void test_sample_has_every_option(void **state)
         }
         if (lines != 1)
             fail_msg("%s stands in the sample %u times", o->name, lines);
-        if (o->default_text && !(o->flags & OPTION_SUGGESTED)) {
+        if (o->default_text && !(o->flags & OPTION_SET_IN_SAMPLE)) {
             char expected[256];
 
             snprintf(expected, sizeof expected,
-                     o->type == OPTION_COUNT || o->type == OPTION_SWITCH ? "%s;%s" : "\"%s\";%s",
-                     o->default_text, o->flags & OPTION_RELOAD ? " # reload" : "");
+                     o->type == OPTION_NUMBER || o->type == OPTION_BOOL ? "%s;%s" : "\"%s\";%s",
+                     o->default_text, o->flags & OPTION_RELOADABLE ? " # reload" : "");
             assert_string_equal(value, expected);
         }
     }
@@ -437,11 +437,11 @@ static void test_option_table_is_consistent(void **state)
         assert_true(o->help && o->help[0]);
         assert_true(o->offset + o->size <= sizeof(struct config));
         assert_false((o->flags & OPTION_REQUIRED) && o->default_text);
-        if (o->type == OPTION_DURATION || o->type == OPTION_COUNT)
+        if (o->type == OPTION_DURATION || o->type == OPTION_NUMBER)
             assert_int_equal(o->size, sizeof(uint64_t));
         else if (o->type == OPTION_NAME)
             assert_int_equal(o->size, LEASE_NAME_MAX + 1);
-        if (o->type == OPTION_COUNT)
+        if (o->type == OPTION_NUMBER)
             assert_true(o->min < o->max);
         if (o->flags & OPTION_TIMING)
             assert_true(o->offset >= offsetof(struct config, timing) &&

@@ -37,7 +37,7 @@ static int leave_directory(void **state)
     char command[128];
 
     (void)state;
-    plan_free(&plan);
+    plan_deinit(&plan);
     snprintf(command, sizeof command, "rm -r %s", directory);
     shell(command);
     return chdir("/");
@@ -47,7 +47,7 @@ static int run_and_free_plan(bool dry_run)
 {
     int r = plan_run(&plan, dry_run);
 
-    plan_free(&plan);
+    plan_deinit(&plan);
     return r;
 }
 

@@ -36,11 +36,11 @@ static void test_units_get_a_sandbox(void **state)
     static const char first[] = "# Written by galera-lease enable";
 
     (void)state;
-    assert_true(sandbox_text(&config, text, sizeof text));
+    assert_true(sandbox_format_drop_in(&config, text, sizeof text));
     assert_memory_equal(text, first, strlen(first));
     assert_non_null(strstr(text, "\nProtectSystem=full\n"));
     assert_true(confinement_allows_config(&config));
-    assert_false(sandbox_text(&config, text, 100));
+    assert_false(sandbox_format_drop_in(&config, text, 100));
 }
 
 static void test_custom_programs_get_no_sandbox(void **state)
@@ -59,7 +59,7 @@ static void test_custom_programs_get_no_sandbox(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
         set_up_unit_config(state);
         strcpy(programs[i].field, "/usr/local/bin/custom");
-        assert_false(sandbox_text(&config, text, sizeof text));
+        assert_false(sandbox_format_drop_in(&config, text, sizeof text));
         assert_int_equal(confinement_allows_config(&config), programs[i].allowed_in_sandbox);
         unsetenv(SANDBOX_VARIABLE);
         assert_true(confinement_allows_config(&config));
@@ -72,7 +72,7 @@ static void test_system_directories_stay_writable(void **state)
 
     (void)state;
     strcpy(config.run_dir, "/usr/local/not/yet");
-    assert_true(sandbox_text(&config, text, sizeof text));
+    assert_true(sandbox_format_drop_in(&config, text, sizeof text));
     assert_null(strstr(text, "ProtectSystem"));
     strcpy(config.run_dir, "/usr2/run");
     assert_false(sandbox_needs_system_write(&config));

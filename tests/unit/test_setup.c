@@ -127,7 +127,7 @@ static void test_lease_name_derives_from_controller(void **state)
         struct cli_options o = {.command = cases[i].command};
 
         assert_true(!cases[i].unit || unit_name_complete(cases[i].unit, o.units));
-        setup_lease_name(&o, name, sizeof name);
+        setup_derive_lease_name(&o, name, sizeof name);
         assert_string_equal(name, cases[i].name);
     }
 }
@@ -144,7 +144,7 @@ static void test_written_config_can_be_loaded(void **state)
     char text[2048];
     (void)state;
 
-    assert_true(setup_text(&s, text, sizeof text));
+    assert_true(setup_format_config(&s, text, sizeof text));
     load(text);
     assert_string_equal(config.name, "jobs");
     assert_string_equal(config.controller_command, s.command);
@@ -153,7 +153,7 @@ static void test_written_config_can_be_loaded(void **state)
     assert_string_equal(config.address, "127.0.0.1");
     assert_true(config.own_node_first);
     assert_int_equal(config.timing.ttl_ns, 10 * LEASE_NS_PER_S);
-    assert_false(setup_text(&s, text, 100));
+    assert_false(setup_format_config(&s, text, 100));
 }
 
 static void test_only_a_plain_address_goes_into_a_command(void **state)
@@ -169,7 +169,7 @@ static void test_only_a_plain_address_goes_into_a_command(void **state)
     (void)state;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-        assert_string_equal(setup_scp_host(cases[i][0], host), cases[i][1]);
+        assert_string_equal(setup_format_scp_host(cases[i][0], host), cases[i][1]);
 }
 
 static void test_socket_of_another_user_is_not_trusted(void **state)

@@ -129,8 +129,8 @@ static void test_only_a_seen_holder_is_active_or_stopping(void **state)
 
         strcpy(m.member.name, rows[i].holder ? held_row.holder : "another");
         strcpy(m.role, rows[i].role);
-        assert_int_equal(listing_is_active(&l, &m), rows[i].active);
-        assert_int_equal(listing_is_stopping(&l, &m), rows[i].stopping);
+        assert_int_equal(listing_is_active_holder(&l, &m), rows[i].active);
+        assert_int_equal(listing_is_stopping_holder(&l, &m), rows[i].stopping);
     }
 }
 
@@ -152,7 +152,7 @@ static void test_free_row_has_no_leader(void **state)
     row.state = LEASE_ROW_FREE;
     assert_false(listing_has_leader(&l));
     assert_int_equal(listing_state_char(&l, &three_members[0]), '?');
-    assert_int_equal(listing_epoch(&l, &three_members[0]), 41);
+    assert_int_equal(listing_member_epoch(&l, &three_members[0]), 41);
 }
 
 /* Rows as the database returns them. A test copies the first alarm into the other rows. */
@@ -161,8 +161,8 @@ static void test_free_row_has_no_leader(void **state)
         (text), sizeof(text) - 1                                                                             \
     }
 static struct table_cell hold_cells[] = {CELL("2026-01-02 03:04:05"), CELL("op: disks\n")};
-static struct table_cell alarm_cells[5 * (LISTING_ALARMS + 1)] = {CELL("2026-01-02 03:04:05"), CELL("node2"),
-                                                                  CELL("rogue"), CELL("rogue"), CELL("41")};
+static struct table_cell alarm_cells[5 * (LISTING_ALARMS_MAX + 1)] = {
+    CELL("2026-01-02 03:04:05"), CELL("node2"), CELL("rogue"), CELL("rogue"), CELL("41")};
 static const struct table hold = {.rows = 1, .columns = 2, .cells = hold_cells};
 static struct table alarms = {.columns = 5, .cells = alarm_cells};
 static const struct table no_rows = {.rows = 0};
@@ -181,13 +181,13 @@ static void test_notices_show_hold_and_alarms(void **state)
     (void)state;
     for (size_t i = 5; i < ARRAY_SIZE(alarm_cells); i++)
         alarm_cells[i] = alarm_cells[i - 5];
-    alarms.rows = LISTING_ALARMS + 1;
+    alarms.rows = LISTING_ALARMS_MAX + 1;
     listing_print_notices(&l, f);
     fclose(f);
     assert_memory_equal(text, first, sizeof first - 1);
-    for (size_t i = 0; i < LISTING_ALARMS; i++)
+    for (size_t i = 0; i < LISTING_ALARMS_MAX; i++)
         assert_memory_equal(text + sizeof first - 1 + i * (sizeof alarm - 1), alarm, sizeof alarm - 1);
-    assert_string_equal(text + sizeof first - 1 + LISTING_ALARMS * (sizeof alarm - 1),
+    assert_string_equal(text + sizeof first - 1 + LISTING_ALARMS_MAX * (sizeof alarm - 1),
                         "... and more alarms: SELECT * FROM galera_lease.alarms\n"
                         "After you have investigated: galera-lease alarm ack --lease cmon --reason ...\n");
     free(text);

@@ -36,12 +36,12 @@ static void assert_advised_times_fit(const char *ttl_text, const char *others, e
     load_config(times);
     const struct lease_timing before = config.timing;
 
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
     assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, advised_ttl), 2);
     assert_non_null(strstr(advice, "has the commands")); /* it is not truncated */
     snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", advised_ttl, margin, others);
     load_config(times);
-    const struct feed_lease lease = config_watchdog_lease(&config.timing);
+    const struct feed_lease lease = config_watchdog_lease_times(&config.timing);
     uint64_t silent_ns = lease_timing_silent_ns(&config.timing);
 
     assert_true(feed_min_timeout_limit_s(&lease, device_driver_expiries(driver)) >= min_timeout_s);
@@ -70,14 +70,14 @@ static void test_advice_names_margin_and_ttl_that_fit(void **state)
 
     (void)state;
     load_config("");
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_ITCO, 5, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_ITCO, 5, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
     assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"3300ms\" and ttl = \"24s\""));
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 2, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 2, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"6300ms\" and ttl = \"30s\""));
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 3, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 3, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
@@ -87,11 +87,11 @@ static void test_softdog_is_advised_when_no_times_fit(void **state)
 
     (void)state;
     load_config("");
-    config_watchdog_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1000, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1000, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
-    config_watchdog_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist ipmi_watchdog"), advice);
-    config_watchdog_advice(&config, DEVICE_BUSY, DEVICE_ITCO, 5, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_BUSY, DEVICE_ITCO, 5, advice, sizeof advice);
     assert_string_equal(advice, "");
 }
 
@@ -111,7 +111,7 @@ static void test_check_reports_watchdog_that_fails_after_restart(void **state)
     (void)state;
     fixture_reset();
     strcpy(config.watchdog, "required");
-    facts.host.next_watchdog = (struct config_watchdog){"slow", "times"};
+    facts.host.next_watchdog = (struct config_watchdog_verdict){"slow", "times"};
     assert_finding(FINDING_FAIL, "after a restart of the sidecar: slow", "times");
     facts.host.sidecar_running = false;
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
@@ -125,7 +125,7 @@ static void test_check_reports_watchdog_error_of_running_sidecar(void **state)
     (void)state;
     fixture_reset();
     strcpy(config.watchdog, "required");
-    facts.host.watchdog = (struct config_watchdog){"slow", "times"};
+    facts.host.watchdog = (struct config_watchdog_verdict){"slow", "times"};
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
 }
 
