@@ -57,7 +57,7 @@ static bool print_watch_notice(const json_t *status)
 static void await_outcome(const struct config *c, const char *name)
 {
     /* The claim may take a ttl. The second ttl is for the sidecar's start. */
-    uint64_t until = clocks_boot_ns() + lease_adoption_wait_ns(&c->timing) + 2 * c->timing.ttl_ns;
+    uint64_t until = clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + 2 * c->timing.ttl_ns;
     bool watch_printed = false;
 
     while (clocks_boot_ns() < until) {

@@ -44,9 +44,9 @@ const struct times_derived_row times_derived[] = {
      "the demote hook runs at this time if there is no new renewal"},
     {"fence_at", "deadline - (kill_budget + margin)", fence_at_ns,
      "the guardian runs the fence hook at this time, even if the sidecar is dead"},
-    {"silence", "deadline - (demote_budget + kill_budget + margin) - renew", lease_timing_silent_ns,
+    {"silence", "deadline - (demote_budget + kill_budget + margin) - renew", lease_timing_silence_ns,
      "how long the database may be silent before the controller is stopped"},
-    {"endpoint_limit", "min(ttl*2/5, max(silence/2, silence - ttl*9/100))", lease_timing_endpoint_limit_ns,
+    {"endpoint_limit", "min(ttl*2/5, max(silence/2, silence - ttl*9/100))", lease_timing_endpoint_timeout_ns,
      "the longest wait for a silent endpoint before the next one is used"},
     {"watch", "ttl + ttl/100", watch_ns,
      "how long the lease must stay unchanged before another member takes it"},
@@ -59,10 +59,10 @@ const struct times_rule times_rules[] = {
     {LEASE_TIMING_TTL_RANGE, "1s <= ttl <= 1h"},
     {LEASE_TIMING_DURATION_RANGE, "0s < every duration <= 24h"},
     {LEASE_TIMING_RENEW_TOO_SLOW, "renew <= ttl/3"},
-    {LEASE_TIMING_NO_SILENCE, "silence >= renew"},
+    {LEASE_TIMING_SILENCE_TOO_SHORT, "silence >= renew"},
     {LEASE_TIMING_POLL_TOO_SLOW, "poll <= ttl/4"},
-    {LEASE_TIMING_MARGIN, "margin >= ttl/50"},
-    {LEASE_TIMING_CHECK_BUDGET, "check_budget <= max(kill_budget, ttl/5)"},
+    {LEASE_TIMING_MARGIN_TOO_SMALL, "margin >= ttl/50"},
+    {LEASE_TIMING_CHECK_TOO_LONG, "check_budget <= max(kill_budget, ttl/5)"},
 };
 const size_t times_rule_count = ARRAY_SIZE(times_rules);
 

@@ -36,8 +36,9 @@ static int print_errors_json(const char *path, const struct config *c, const str
     json_t *all = json_pack("{s:s, s:o, s:o}", "file", path, "mistakes", all_errors, "warnings", warnings);
 
     if (errors->count == 0)
-        json_object_set_new(all, "silence_ms",
-                            json_integer((json_int_t)(lease_timing_silent_ns(&c->timing) / LEASE_NS_PER_MS)));
+        json_object_set_new(
+            all, "silence_ms",
+            json_integer((json_int_t)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS)));
     if (output_json(stdout, all) != CLI_OK)
         return CLI_FAILED;
     return errors->count + errors->nonfatal_count == 0 ? CLI_OK : CLI_USAGE;
@@ -76,7 +77,7 @@ static int check_config(const struct cli_options *o)
     if (r != CLI_OK || errors.nonfatal_count > 0)
         return CLI_USAGE;
     printf("%s: no mistakes found; the database may be silent for %llu ms without harm\n", c->file,
-           (unsigned long long)(lease_timing_silent_ns(&c->timing) / LEASE_NS_PER_MS));
+           (unsigned long long)(lease_timing_silence_ns(&c->timing) / LEASE_NS_PER_MS));
     warn_about_risks(c);
     return CLI_OK;
 }

@@ -121,7 +121,7 @@ static int dump_fsm(void)
             printf("    %s [peripheries=2];\n", lease_role_name(role));
     for (enum lease_role from = 0; from < LEASE_ROLES; from++)
         for (enum lease_role to = 0; to < LEASE_ROLES; to++)
-            if (lease_edge_legal(from, to))
+            if (lease_role_change_legal(from, to))
                 printf("    %s -> %s;\n", lease_role_name(from), lease_role_name(to));
     printf("}\n");
     return CLI_OK;

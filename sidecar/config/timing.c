@@ -43,7 +43,7 @@ void config_timing_with_ttl(const struct config *c, uint64_t ttl_ns, struct leas
 static void format_calculation(const struct lease_timing *t, char *buf, size_t size)
 {
     const uint64_t ns[] = {t->ttl_ns,    t->demote_budget_ns, t->kill_budget_ns,
-                           t->margin_ns, t->renew_ns,         lease_timing_silent_ns(t)};
+                           t->margin_ns, t->renew_ns,         lease_timing_silence_ns(t)};
     char text[6][32];
 
     for (size_t i = 0; i < 6; i++)

@@ -25,14 +25,14 @@ static bool find_fitting_times(const struct config *c, uint32_t min_timeout_s, u
                                struct lease_timing *ret)
 {
     uint64_t margin_ns = max_u64(feed_margin_ns(min_timeout_s, expiries), c->timing.margin_ns);
-    uint64_t silent_ns = min_u64(lease_timing_silent_ns(&c->timing), ENOUGH_SILENCE_NS);
+    uint64_t silent_ns = min_u64(lease_timing_silence_ns(&c->timing), ENOUGH_SILENCE_NS);
 
     for (uint64_t s = (c->timing.ttl_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S; s <= TTL_MAX_S; s++) {
         config_timing_with_ttl(c, s * LEASE_NS_PER_S, ret);
         ret->margin_ns = margin_ns;
         const struct feed_lease lease = config_watchdog_lease_times(ret);
 
-        if (lease_timing_check(ret) == LEASE_TIMING_OK && lease_timing_silent_ns(ret) >= silent_ns &&
+        if (lease_timing_check(ret) == LEASE_TIMING_OK && lease_timing_silence_ns(ret) >= silent_ns &&
             feed_min_timeout_limit_s(&lease, expiries) >= min_timeout_s)
             return true;
     }

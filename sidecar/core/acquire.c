@@ -40,7 +40,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
     if (l->start_phase == LEASE_START_BUMP && send_allowed(l) && !l->writes.unsettled)
         send_write(l, out, LEASE_WRITE_BUMP);
     if (l->start_phase == LEASE_START_SAVE) {
-        if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.erased)
+        if (l->save.id == 0 && l->disk.epoch >= l->own.epoch && !l->disk.deadline_erased)
             l->start_phase = LEASE_START_VERIFY;
         else if (l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns)
             send_save(l, out, SAVE_DURABLE);
@@ -88,8 +88,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
     }
     bool adopting = l->adoption.state == LEASE_ADOPTION_CLAIMING;
 
-    if (adopting && deadline_unguarded(l)) {
-        l->guardian.failures = 0;
+    if (adopting && deadline_unenforced(l)) {
+        l->guardian.deaths = 0;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
@@ -105,9 +105,9 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
-    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry);
+    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry_now);
     bool overdue = (l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l);
-    bool guardian_unstable = l->guardian.failures >= GUARDIAN_DEATHS_MAX;
+    bool guardian_unstable = l->guardian.deaths >= GUARDIAN_DEATHS_MAX;
 
     if (l->shutting_down || overdue || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {
         enum lease_reason reason = l->shutting_down    ? LEASE_REASON_SHUTDOWN
@@ -116,7 +116,7 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
                                                        : LEASE_REASON_DEADLINE;
 
         if (guardian_unstable)
-            l->guardian.failures = 0;
+            l->guardian.deaths = 0;
         leave_demote(l, out, reason);
         return;
     }

@@ -8,7 +8,7 @@
 #include "core/internal.h"
 
 /* Long enough to watch a free row (R4), and to wait for the name of a dead sidecar (R10). */
-uint64_t lease_adoption_wait_ns(const struct lease_timing *t)
+uint64_t lease_adoption_timeout_ns(const struct lease_timing *t)
 {
     return lease_timing_watch_ns(t->ttl_ns) + lease_timing_peer_timeout_ns(t);
 }
@@ -19,7 +19,7 @@ void adoption_begin(struct lease *l, const struct lease_saved_state *saved)
     if (!saved->adopt || l->stop.required || saved->mid_promote)
         return;
     l->adoption.state = LEASE_ADOPTION_CHECKING;
-    l->adoption.until_fast_ns = from_now(l, lease_adoption_wait_ns(&l->config.timing));
+    l->adoption.until_fast_ns = from_now(l, lease_adoption_timeout_ns(&l->config.timing));
 }
 
 static void refuse(struct lease *l, struct lease_commands *out, enum lease_adoption_state refusal)
@@ -57,7 +57,7 @@ static enum lease_adoption_state find_refusal(const struct lease *l)
     if (l->now.fast_ns < l->adoption.until_fast_ns)
         return LEASE_ADOPTION_NONE;
     if (!l->watch.row_known)
-        return LEASE_ADOPTION_UNREAD;
+        return LEASE_ADOPTION_ROW_UNREAD;
     return follow_electable(l) ? LEASE_ADOPTION_UNCLAIMED : LEASE_ADOPTION_UNELECTABLE;
 }
 
@@ -116,8 +116,8 @@ bool adoption_decide(struct lease *l, struct lease_commands *out)
         return true;
     if (may_claim(l) && l->watch.read_fast_ns == l->now.fast_ns) { /* R4: only on a fresh read */
         send_claim(l, out);
-    } else if (may_claim(l) || l->now.fast_ns >= l->election.poll_fast_ns) {
-        l->election.poll_fast_ns = from_now(l, l->config.timing.poll_ns);
+    } else if (may_claim(l) || l->now.fast_ns >= l->election.next_poll_fast_ns) {
+        l->election.next_poll_fast_ns = from_now(l, l->config.timing.poll_ns);
         send_read(l, out, READ_CAUSAL); /* causal: a lagging node would hide a holder */
     }
     return true;
@@ -130,7 +130,7 @@ void adoption_begin_leading(struct lease *l, struct lease_commands *out)
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
     l->adoption.state = LEASE_ADOPTION_DONE;
     lead_begin(l, out, LEASE_REASON_ADOPT);
-    l->controller.check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
+    l->controller.next_check_fast_ns = l->now.fast_ns; /* the last check was before the wait */
 }
 
 /* Every other way out of ACQUIRING stops the controller. A later claim must start it again. */

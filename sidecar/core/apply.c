@@ -23,16 +23,16 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     remember_epoch(l, m->epoch_seen);
     remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
     l->disk.epoch = l->epoch_seen;
-    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
-    l->election.poll_fast_ns = l->now.fast_ns;
-    l->guardian.failed_fast_ns = l->now.fast_ns; /* no guardian runs yet */
+    l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+    l->election.next_poll_fast_ns = l->now.fast_ns;
+    l->guardian.died_fast_ns = l->now.fast_ns; /* no guardian runs yet */
     l->stop.required = !m->rebooted && !nonce_is_zero(&m->nonce);
     adoption_begin(l, m);
     if (m->rebooted) /* nothing to resume, but there may be a lease that only we can release early */
         l->abandoned.rebooted_nonce = l->abandoned.nonce = m->nonce;
     if (m->rebooted || nonce_is_zero(&m->nonce) || m->remaining_ns == 0 || m->epoch == 0 ||
         m->epoch > LEASE_EPOCH_MAX) {
-        l->disk.erased = true;
+        l->disk.deadline_erased = true;
         return;
     }
     /* R7: maybe a resume. Whatever runs is fenced at the stored deadline in any case. */
@@ -65,14 +65,14 @@ static void apply_read(struct lease *l, const struct lease_event *e, struct leas
 
     l->op.id = 0;
     if (e->read.non_primary)
-        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
     if (e->read.result == LEASE_RESULT_NO_ROW) {
         if (!l->watch.row_missing)
             lease_emit_note(l, out, LEASE_NOTE_NO_ROW, LEASE_REASON_ROW_MISSING);
         l->watch.row_missing = true;
         l->watch.row_known = false;
         /* A row that comes back was re-created: it is watched like a held one (R4). */
-        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+        l->watch.quorum_ok_slow_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
     }
     if (e->read.result == LEASE_RESULT_OK)
         watch_apply_read(l, e, &op);
@@ -87,7 +87,7 @@ static void apply_write(struct lease *l, const struct lease_event *e, struct lea
 
     l->op.id = 0;
     if (e->write.denied)
-        roster_on_write_denied(l);
+        roster_drop_with_survey(l);
     if (e->write.denied && op.kind == LEASE_WRITE_BUMP && l->holding)
         l->writes.unsettled = true; /* R16: only a read shows a bar */
     settle_result(l, out, &op, e->write.result, NULL);
@@ -99,10 +99,10 @@ static void apply_guardian(struct lease *l, const struct lease_event *e, struct 
     case LEASE_GUARDIAN_UP: l->guardian.up = true; break;
     case LEASE_GUARDIAN_DOWN:
         l->guardian.up = false;
-        if (sub_ns(l->now.fast_ns, l->guardian.failed_fast_ns) > 3 * l->config.timing.ttl_ns)
-            l->guardian.failures = 0;
-        l->guardian.failures++;
-        l->guardian.failed_fast_ns = l->now.fast_ns;
+        if (sub_ns(l->now.fast_ns, l->guardian.died_fast_ns) > 3 * l->config.timing.ttl_ns)
+            l->guardian.deaths = 0;
+        l->guardian.deaths++;
+        l->guardian.died_fast_ns = l->now.fast_ns;
         break;
     case LEASE_GUARDIAN_FENCING: l->guardian.fencing = true; break;
     case LEASE_GUARDIAN_STOPPED:
@@ -115,7 +115,7 @@ static void apply_guardian(struct lease *l, const struct lease_event *e, struct 
         stop_mark_confirmed(l);
         if (l->stop.phase != LEASE_STOP_NONE)
             l->stop.phase = LEASE_STOP_CONFIRMED;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guardian.epoch = l->guardian.epoch;
         break;
     }
 }
@@ -133,8 +133,8 @@ static void apply_saved(struct lease *l, const struct lease_event *e)
     }
     l->disk.epoch = max_u64(l->disk.epoch, l->save.epoch);
     l->disk.deadline_ns = l->save.deadline_ns;
-    if (l->save.erases)
-        l->disk.erased = true;
+    if (l->save.erases_deadline)
+        l->disk.deadline_erased = true;
 }
 
 static void apply_members(struct lease *l, const struct lease_event *e, struct lease_commands *out)
@@ -157,7 +157,7 @@ static void apply_hold(struct lease *l, const struct lease_event *e)
     l->hold.request = hold ? e->request.id : 0;
     if (hold)
         l->hold.confirmed = false;
-    l->writes.retry = true;
+    l->writes.retry_now = true;
 }
 
 static void apply_request(struct lease *l, const struct lease_event *e)
@@ -201,11 +201,11 @@ static void apply_health(struct lease *l, const struct lease_event *e)
 }
 
 /* A running check may have run before the process ended, so schedule another check. */
-static void apply_ended(struct lease *l, const struct lease_event *e)
+static void apply_part_ended(struct lease *l, const struct lease_event *e)
 {
     if (l->role != LEASE_LEADER)
         return;
-    l->controller.check_fast_ns = l->now.fast_ns;
+    l->controller.next_check_fast_ns = l->now.fast_ns;
     if (l->startup.active && !e->ended.parts_left) { /* forget earlier bad answers; new bad answers count */
         l->startup.ended = true;
         l->controller.check_failures = l->controller.health_failures = 0;
@@ -235,8 +235,8 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_FITNESS: l->election.fit = e->fitness.fit; break;
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
     case LEASE_EVENT_HEALTH: apply_health(l, e); break;
-    case LEASE_EVENT_ENDED: apply_ended(l, e); break;
+    case LEASE_EVENT_PART_ENDED: apply_part_ended(l, e); break;
     case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
-    case LEASE_EVENT_STOP: l->shutting_down = true; break;
+    case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
     }
 }

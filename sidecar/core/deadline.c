@@ -1,14 +1,14 @@
 /* The deadline of our lease (R1), and the guardian that enforces it (R5). */
 #include "core/internal.h"
 
-uint64_t deadline_demote_point(const struct lease *l)
+uint64_t deadline_demote_fast_ns(const struct lease *l)
 {
     return sub_ns(l->deadline_ns, lease_timing_demote_lead_ns(&l->config.timing));
 }
 
 bool deadline_demote_due(const struct lease *l)
 {
-    return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_point(l);
+    return l->deadline_ns == 0 || l->now.fast_ns >= deadline_demote_fast_ns(l);
 }
 
 /* R12: only a hold lasts longer than a whole ttl from now. */
@@ -18,18 +18,18 @@ bool deadline_outlasts_ttl(const struct lease *l)
 }
 
 /*
- * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. We count as
- * unguarded if the restart takes K+M, or if the guardian dies again.
+ * R5: without a guardian, nothing fences if the sidecar fails. A dead guardian is restarted. The deadline
+ * counts as unenforced if the restart takes K+M, or if the guardian dies again.
  */
-uint64_t deadline_unguarded_fast_ns(const struct lease *l)
+uint64_t deadline_unenforced_fast_ns(const struct lease *l)
 {
-    return add_ns(l->guardian.failed_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+    return add_ns(l->guardian.died_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
-bool deadline_unguarded(const struct lease *l)
+bool deadline_unenforced(const struct lease *l)
 {
-    return l->guardian.failures >= GUARDIAN_DEATHS_MAX ||
-           (!l->guardian.up && l->now.fast_ns >= deadline_unguarded_fast_ns(l));
+    return l->guardian.deaths >= GUARDIAN_DEATHS_MAX ||
+           (!l->guardian.up && l->now.fast_ns >= deadline_unenforced_fast_ns(l));
 }
 
 void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
@@ -37,9 +37,9 @@ void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_ARM);
 
-    c->guard.epoch = epoch;
-    c->guard.deadline_ns = l->deadline_ns;
-    c->guard.nonce = *nonce;
+    c->guardian.epoch = epoch;
+    c->guardian.deadline_ns = l->deadline_ns;
+    c->guardian.nonce = *nonce;
     l->guardian.armed = true;
     l->guardian.epoch = epoch;
 }
@@ -48,7 +48,7 @@ void deadline_disarm(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.armed) {
         l->guardian.armed = false;
-        lease_emit(out, LEASE_COMMAND_DISARM)->guard.epoch = l->guardian.epoch;
+        lease_emit(out, LEASE_COMMAND_DISARM)->guardian.epoch = l->guardian.epoch;
     }
 }
 
@@ -56,8 +56,8 @@ static void emit_extend(struct lease *l, struct lease_commands *out)
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_EXTEND);
 
-    c->guard.epoch = l->guardian.epoch;
-    c->guard.deadline_ns = l->deadline_ns;
+    c->guardian.epoch = l->guardian.epoch;
+    c->guardian.deadline_ns = l->deadline_ns;
 }
 
 void deadline_lower(struct lease *l, struct lease_commands *out, uint64_t until_ns)
@@ -84,6 +84,6 @@ void deadline_publish(struct lease *l, struct lease_commands *out, bool must_sav
     if (l->guardian.armed && !l->guardian.fencing)
         emit_extend(l, out);
     /* Erased stays erased: a release may be on its way. */
-    if (!l->disk.erased && l->save.id == 0 && (must_save || disk_lags(l)))
+    if (!l->disk.deadline_erased && l->save.id == 0 && (must_save || disk_lags(l)))
         send_save(l, out, SAVE_LAZY);
 }

@@ -13,7 +13,7 @@ static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned ran
 }
 
 /* When the row may be taken, plus the wait for our turn. */
-uint64_t follow_attempt_slow_ns(const struct lease *l)
+uint64_t follow_claim_due_slow_ns(const struct lease *l)
 {
     unsigned rank = lease_rank(l);
     uint64_t at =
@@ -31,7 +31,7 @@ uint64_t follow_attempt_slow_ns(const struct lease *l)
 static bool claim_obsolete(const struct lease *l)
 {
     return !version_equal(&l->row.version, &l->claim.expected) &&
-           l->now.slow_ns >= add_ns(l->watch.since_slow_ns, watch_distrust_ns(l));
+           l->now.slow_ns >= add_ns(l->watch.since_slow_ns, watch_lost_commit_wait_ns(l));
 }
 
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
@@ -44,7 +44,7 @@ bool follow_may_compete(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER && l->watch.row_known && !l->watch.row_missing && follow_electable(l) &&
            l->guardian.up && !l->guardian.fencing && l->controller.stopped && !l->shutting_down &&
-           l->now.fast_ns >= l->election.backoff_fast_ns && l->disk.erased &&
+           l->now.fast_ns >= l->election.backoff_until_fast_ns && l->disk.deadline_erased &&
            l->name.state == LEASE_NAME_OURS && !watch_barred(l) &&
            (!l->claim.open || version_equal(&l->row.version, &l->claim.expected) || claim_obsolete(l));
 }
@@ -52,7 +52,7 @@ bool follow_may_compete(const struct lease *l)
 uint32_t lease_effective_priority(const struct lease *l)
 {
     bool eligible = follow_electable(l) && l->guardian.up && !l->shutting_down &&
-                    l->now.fast_ns >= l->election.backoff_fast_ns && l->name.state == LEASE_NAME_OURS;
+                    l->now.fast_ns >= l->election.backoff_until_fast_ns && l->name.state == LEASE_NAME_OURS;
 
     return eligible ? l->config.priority : 0;
 }
@@ -61,7 +61,7 @@ uint32_t lease_effective_priority(const struct lease *l)
 static void cancel_check(struct lease *l, struct lease_commands *out)
 {
     if (l->hook.id != 0)
-        l->controller.check_fast_ns = l->now.fast_ns;
+        l->controller.next_check_fast_ns = l->now.fast_ns;
     lease_kill_hook(l, out);
 }
 
@@ -113,7 +113,7 @@ static bool is_next_leader(const struct lease *l)
 static uint64_t quick_poll_ns(const struct lease *l)
 {
     uint64_t window = add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
-    uint64_t elapsed = sub_ns(from_now(l, window), l->election.quick_until_fast_ns);
+    uint64_t elapsed = sub_ns(from_now(l, window), l->election.quick_poll_until_fast_ns);
     bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
 
     return l->row.state == LEASE_ROW_HANDOVER && release_due ? RELEASE_POLL_NS : QUICK_POLL_NS;
@@ -121,19 +121,19 @@ static uint64_t quick_poll_ns(const struct lease *l)
 
 static void poll_row(struct lease *l, struct lease_commands *out)
 {
-    if (!send_allowed(l) || l->now.fast_ns < l->election.poll_fast_ns)
+    if (!send_allowed(l) || l->now.fast_ns < l->election.next_poll_fast_ns)
         return;
     /* Poll quickly only if we could take over: the row needs no watch, and we may compete. */
-    bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.suspect &&
-                 follow_may_compete(l) && l->now.fast_ns < l->election.quick_until_fast_ns &&
+    bool quick = l->watch.row_known && l->row.state != LEASE_ROW_HELD && !l->watch.may_lack_commits &&
+                 follow_may_compete(l) && l->now.fast_ns < l->election.quick_poll_until_fast_ns &&
                  is_next_leader(l);
 
-    l->election.poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
+    l->election.next_poll_fast_ns = from_now(l, quick ? quick_poll_ns(l) : l->config.timing.poll_ns);
     /* A plain read can show the release before its commit is complete. Galera would then refuse our claim. */
     bool release_due = quick && quick_poll_ns(l) == RELEASE_POLL_NS;
     /* R8: only a causal read tells a row that went back from a node that lags. */
     bool behind = l->watch.row_known && l->row.version.epoch < l->epoch_seen &&
-                  l->now.slow_ns >= follow_attempt_slow_ns(l);
+                  l->now.slow_ns >= follow_claim_due_slow_ns(l);
 
     send_read(l, out, release_due || behind ? READ_CAUSAL : READ_PLAIN);
 }
@@ -168,24 +168,24 @@ static bool abandoned_holder_gone(const struct lease *l)
  */
 static bool abandoned_lease_in_row(const struct lease *l)
 {
-    return l->watch.row_known && l->row.state != LEASE_ROW_FREE && l->disk.erased &&
+    return l->watch.row_known && l->row.state != LEASE_ROW_FREE && l->disk.deadline_erased &&
            !l->abandoned.release_sent && !nonce_is_zero(&l->abandoned.nonce) &&
            nonce_equal(&l->row.version.nonce, &l->abandoned.nonce) && abandoned_holder_gone(l);
 }
 
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
-    if (l->guardian.failures >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
-        l->guardian.failures = 0;
-        l->election.backoff_fast_ns =
-            max_u64(l->election.backoff_fast_ns, from_now(l, l->config.timing.ttl_ns));
+    if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
+        l->guardian.deaths = 0;
+        l->election.backoff_until_fast_ns =
+            max_u64(l->election.backoff_until_fast_ns, from_now(l, l->config.timing.ttl_ns));
     }
     if (l->shutting_down && !write_under_way(l) && l->save.id == 0 && !l->guardian.fencing &&
         !abandoned_lease_in_row(l)) {
         leave_exit(l, out);
         return;
     }
-    if (!l->disk.erased && l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns &&
+    if (!l->disk.deadline_erased && l->save.id == 0 && l->now.fast_ns >= l->next_send_fast_ns &&
         !leave_keeps_saved_state(l))
         send_save(l, out, SAVE_ERASE);
     enum lease_reason stop_reason = stop_recheck(l, out);
@@ -206,14 +206,14 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         send_read(l, out, READ_CAUSAL);
         return;
     }
-    if (send_allowed(l) && abandoned_lease_in_row(l) && stop_is_fresh(l)) {
+    if (send_allowed(l) && abandoned_lease_in_row(l) && stop_confirmed_recently(l)) {
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
         l->abandoned.release_sent = true; /* its answer may be lost, and a hold lasts for hours */
         lease_clear_holding(l);
         return;
     }
-    if (send_allowed(l) && follow_may_compete(l) && l->now.slow_ns >= follow_attempt_slow_ns(l)) {
+    if (send_allowed(l) && follow_may_compete(l) && l->now.slow_ns >= follow_claim_due_slow_ns(l)) {
         /*
          * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
          * on an old read could land whenever that version returns (lost commits, manual edit).
@@ -223,7 +223,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
             begin_claim(l, out);
             return;
         }
-        l->election.poll_fast_ns = l->now.fast_ns;
+        l->election.next_poll_fast_ns = l->now.fast_ns;
     }
     poll_row(l, out);
 }

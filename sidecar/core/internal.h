@@ -113,11 +113,11 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out);
 void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind);
 
 /* deadline.c */
-uint64_t deadline_demote_point(const struct lease *l);
+uint64_t deadline_demote_fast_ns(const struct lease *l);
 bool deadline_demote_due(const struct lease *l);
 bool deadline_outlasts_ttl(const struct lease *l);
-uint64_t deadline_unguarded_fast_ns(const struct lease *l);
-bool deadline_unguarded(const struct lease *l);
+uint64_t deadline_unenforced_fast_ns(const struct lease *l);
+bool deadline_unenforced(const struct lease *l);
 void deadline_arm(struct lease *l, struct lease_commands *out, uint64_t epoch,
                   const struct lease_nonce *nonce);
 void deadline_disarm(struct lease *l, struct lease_commands *out);
@@ -127,7 +127,7 @@ void deadline_publish(struct lease *l, struct lease_commands *out, bool must_sav
 /* settle.c */
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_result result, const struct lease_row *row);
-uint64_t settle_timeout_fast_ns(const struct lease *l);
+uint64_t settle_op_timeout_fast_ns(const struct lease *l);
 void settle_expire_op(struct lease *l, struct lease_commands *out);
 
 /* resume.c */
@@ -143,7 +143,7 @@ void adoption_begin_leading(struct lease *l, struct lease_commands *out);
 void adoption_detect_failure(struct lease *l, struct lease_commands *out);
 
 /* follow.c */
-uint64_t follow_attempt_slow_ns(const struct lease *l);
+uint64_t follow_claim_due_slow_ns(const struct lease *l);
 bool follow_electable(const struct lease *l);
 bool follow_may_compete(const struct lease *l);
 void follow_open_claim(struct lease *l, struct lease_commands *out);
@@ -152,14 +152,14 @@ void follow_decide(struct lease *l, struct lease_commands *out);
 /* watch.c */
 bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
-uint64_t watch_distrust_ns(const struct lease *l);
+uint64_t watch_lost_commit_wait_ns(const struct lease *l);
 void watch_forget_held_ttl(struct lease *l);
 void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op);
 uint64_t watch_trusted_slow_ns(const struct lease *l);
 uint64_t watch_takeable_slow_ns(const struct lease *l);
 uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
 bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
-bool watch_pulse_seen(const struct lease *l);
+bool watch_pulse_seen_recently(const struct lease *l);
 
 /* acquire.c */
 void acquire_decide(struct lease *l, struct lease_commands *out);
@@ -171,13 +171,13 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
 void lead_decide_promoting(struct lease *l, struct lease_commands *out);
 
 /* stop.c */
-void stop_begin(struct lease *l, struct lease_commands *out);
+void stop_begin_demote(struct lease *l, struct lease_commands *out);
 void stop_begin_fence(struct lease *l, struct lease_commands *out);
 uint64_t stop_fence_end_fast_ns(const struct lease *l);
 void stop_mark_confirmed(struct lease *l);
 void stop_drive(struct lease *l, struct lease_commands *out);
 enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out);
-bool stop_is_fresh(const struct lease *l);
+bool stop_confirmed_recently(const struct lease *l);
 
 /* leave.c */
 void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason reason);
@@ -191,21 +191,21 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 
 /* roster.c */
 bool roster_should_mark(const struct lease *l);
-void roster_on_write_confirmed(struct lease *l, const struct lease_op *op);
+void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op);
 void roster_drop(struct lease *l);
-void roster_on_write_denied(struct lease *l);
+void roster_drop_with_survey(struct lease *l);
 void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);
 void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 uint64_t roster_probe_timeout_fast_ns(const struct lease *l);
 void roster_expire_probe(struct lease *l);
 void roster_drive_survey(struct lease *l, struct lease_commands *out);
-uint64_t roster_survey_wait_fast_ns(const struct lease *l);
+uint64_t roster_wait_until_fast_ns(const struct lease *l);
 bool roster_wait_before_start(struct lease *l, struct lease_commands *out);
 
 /* stall.c */
 uint64_t stall_next_round_fast_ns(const struct lease *l);
 void stall_apply_round_result(struct lease *l, const struct lease_event *e, struct lease_commands *out);
-void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op);
+void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op);
 void stall_drive_probes(struct lease *l, struct lease_commands *out);
 bool stall_in_grace(const struct lease *l);
 bool stall_suspected(const struct lease *l);

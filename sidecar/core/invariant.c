@@ -1,7 +1,7 @@
 /* What must hold after every step, whatever happened. Safety asserts stay on in release builds. */
 #include "core/internal.h"
 
-static void check_acting(const struct lease *l)
+static void check_promoting_or_leader(const struct lease *l)
 {
     bool acting = l->role == LEASE_PROMOTING || l->role == LEASE_LEADER;
 
@@ -9,8 +9,8 @@ static void check_acting(const struct lease *l)
         return;
     lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
     lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
-    lease_assert(l->now.fast_ns < deadline_demote_point(l)); /* R5 */
-    lease_assert(l->disk.epoch >= l->own.epoch);             /* R8: remembered before promote */
+    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5 */
+    lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: remembered before promote */
 }
 
 static void check_holding_and_stop(const struct lease *l)
@@ -28,7 +28,7 @@ static void check_holding_and_stop(const struct lease *l)
 static void check_write(const struct lease *l, const struct lease_command *c)
 {
     if (c->write.kind == LEASE_WRITE_RELEASE)
-        lease_assert(l->controller.stopped && l->disk.erased); /* R6, R7 */
+        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6, R7 */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
         lease_assert(!watch_barred(l)); /* R16 */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&
@@ -53,7 +53,7 @@ void invariant_check(const struct lease *l, const struct lease_commands *out)
 {
     struct lease_now wake = lease_next_wakeup(l);
 
-    check_acting(l);
+    check_promoting_or_leader(l);
     check_holding_and_stop(l);
     check_commands(l, out);
     lease_assert(wake.fast_ns > l->now.fast_ns && wake.slow_ns > l->now.slow_ns); /* no spinning */

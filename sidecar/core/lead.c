@@ -17,7 +17,8 @@ static bool advance_handover(struct lease *l)
     if (!l->handover.active)
         return false;
     if (l->handover.announced) {
-        uint64_t noticed_ns = add_ns(l->writes.renewed_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
+        uint64_t noticed_ns =
+            add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.poll_ns + ANNOUNCE_SLACK_NS);
 
         l->handover.due_fast_ns = min_u64(l->handover.due_fast_ns, noticed_ns);
     }
@@ -31,8 +32,8 @@ static bool leave_if_required(struct lease *l, struct lease_commands *out)
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
     } else if (deadline_demote_due(l)) {
         leave_demote(l, out, LEASE_REASON_DEADLINE);
-    } else if (deadline_unguarded(l)) {
-        l->guardian.failures = 0;
+    } else if (deadline_unenforced(l)) {
+        l->guardian.deaths = 0;
         l->handover.active = true;
         leave_demote(l, out, LEASE_REASON_GUARDIAN);
     } else if (l->epoch_seen > l->own.epoch) {
@@ -79,11 +80,11 @@ static void track_startup(struct lease *l, struct lease_commands *out)
         return;
     if (l->startup.check_good && (l->startup.health_good || !l->config.has_health_url)) {
         l->startup.active = false;
-        if (l->startup.noted)
+        if (l->startup.failure_noted)
             lease_emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
-    } else if (!l->startup.noted && l->controller.check_failures + l->controller.health_failures > 0 &&
-               in_start_grace(l)) {
-        l->startup.noted = true;
+    } else if (!l->startup.failure_noted &&
+               l->controller.check_failures + l->controller.health_failures > 0 && in_start_grace(l)) {
+        l->startup.failure_noted = true;
         lease_emit_note(l, out, LEASE_NOTE_STARTING, l->reason);
     }
 }
@@ -162,9 +163,9 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->controller.health_failures = 0;
     memset(&l->startup, 0, sizeof l->startup);
     l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
-    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+    l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    l->stall.start_pause_ns = sub_ns(l->stall.grace_fast_ns, l->now.fast_ns);
+    l->stall.start_pause_ns = sub_ns(l->stall.grace_until_fast_ns, l->now.fast_ns);
     lease_set_role(l, out, LEASE_LEADER, reason);
 }
 

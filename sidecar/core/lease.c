@@ -15,7 +15,7 @@ static const uint8_t legal_edges[LEASE_ROLES] = {
     [LEASE_FENCED] = EDGE(LEASE_FOLLOWER),
 };
 
-bool lease_edge_legal(enum lease_role from, enum lease_role to)
+bool lease_role_change_legal(enum lease_role from, enum lease_role to)
 {
     return (unsigned)from < LEASE_ROLES && (unsigned)to < LEASE_ROLES && (legal_edges[from] & EDGE(to)) != 0;
 }
@@ -64,7 +64,7 @@ uint32_t lease_next_id(struct lease *l)
 void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role role,
                     enum lease_reason reason)
 {
-    lease_assert(lease_edge_legal(l->role, role));
+    lease_assert(lease_role_change_legal(l->role, role));
     enum lease_role from = l->role;
 
     l->role = role;
@@ -119,8 +119,8 @@ void lease_start_check(struct lease *l, struct lease_commands *out)
 
 void lease_start_check_if_due(struct lease *l, struct lease_commands *out)
 {
-    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.check_fast_ns) {
-        l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+    if (l->hook.id == 0 && l->now.fast_ns >= l->controller.next_check_fast_ns) {
+        l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
         lease_start_check(l, out);
     }
 }
@@ -242,7 +242,7 @@ static uint64_t probe_wakeup_ns(const struct lease *l)
 
     if (l->probe.id != 0)
         wake = earlier_wakeup(l, wake, roster_probe_timeout_fast_ns(l));
-    return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, roster_survey_wait_fast_ns(l)) : wake;
+    return l->role == LEASE_ACQUIRING ? earlier_wakeup(l, wake, roster_wait_until_fast_ns(l)) : wake;
 }
 
 /* The earliest timer on the fast clock. */
@@ -251,15 +251,15 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
     uint64_t wake = probe_wakeup_ns(l);
     bool is_follower = l->role == LEASE_FOLLOWER, is_leader = l->role == LEASE_LEADER;
 
-    wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_timeout_fast_ns(l) : l->next_send_fast_ns);
+    wake = earlier_wakeup(l, wake, l->op.id != 0 ? settle_op_timeout_fast_ns(l) : l->next_send_fast_ns);
     if (l->hook.id != 0)
         wake = earlier_wakeup(l, wake, l->hook.until_fast_ns);
     else if (is_follower || is_leader || l->stop.phase == LEASE_STOP_CONFIRMED)
-        wake = earlier_wakeup(l, wake, l->controller.check_fast_ns);
+        wake = earlier_wakeup(l, wake, l->controller.next_check_fast_ns);
     if (l->holding && l->op.id == 0)
-        wake = earlier_wakeup(l, wake, add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns));
+        wake = earlier_wakeup(l, wake, add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns));
     if (l->deadline_ns != 0) { /* also of a lease that is being resumed */
-        wake = earlier_wakeup(l, wake, deadline_demote_point(l));
+        wake = earlier_wakeup(l, wake, deadline_demote_fast_ns(l));
         wake = earlier_wakeup(l, wake, l->deadline_ns);
     }
     if (l->shutting_down && l->stop.phase == LEASE_STOP_FENCE)
@@ -267,15 +267,15 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
     if (!l->guardian.up &&
         (is_leader || l->role == LEASE_PROMOTING || l->stop.phase == LEASE_STOP_LONG_DEMOTE ||
          l->adoption.state == LEASE_ADOPTION_CLAIMING))
-        wake = earlier_wakeup(l, wake, deadline_unguarded_fast_ns(l));
+        wake = earlier_wakeup(l, wake, deadline_unenforced_fast_ns(l));
     if (l->handover.active && is_leader)
         wake = earlier_wakeup(l, wake, l->handover.due_fast_ns);
     if (l->restart.wanted)
         wake = earlier_wakeup(l, wake, l->restart.due_fast_ns);
     if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))
-        wake = earlier_wakeup(l, wake, l->election.poll_fast_ns);
+        wake = earlier_wakeup(l, wake, l->election.next_poll_fast_ns);
     if (is_follower)
-        wake = earlier_wakeup(l, wake, l->election.backoff_fast_ns);
+        wake = earlier_wakeup(l, wake, l->election.backoff_until_fast_ns);
     if (l->role == LEASE_ACQUIRING || (l->shutting_down && deadline_outlasts_ttl(l)))
         wake = earlier_wakeup(l, wake, give_up_fast_ns(l));
     return earlier_wakeup(l, wake, l->adoption.until_fast_ns);
@@ -289,7 +289,7 @@ struct lease_now lease_next_wakeup(const struct lease *l)
         return wake;
     wake.fast_ns = fast_wakeup_ns(l);
     if (l->role == LEASE_FOLLOWER && l->op.id == 0 && follow_may_compete(l)) {
-        uint64_t at = follow_attempt_slow_ns(l);
+        uint64_t at = follow_claim_due_slow_ns(l);
 
         /* If the attempt is already due, the next poll makes it. Do not spin until then. */
         if (at > l->now.slow_ns)

@@ -44,7 +44,7 @@ void lease_step(struct lease *lease, const struct lease_event *event, struct lea
 struct lease_now lease_next_wakeup(const struct lease *lease);
 
 /* Is this change of role in the table of legal ones? */
-bool lease_edge_legal(enum lease_role from, enum lease_role to);
+bool lease_role_change_legal(enum lease_role from, enum lease_role to);
 
 /* Why this member is not the leader. names.c has the texts. */
 enum lease_status {
@@ -62,16 +62,16 @@ enum lease_status {
     LEASE_STATUS_DRIFTED,
     LEASE_STATUS_NO_GUARDIAN,
     LEASE_STATUS_NO_ROW,
-    LEASE_STATUS_UNREAD,
-    LEASE_STATUS_SILENT,
+    LEASE_STATUS_ROW_UNREAD,
+    LEASE_STATUS_DATABASE_SILENT,
     LEASE_STATUS_STOPPED,
     LEASE_STATUS_RETIRED,
     LEASE_STATUS_UNFIT,
     LEASE_STATUS_NAME_UNKNOWN,
     LEASE_STATUS_BACKOFF,
-    LEASE_STATUS_SUSPECT,
+    LEASE_STATUS_MAY_LACK_COMMITS,
     LEASE_STATUS_FREE,
-    LEASE_STATUS_NO_PULSE,
+    LEASE_STATUS_PULSE_UNREADABLE,
     LEASE_STATUS_HELD,
     LEASE_STATUSES
 };
@@ -87,7 +87,7 @@ const char *lease_status_text(enum lease_status status);
  * Is this member a follower that waits for a silent holder? If so, returns how long the row has been
  * unchanged, and the time left until it may be taken (R4). Both are on the slow clock.
  */
-bool lease_waiting(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
+bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
 
 /* Has the heartbeat of that member changed recently, on our own clock? */
 bool lease_peer_alive(const struct lease *lease, const struct lease_peer *peer);
@@ -112,7 +112,7 @@ enum lease_heartbeat_mode {
 enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
 
 /* Does this member lead, with a controller that has not answered well since its start? */
-bool lease_starting(const struct lease *lease);
+bool lease_controller_starting(const struct lease *lease);
 
 /* What is left of a hold (R12), on the fast clock; 0: none. */
 uint64_t lease_hold_left_ns(const struct lease *lease);
@@ -126,18 +126,18 @@ uint64_t lease_stall_ns(const struct lease *lease);
 /* Would this member keep leading through a write stall that began now? */
 enum lease_stall_cover {
     LEASE_COVER_READY,
-    LEASE_COVER_OFF,        /* stall_timeout is 0, or the server is standalone */
-    LEASE_COVER_MEMBERS,    /* another member does not read pulses, or the schema has none */
-    LEASE_COVER_ROSTER,     /* some node is not reached, or does not accept pulses */
-    LEASE_COVER_NOT_HOLDER, /* only a holder keeps a roster */
+    LEASE_COVER_OFF,           /* stall_timeout is 0, or the server is standalone */
+    LEASE_COVER_NEEDS_UPGRADE, /* another member does not read pulses, or the schema has none */
+    LEASE_COVER_NEEDS_NODES,   /* some node is not reached, or does not accept pulses */
+    LEASE_COVER_NOT_HOLDER,    /* only a holder keeps a roster */
 };
 enum lease_stall_cover lease_stall_cover(const struct lease *lease);
 
 /* How long an adoption waits at most before its claim (R14). */
-uint64_t lease_adoption_wait_ns(const struct lease_timing *timing);
+uint64_t lease_adoption_timeout_ns(const struct lease_timing *timing);
 
 /* How long an adoption must still watch the free row (R4), on the slow clock. */
-uint64_t lease_adoption_watch_ns(const struct lease *lease);
+uint64_t lease_adoption_watch_left_ns(const struct lease *lease);
 
 /* Why the adoption has failed, as a clause for operators; NULL: it has not. */
 const char *lease_adoption_refusal(const struct lease *lease);

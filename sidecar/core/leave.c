@@ -15,7 +15,7 @@ static bool ensure_stopped(struct lease *l, struct lease_commands *out)
     if (l->role == LEASE_FENCED)
         stop_begin_fence(l, out);
     else
-        stop_begin(l, out);
+        stop_begin_demote(l, out);
     l->reason = original_reason;
     return false;
 }
@@ -30,7 +30,7 @@ void leave_demote(struct lease *l, struct lease_commands *out, enum lease_reason
         lease_kill_hook(l, out);
         l->stop.phase = LEASE_STOP_CONFIRMED;
     } else {
-        stop_begin(l, out);
+        stop_begin_demote(l, out);
     }
 }
 
@@ -67,10 +67,10 @@ void leave_to_follower(struct lease *l, struct lease_commands *out)
     l->stop.phase = LEASE_STOP_NONE;
     l->restart.wanted = false;
     l->resume.pending = false;
-    l->election.poll_fast_ns = l->now.fast_ns;
+    l->election.next_poll_fast_ns = l->now.fast_ns;
     if (l->role != LEASE_FOLLOWER)
         lease_set_role(l, out, LEASE_FOLLOWER, l->reason);
-    if (!l->disk.erased && l->save.id == 0 && !leave_keeps_saved_state(l))
+    if (!l->disk.deadline_erased && l->save.id == 0 && !leave_keeps_saved_state(l))
         send_save(l, out, SAVE_ERASE);
 }
 
@@ -83,13 +83,13 @@ static void drive_release(struct lease *l, struct lease_commands *out)
 {
     if (l->save.id != 0 || !send_allowed(l))
         return;
-    if (!l->disk.erased && deadline_outlasts_ttl(l) && l->watch.read_fast_ns != l->now.fast_ns)
+    if (!l->disk.deadline_erased && deadline_outlasts_ttl(l) && l->watch.read_fast_ns != l->now.fast_ns)
         l->writes.unsettled = true;
     if (l->writes.unsettled)
         send_read(l, out, READ_CAUSAL);
-    else if (!l->disk.erased)
+    else if (!l->disk.deadline_erased)
         send_save(l, out, SAVE_ERASE);
-    else if (stop_is_fresh(l))
+    else if (stop_confirmed_recently(l))
         send_write(l, out, LEASE_WRITE_RELEASE);
 }
 
@@ -106,7 +106,7 @@ static void back_off(struct lease *l)
     else if (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER)
         wait = ttl / 2;
     if (wait != 0)
-        l->election.backoff_fast_ns = from_now(l, wait);
+        l->election.backoff_until_fast_ns = from_now(l, wait);
 }
 
 /*
@@ -118,8 +118,8 @@ static bool give_up_release_if_due(struct lease *l, struct lease_commands *out)
 {
     bool answered = l->watch.read_fast_ns == l->now.fast_ns;
 
-    if (!l->shutting_down || l->disk.erased || l->save.id != 0 || l->guardian.fencing || write_under_way(l) ||
-        answered || !deadline_outlasts_ttl(l) || l->now.fast_ns < give_up_fast_ns(l))
+    if (!l->shutting_down || l->disk.deadline_erased || l->save.id != 0 || l->guardian.fencing ||
+        write_under_way(l) || answered || !deadline_outlasts_ttl(l) || l->now.fast_ns < give_up_fast_ns(l))
         return false;
     send_save(l, out, SAVE_LAZY);
     lease_clear_holding(l);
@@ -161,7 +161,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
     }
     if (!ensure_stopped(l, out))
         return;
-    bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_point(l);
+    bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_fast_ns(l);
 
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */

@@ -171,12 +171,12 @@ enum lease_event_type {
     LEASE_EVENT_SAVED,
     LEASE_EVENT_MEMBERS,
     LEASE_EVENT_REQUEST,
-    LEASE_EVENT_FITNESS,  /* may this member be elected, as far as the shell knows? */
-    LEASE_EVENT_SETTINGS, /* an operator has changed settings at run time */
-    LEASE_EVENT_HEALTH,   /* what the controller's health URL says */
-    LEASE_EVENT_ENDED,    /* a part of the controller has ended: the check hook runs at once */
-    LEASE_EVENT_PROBE,    /* the answer of one endpoint */
-    LEASE_EVENT_STOP,
+    LEASE_EVENT_FITNESS,    /* may this member be elected, as far as the shell knows? */
+    LEASE_EVENT_SETTINGS,   /* an operator has changed settings at run time */
+    LEASE_EVENT_HEALTH,     /* what the controller's health URL says */
+    LEASE_EVENT_PART_ENDED, /* a part of the controller has ended: the check hook runs at once */
+    LEASE_EVENT_PROBE,      /* the answer of one endpoint */
+    LEASE_EVENT_SHUTDOWN,
 };
 
 /* What was loaded from the state file. */
@@ -341,7 +341,7 @@ struct lease_command {
             uint64_t epoch;
             uint64_t deadline_ns; /* on the fast clock */
             struct lease_nonce nonce;
-        } guard;
+        } guardian;
         struct {
             uint32_t id;
             bool durable;

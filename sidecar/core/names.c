@@ -52,17 +52,18 @@ static const char *const status_texts[LEASE_STATUSES + 1] = {
     [LEASE_STATUS_DRIFTED] = "Its files are not known to match the leader's: it does not lead.",
     [LEASE_STATUS_NO_GUARDIAN] = "Its guardian is not running.",
     [LEASE_STATUS_NO_ROW] = "The lease row does not exist: run 'galera-lease init'.",
-    [LEASE_STATUS_UNREAD] = "It has not been able to read the lease from the database.",
-    [LEASE_STATUS_SILENT] = "The database has not answered for longer than a ttl.",
+    [LEASE_STATUS_ROW_UNREAD] = "It has not been able to read the lease from the database.",
+    [LEASE_STATUS_DATABASE_SILENT] = "The database has not answered for longer than a ttl.",
     [LEASE_STATUS_STOPPED] = "The lease is stopped.",
     [LEASE_STATUS_RETIRED] = "The lease is retired.",
     [LEASE_STATUS_UNFIT] = "It is not fit to lead.",
     [LEASE_STATUS_NAME_UNKNOWN] = "It is making sure that no other live sidecar bears its name.",
     [LEASE_STATUS_BACKOFF] = "It backs off after a failed start or a step-down.",
-    [LEASE_STATUS_SUSPECT] = ("The lease is free, but commits may have been lost (a server has just started, "
-                              "or was without a quorum): it is watched for a whole ttl."),
+    [LEASE_STATUS_MAY_LACK_COMMITS] =
+        ("The lease is free, but commits may have been lost (a server has just started, "
+         "or was without a quorum): it is watched for a whole ttl."),
     [LEASE_STATUS_FREE] = "The lease is free and about to be taken.",
-    [LEASE_STATUS_NO_PULSE] =
+    [LEASE_STATUS_PULSE_UNREADABLE] =
         "It cannot read the leader's pulse, so it cannot take over: run 'galera-lease init'.",
     [LEASE_STATUS_HELD] = LEASE_HELD_TEXT,
 };

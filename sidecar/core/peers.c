@@ -15,7 +15,7 @@ static void accept_name(struct lease *l, bool overwrite)
 {
     l->name.state = LEASE_NAME_OURS;
     l->name.overwrite = overwrite;
-    l->name.other_slow_ns = 0;
+    l->name.other_since_slow_ns = 0;
 }
 
 static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
@@ -48,14 +48,15 @@ static void update_name_state(struct lease *l, const struct lease_event *e, stru
         accept_name(l, true);
     } else if (nonce_equal(&m->incarnation, &l->config.incarnation)) {
         accept_name(l, false);
-    } else if (l->name.other_slow_ns == 0) {
+    } else if (l->name.other_since_slow_ns == 0) {
         l->name.overwrite = false;
-        l->name.other = m->incarnation;
+        l->name.other_incarnation = m->incarnation;
         l->name.other_heartbeat = m->heartbeat;
-        l->name.other_slow_ns = l->now.slow_ns;
-    } else if (l->name.other_heartbeat != m->heartbeat || !nonce_equal(&l->name.other, &m->incarnation)) {
+        l->name.other_since_slow_ns = l->now.slow_ns;
+    } else if (l->name.other_heartbeat != m->heartbeat ||
+               !nonce_equal(&l->name.other_incarnation, &m->incarnation)) {
         handle_duplicate_name(l, out);
-    } else if (sub_ns(l->now.slow_ns, l->name.other_slow_ns) >
+    } else if (sub_ns(l->now.slow_ns, l->name.other_since_slow_ns) >
                lease_timing_peer_timeout_ns(&l->config.timing)) {
         accept_name(l, true);
     }

@@ -45,9 +45,9 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
 {
     if (adoption_decide(l, out))
         return;
-    if (send_allowed(l) && l->now.fast_ns >= l->election.poll_fast_ns &&
+    if (send_allowed(l) && l->now.fast_ns >= l->election.next_poll_fast_ns &&
         (!l->resume.pending || !l->watch.row_known)) {
-        l->election.poll_fast_ns = from_now(l, l->config.timing.poll_ns);
+        l->election.next_poll_fast_ns = from_now(l, l->config.timing.poll_ns);
         send_read(l, out, l->resume.pending ? READ_CAUSAL : READ_PLAIN);
     }
     if (l->resume.pending) {
@@ -67,7 +67,7 @@ void resume_decide_boot(struct lease *l, struct lease_commands *out)
         return;
     }
     if (l->stop.phase == LEASE_STOP_NONE)
-        stop_begin(l, out);
+        stop_begin_demote(l, out);
     if (l->guardian.fencing && l->stop.phase != LEASE_STOP_CONFIRMED && l->stop.phase != LEASE_STOP_FENCE)
         stop_begin_fence(l, out);
     stop_drive(l, out);

@@ -36,7 +36,7 @@ static void use_roster(struct lease *l, const struct lease_roster *roster)
  * A node that has left the cluster gets no pulses, but may still show the old row. So a roster is used only
  * after a write that followed its survey: a claim based on the old row then fails.
  */
-void roster_on_write_confirmed(struct lease *l, const struct lease_op *op)
+void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op)
 {
     if (!op->wanted.marked)
         roster_drop(l);
@@ -50,7 +50,7 @@ void roster_drop(struct lease *l)
 }
 
 /* Pulses must not keep a lease that we may not write. If the mark was denied, the next write omits it. */
-void roster_on_write_denied(struct lease *l)
+void roster_drop_with_survey(struct lease *l)
 {
     roster_drop(l);
     set_survey_result(l, &(struct lease_roster){0});
@@ -126,7 +126,7 @@ void roster_apply_probe(struct lease *l, const struct lease_event *e, struct lea
 
 uint64_t roster_probe_timeout_fast_ns(const struct lease *l)
 {
-    return add_ns(l->probe.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing));
+    return add_ns(l->probe.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
 void roster_expire_probe(struct lease *l)
@@ -146,7 +146,7 @@ static bool claim_is_near(const struct lease *l)
         return l->watch.row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
     return follow_may_compete(l) &&
            (l->row.state == LEASE_ROW_HANDOVER ||
-            add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_attempt_slow_ns(l));
+            add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_claim_due_slow_ns(l));
 }
 
 /* A controller may stall the cluster as soon as it starts, so the roster is taken before the claim. */
@@ -164,7 +164,7 @@ void roster_drive_survey(struct lease *l, struct lease_commands *out)
 }
 
 /* Until when a start waits for a running survey. */
-uint64_t roster_survey_wait_fast_ns(const struct lease *l)
+uint64_t roster_wait_until_fast_ns(const struct lease *l)
 {
     return l->probe.id != 0 ? add_ns(l->probe.sent_fast_ns, l->config.timing.ttl_ns / 20) : 0;
 }
@@ -173,7 +173,7 @@ uint64_t roster_survey_wait_fast_ns(const struct lease *l)
 bool roster_wait_before_start(struct lease *l, struct lease_commands *out)
 {
     roster_drive_survey(l, out);
-    if (l->now.fast_ns < roster_survey_wait_fast_ns(l))
+    if (l->now.fast_ns < roster_wait_until_fast_ns(l))
         return true;
     if (!roster_should_mark(l) || roster_equal(&l->roster, &l->survey.result))
         return false;

@@ -44,13 +44,13 @@ static uint64_t wanted_ttl_ns(const struct lease *l)
 static uint32_t ttl_to_write_ms(const struct lease *l)
 {
     uint64_t saved_ttl_ns =
-        l->disk.erased ? 0 : lease_timing_ttl_for_ns(sub_ns(l->disk.deadline_ns, l->now.fast_ns));
+        l->disk.deadline_erased ? 0 : lease_timing_ttl_for_ns(sub_ns(l->disk.deadline_ns, l->now.fast_ns));
 
     return (uint32_t)(max_u64(wanted_ttl_ns(l), saved_ttl_ns) / LEASE_NS_PER_MS);
 }
 
-static void fill_wanted(struct lease *l, enum lease_write kind, const struct lease_version *expected,
-                        struct lease_row *w)
+static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct lease_version *expected,
+                            struct lease_row *w)
 {
     w->version = *expected;
     w->version.counter++;
@@ -99,7 +99,8 @@ static bool shorten_saved_deadline(struct lease *l, struct lease_commands *out)
 {
     uint64_t until_ns = from_now(l, lease_timing_valid_ns(wanted_ttl_ns(l)));
 
-    if (l->disk.erased || l->deadline_ns == 0 || l->disk.deadline_ns <= add_ns(until_ns, LEASE_NS_PER_MS))
+    if (l->disk.deadline_erased || l->deadline_ns == 0 ||
+        l->disk.deadline_ns <= add_ns(until_ns, LEASE_NS_PER_MS))
         return false;
     if (l->save.id == 0) {
         deadline_lower(l, out, until_ns);
@@ -114,7 +115,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     struct lease_version expected = claim ? l->claim.expected : l->own;
     struct lease_row wanted = {0};
 
-    fill_wanted(l, kind, &expected, &wanted);
+    fill_wanted_row(l, kind, &expected, &wanted);
     uint64_t ttl_ns = (uint64_t)wanted.ttl_ms * LEASE_NS_PER_MS;
 
     if (kind != LEASE_WRITE_ACQUIRE && kind != LEASE_WRITE_RELEASE)
@@ -135,7 +136,7 @@ void send_write(struct lease *l, struct lease_commands *out, enum lease_write ki
     c->write.expected = expected;
     c->write.wanted = wanted;
     if (!claim)
-        l->writes.renewed_fast_ns = l->now.fast_ns;
+        l->writes.renewal_sent_fast_ns = l->now.fast_ns;
 }
 
 /* Keeps the lease alive: settles unclear writes, and renews when due. True if a statement was sent. */
@@ -147,11 +148,11 @@ bool send_renewal_if_due(struct lease *l, struct lease_commands *out)
         send_read(l, out, READ_CAUSAL);
         return true;
     }
-    bool due = l->now.fast_ns >= add_ns(l->writes.renewed_fast_ns, l->config.timing.renew_ns);
+    bool due = l->now.fast_ns >= add_ns(l->writes.renewal_sent_fast_ns, l->config.timing.renew_ns);
 
     if (shorten_saved_deadline(l, out) && !due)
         return false;
-    if (!due && !l->writes.retry && l->deadline_ns != 0 && (!l->handover.active || l->handover.announced))
+    if (!due && !l->writes.retry_now && l->deadline_ns != 0 && (!l->handover.active || l->handover.announced))
         return false;
     send_write(l, out, LEASE_WRITE_RENEW);
     return true;
@@ -172,13 +173,13 @@ void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
             c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
         c->save.deadline_ns = l->deadline_ns;
-        l->disk.erased = false;
+        l->disk.deadline_erased = false;
         l->disk.deadline_ns = max_u64(l->disk.deadline_ns, l->deadline_ns);
     }
     if (durable) {
         l->save.deadline_ns = erase ? 0 : l->deadline_ns;
         l->save.id = c->save.id;
-        l->save.erases = erase;
+        l->save.erases_deadline = erase;
         l->save.epoch = l->epoch_seen;
     }
 }

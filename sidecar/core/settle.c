@@ -41,7 +41,7 @@ static void apply_retry_limit(struct lease *l, const struct lease_op *op, uint64
     if (limit_ns == 0 || limit_ns >= l->deadline_ns)
         return;
     l->deadline_ns = limit_ns;
-    l->writes.retry = true;
+    l->writes.retry_now = true;
     if (op->kind == LEASE_WRITE_ACQUIRE && l->role == LEASE_ACQUIRING && l->controller.stopped &&
         deadline_demote_due(l)) {
         l->deadline_ns = 0; /* as for a late claim, a renewal must confirm the lease */
@@ -79,14 +79,14 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
         l->abandoned.nonce = NO_NONCE;
     }
     accept_version(l, &op->wanted.version);
-    l->writes.retry = false;
+    l->writes.retry_now = false;
     if (op->kind == LEASE_WRITE_BUMP && l->start_phase == LEASE_START_BUMP)
         l->start_phase = LEASE_START_SAVE;
     l->deadline_ns =
         add_ns(op->sent_fast_ns, lease_timing_valid_ns((uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS));
     apply_retry_limit(l, op, limit_ns);
     l->deadline_ns = max_u64(l->deadline_ns, l->stall.deadline_ns); /* a slow renewal keeps it (R15) */
-    l->writes.renewed_fast_ns = op->sent_fast_ns;
+    l->writes.renewal_sent_fast_ns = op->sent_fast_ns;
     l->epoch_seen = max_u64(l->epoch_seen, l->own.epoch);
     l->row = op->wanted;
     l->row.epoch_table = op->wanted.version.epoch;
@@ -104,7 +104,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
         lease_emit_note(l, out, LEASE_NOTE_UNHOLD, LEASE_REASON_HOLD);
     }
     deadline_publish(l, out, op->kind != LEASE_WRITE_RENEW);
-    stall_on_write_confirmed(l, out, op);
+    stall_apply_confirmed_write(l, out, op);
     if (claim)
         lease_emit_note(l, out, LEASE_NOTE_ACQUIRED, l->reason);
 }
@@ -123,7 +123,7 @@ static void handle_release(struct lease *l, struct lease_commands *out)
  */
 static bool release_landed(const struct lease *l, const struct lease_row *row)
 {
-    return row && l->holding && l->stop.phase == LEASE_STOP_CONFIRMED && l->disk.erased &&
+    return row && l->holding && l->stop.phase == LEASE_STOP_CONFIRMED && l->disk.deadline_erased &&
            row->state == LEASE_ROW_FREE && nonce_is_zero(&row->version.nonce) &&
            row->version.epoch == l->own.epoch && row->version.counter > l->own.counter &&
            row->version.counter <= l->writes.counter_max;
@@ -148,13 +148,13 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
      */
     bool reads_next = claim || (l->holding && l->deadline_ns == 0);
 
-    l->writes.retry = true;
+    l->writes.retry_now = true;
     switch (result) {
     case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
             l->row = op->wanted;
             l->watch.since_slow_ns = l->now.slow_ns;
-            l->watch.suspect = false;
+            l->watch.may_lack_commits = false;
             l->pulse = (struct lease_pulse_watch){0};
             handle_release(l, out);
         } else {
@@ -177,7 +177,7 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
 }
 
 /* Handles a causal read while we believe that we hold the lease (R2). */
-static void settle_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
+static void settle_held_lease(struct lease *l, struct lease_commands *out, const struct lease_row *row)
 {
     enum lease_reason reason = LEASE_REASON_LOST;
 
@@ -253,7 +253,7 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
         else if (release_landed(l, row))
             handle_release(l, out);
         else if (l->holding)
-            settle_lease(l, out, row);
+            settle_held_lease(l, out, row);
         else
             l->writes.unsettled = false;
         return;
@@ -272,15 +272,15 @@ void settle_result(struct lease *l, struct lease_commands *out, const struct lea
         settle_read(l, out, op, result, row);
 }
 
-uint64_t settle_timeout_fast_ns(const struct lease *l)
+uint64_t settle_op_timeout_fast_ns(const struct lease *l)
 {
-    return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_limit_ns(&l->config.timing));
+    return add_ns(l->op.sent_fast_ns, lease_timing_endpoint_timeout_ns(&l->config.timing));
 }
 
 /* R3: the loop enforces the time-out. We give up on an unanswered statement; it may still commit later. */
 void settle_expire_op(struct lease *l, struct lease_commands *out)
 {
-    if (l->op.id == 0 || l->now.fast_ns < settle_timeout_fast_ns(l))
+    if (l->op.id == 0 || l->now.fast_ns < settle_op_timeout_fast_ns(l))
         return;
     struct lease_op op = l->op;
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_CANCEL);

@@ -2,15 +2,15 @@
 #include "core/internal.h"
 
 /* When the renewal becomes overdue: 0.2 ttl after the last confirmed one, with the default times. */
-static uint64_t overdue_fast_ns(const struct lease *l)
+static uint64_t renewal_overdue_fast_ns(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 
     return add_ns(l->stall.confirmed_fast_ns,
-                  t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silent_ns(t) / 4));
+                  t->renew_ns + min_u64(t->ttl_ns * 3 / 20, lease_timing_silence_ns(t) / 4));
 }
 
-static bool timed_out(const struct lease *l)
+static bool stall_timed_out(const struct lease *l)
 {
     return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.stall_timeout_ns);
 }
@@ -18,13 +18,14 @@ static bool timed_out(const struct lease *l)
 /* After the demote point a claim may be on its way, which no pulse can stop. */
 static bool may_pulse(const struct lease *l)
 {
-    return l->roster.endpoints != 0 && !l->controller.stopped && !timed_out(l) && !deadline_demote_due(l);
+    return l->roster.endpoints != 0 && !l->controller.stopped && !stall_timed_out(l) &&
+           !deadline_demote_due(l);
 }
 
 /* LEASE_NEVER: no round is planned. */
 uint64_t stall_next_round_fast_ns(const struct lease *l)
 {
-    return may_pulse(l) ? max_u64(overdue_fast_ns(l), l->stall.next_fast_ns) : LEASE_NEVER;
+    return may_pulse(l) ? max_u64(renewal_overdue_fast_ns(l), l->stall.next_round_fast_ns) : LEASE_NEVER;
 }
 
 /* The stall may block the controller too. Its budgets grow by the stall's length, at most a ttl ahead. */
@@ -32,9 +33,9 @@ static void pause_budgets(struct lease *l)
 {
     uint64_t length_ns = l->now.fast_ns - l->stall.confirmed_fast_ns;
     uint64_t until_ns = min_u64(from_now(l, length_ns), l->stall.deadline_ns);
-    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.grace_fast_ns, l->now.fast_ns));
+    uint64_t pause_ns = sub_ns(until_ns, max_u64(l->stall.grace_until_fast_ns, l->now.fast_ns));
 
-    l->stall.grace_fast_ns = max_u64(l->stall.grace_fast_ns, until_ns);
+    l->stall.grace_until_fast_ns = max_u64(l->stall.grace_until_fast_ns, until_ns);
     if (l->role == LEASE_PROMOTING)
         l->hook.until_fast_ns = add_ns(l->hook.until_fast_ns, pause_ns);
     if (l->role == LEASE_LEADER && l->startup.active)
@@ -53,7 +54,7 @@ static void apply_good_round(struct lease *l, struct lease_commands *out)
         l->deadline_ns = until_ns;
         deadline_publish(l, out, false);
     }
-    if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= overdue_fast_ns(l)) {
+    if (l->stall.since_fast_ns == 0 && l->now.fast_ns >= renewal_overdue_fast_ns(l)) {
         l->stall.since_fast_ns = l->stall.confirmed_fast_ns;
         lease_emit_note(l, out, LEASE_NOTE_STALLED, LEASE_REASON_NONE);
     }
@@ -72,12 +73,12 @@ void stall_apply_round_result(struct lease *l, const struct lease_event *e, stru
     l->probe = (struct lease_probe){0};
 }
 
-void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const struct lease_op *op)
+void stall_apply_confirmed_write(struct lease *l, struct lease_commands *out, const struct lease_op *op)
 {
-    roster_on_write_confirmed(l, op);
+    roster_apply_confirmed_write(l, op);
     l->stall.confirmed_fast_ns = op->sent_fast_ns;
     l->stall.timeout_noted = false;
-    if (l->stall.since_fast_ns != 0 && l->now.fast_ns < overdue_fast_ns(l)) {
+    if (l->stall.since_fast_ns != 0 && l->now.fast_ns < renewal_overdue_fast_ns(l)) {
         l->stall.since_fast_ns = 0;
         lease_emit_note(l, out, LEASE_NOTE_STALL_ENDED, LEASE_REASON_NONE);
     }
@@ -86,14 +87,15 @@ void stall_on_write_confirmed(struct lease *l, struct lease_commands *out, const
 /* Sends the round or the survey that is due. A round replaces a running survey. */
 void stall_drive_probes(struct lease *l, struct lease_commands *out)
 {
-    if (l->stall.since_fast_ns != 0 && timed_out(l) && !l->stall.timeout_noted && !l->controller.stopped) {
+    if (l->stall.since_fast_ns != 0 && stall_timed_out(l) && !l->stall.timeout_noted &&
+        !l->controller.stopped) {
         l->stall.timeout_noted = true;
         lease_emit_note(l, out, LEASE_NOTE_STALL_TIMEOUT, LEASE_REASON_NONE);
     }
-    if (!may_pulse(l) || l->now.fast_ns < overdue_fast_ns(l)) {
+    if (!may_pulse(l) || l->now.fast_ns < renewal_overdue_fast_ns(l)) {
         roster_drive_survey(l, out);
     } else if (!l->probe.pulse && l->now.fast_ns >= stall_next_round_fast_ns(l)) {
-        l->stall.next_fast_ns = from_now(l, l->config.timing.renew_ns);
+        l->stall.next_round_fast_ns = from_now(l, l->config.timing.renew_ns);
         roster_send_probe(l, out, l->roster.endpoints, true);
     }
 }
@@ -101,7 +103,7 @@ void stall_drive_probes(struct lease *l, struct lease_commands *out)
 /* While true, new failed checks do not count. Earlier ones stay, or short stalls could hide a hang. */
 bool stall_in_grace(const struct lease *l)
 {
-    return l->now.fast_ns < l->stall.grace_fast_ns;
+    return l->now.fast_ns < l->stall.grace_until_fast_ns;
 }
 
 /* A renewal hangs, and the first round will soon show why. Until then, controller failures are put off. */
@@ -109,8 +111,8 @@ bool stall_suspected(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 
-    return may_pulse(l) && l->writes.renewed_fast_ns > l->stall.confirmed_fast_ns &&
-           l->now.fast_ns < add_ns(overdue_fast_ns(l), t->renew_ns);
+    return may_pulse(l) && l->writes.renewal_sent_fast_ns > l->stall.confirmed_fast_ns &&
+           l->now.fast_ns < add_ns(renewal_overdue_fast_ns(l), t->renew_ns);
 }
 
 bool lease_stalled(const struct lease *l)
@@ -119,7 +121,7 @@ bool lease_stalled(const struct lease *l)
     uint64_t last_good_ns = sub_ns(l->stall.deadline_ns, lease_timing_valid_ns(t->ttl_ns));
 
     if (!l->holding)
-        return watch_pulse_seen(l);
+        return watch_pulse_seen_recently(l);
     return l->stall.since_fast_ns != 0 && may_pulse(l) &&
            l->now.fast_ns <= add_ns(last_good_ns, t->renew_ns + t->ttl_ns / 5);
 }

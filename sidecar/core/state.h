@@ -61,12 +61,12 @@ struct lease_survey {
 
 /* The holder's side of a write stall. */
 struct lease_stall {
-    uint64_t confirmed_fast_ns; /* when the last confirmed write was sent */
-    uint64_t next_fast_ns;      /* no round before */
-    uint64_t deadline_ns;       /* fast; the deadline from the last good round */
-    uint64_t grace_fast_ns;     /* until then failed checks do not count */
-    uint64_t since_fast_ns;     /* 0: no stall is reported */
-    uint64_t start_pause_ns;    /* added to start_timeout */
+    uint64_t confirmed_fast_ns;   /* when the last confirmed write was sent */
+    uint64_t next_round_fast_ns;  /* no round before */
+    uint64_t deadline_ns;         /* fast; the deadline from the last good round */
+    uint64_t grace_until_fast_ns; /* until then failed checks do not count */
+    uint64_t since_fast_ns;       /* 0: no stall is reported */
+    uint64_t start_pause_ns;      /* added to start_timeout */
     bool timeout_noted;
 };
 
@@ -112,7 +112,7 @@ enum lease_adoption_state {
     LEASE_ADOPTION_DONE,
     /* refusals: see lease_adoption_refusal() */
     LEASE_ADOPTION_CONTESTED,
-    LEASE_ADOPTION_UNREAD,
+    LEASE_ADOPTION_ROW_UNREAD,
     LEASE_ADOPTION_UNCLAIMED,
     LEASE_ADOPTION_UNELECTABLE,
     LEASE_ADOPTION_NOT_RUNNING,
@@ -130,7 +130,7 @@ struct lease_adoption {
 struct lease_watch {
     bool row_known, row_missing;
     bool may_lag;                 /* the row is below a known epoch, and the read was not causal */
-    bool suspect;                 /* the row is free, but acknowledged commits may be missing */
+    bool may_lack_commits;        /* the row is free, but acknowledged commits may be missing */
     uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
     uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */
     uint64_t read_fast_ns;        /* receipt of the last read */
@@ -145,9 +145,9 @@ struct lease_watch {
 struct lease_writes {
     uint64_t counter_max, epoch_max; /* the highest values that we may have written */
     uint64_t ttl_ns;                 /* of the last write sent */
-    uint64_t renewed_fast_ns;        /* when the last renewal was sent */
+    uint64_t renewal_sent_fast_ns;   /* when the last renewal was sent */
     uint64_t retry_limit_ns;         /* fast; the latest deadline for a retry of an unknown write; 0: none */
-    bool retry;                      /* the last write was not confirmed: try again, don't wait for R */
+    bool retry_now;                  /* the last write was not confirmed: try again, don't wait for R */
     bool unsettled;                  /* a causal read must show whether our writes were applied */
 };
 
@@ -178,17 +178,17 @@ struct lease_hold {
 /* The row of our name in the member table (R10). */
 struct lease_name {
     enum lease_name_state state;
-    bool overwrite;              /* the next heartbeat may replace another incarnation */
-    struct lease_nonce previous; /* the sidecar before us on this host */
-    struct lease_nonce other;    /* a foreign incarnation in our row ... */
-    uint64_t other_heartbeat;    /* ... at this heartbeat ... */
-    uint64_t other_slow_ns;      /* ... which has not changed since; 0: none */
+    bool overwrite;                       /* the next heartbeat may replace another incarnation */
+    struct lease_nonce previous;          /* the sidecar before us on this host */
+    struct lease_nonce other_incarnation; /* a foreign incarnation in our row ... */
+    uint64_t other_heartbeat;             /* ... at this heartbeat ... */
+    uint64_t other_since_slow_ns;         /* ... which has not changed since; 0: none */
 };
 
 /* The durable save of the state file that is under way. */
 struct lease_save {
-    uint32_t id; /* 0: none */
-    bool erases; /* the deadline */
+    uint32_t id;          /* 0: none */
+    bool erases_deadline; /* the deadline */
     uint64_t epoch;
     uint64_t deadline_ns;
 };
@@ -197,7 +197,7 @@ struct lease_save {
 struct lease_disk {
     uint64_t epoch;
     uint64_t deadline_ns; /* fast; an upper bound; 0: none */
-    bool erased;          /* it has no deadline: a release may be sent */
+    bool deadline_erased; /* it has no deadline: a release may be sent */
 };
 
 /* What the previous sidecar on this host has left (R7). */
@@ -208,16 +208,16 @@ struct lease_resume {
 };
 
 struct lease_controller {
-    bool stopped;           /* confirmed, and nothing was started since */
-    bool dead;              /* the driver has reported its death; processes may be left */
-    uint64_t check_fast_ns; /* next interval check */
+    bool stopped;                /* confirmed, and nothing was started since */
+    bool dead;                   /* the driver has reported its death; processes may be left */
+    uint64_t next_check_fast_ns; /* next interval check */
     uint32_t check_failures, health_failures, promote_failures; /* consecutive */
 };
 
 /* From the end of the promote hook until the controller's first good result (R9). */
 struct lease_startup {
     bool active;
-    bool noted;                   /* a failure was tolerated, and that was reported */
+    bool failure_noted;           /* a failure was tolerated, and that was reported */
     bool ended;                   /* the controller's processes ended: failures count now */
     bool check_good, health_good; /* the last result of each */
 };
@@ -225,8 +225,8 @@ struct lease_startup {
 /* The controller's stop (R5, R6). */
 struct lease_stop {
     enum lease_stop_phase phase;
-    bool required;          /* this or the previous sidecar started a controller; stop not confirmed */
-    uint64_t fence_fast_ns; /* when the fence under way was ordered */
+    bool required; /* this or the previous sidecar started a controller; stop not confirmed */
+    uint64_t fence_ordered_fast_ns; /* when the fence under way was ordered */
 };
 
 /* A restart of the controller on this host. */
@@ -255,17 +255,17 @@ struct lease_hook_run {
 
 struct lease_guardian {
     bool up, armed, fencing;
-    uint32_t failures;
+    uint32_t deaths;
     uint64_t epoch; /* that it is armed for, or fences */
-    uint64_t failed_fast_ns;
+    uint64_t died_fast_ns;
 };
 
 /* Whether and when this member competes (R11). */
 struct lease_election {
     bool fit;     /* as the shell last reported */
     bool drifted; /* our own row says that our files differ from the last leader's */
-    uint64_t poll_fast_ns, quick_until_fast_ns;
-    uint64_t backoff_fast_ns; /* do not compete before */
+    uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
+    uint64_t backoff_until_fast_ns; /* do not compete before */
 };
 
 struct lease {

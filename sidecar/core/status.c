@@ -24,20 +24,20 @@ static enum lease_status follower_status(const struct lease *l)
     if (l->watch.row_missing)
         return LEASE_STATUS_NO_ROW;
     if (!l->watch.row_known)
-        return LEASE_STATUS_UNREAD;
+        return LEASE_STATUS_ROW_UNREAD;
     if (sub_ns(l->now.fast_ns, last_response_fast_ns(l)) > l->config.timing.ttl_ns)
-        return LEASE_STATUS_SILENT;
+        return LEASE_STATUS_DATABASE_SILENT;
     if (watch_barred(l))
         return l->row.stopped ? LEASE_STATUS_STOPPED : LEASE_STATUS_RETIRED;
     if (!l->election.fit)
         return LEASE_STATUS_UNFIT;
     if (l->name.state == LEASE_NAME_UNKNOWN)
         return LEASE_STATUS_NAME_UNKNOWN;
-    if (l->now.fast_ns < l->election.backoff_fast_ns)
+    if (l->now.fast_ns < l->election.backoff_until_fast_ns)
         return LEASE_STATUS_BACKOFF;
     if (l->row.state == LEASE_ROW_FREE)
-        return l->watch.suspect ? LEASE_STATUS_SUSPECT : LEASE_STATUS_FREE;
-    return l->row.marked && l->row.pulse == 0 ? LEASE_STATUS_NO_PULSE : LEASE_STATUS_HELD;
+        return l->watch.may_lack_commits ? LEASE_STATUS_MAY_LACK_COMMITS : LEASE_STATUS_FREE;
+    return l->row.marked && l->row.pulse == 0 ? LEASE_STATUS_PULSE_UNREADABLE : LEASE_STATUS_HELD;
 }
 
 enum lease_status lease_status(const struct lease *l)
@@ -55,19 +55,20 @@ enum lease_status lease_status(const struct lease *l)
     return follower_status(l);
 }
 
-bool lease_starting(const struct lease *l)
+bool lease_controller_starting(const struct lease *l)
 {
-    return l->role == LEASE_LEADER && l->startup.active && l->startup.noted;
+    return l->role == LEASE_LEADER && l->startup.active && l->startup.failure_noted;
 }
 
-bool lease_waiting(const struct lease *l, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns)
+bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns)
 {
     uint64_t now = l->now.slow_ns;
 
     *ret_unchanged_ns = sub_ns(now, l->watch.since_slow_ns);
     *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
-           *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen(l) && !watch_barred(l);
+           *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen_recently(l) &&
+           !watch_barred(l);
 }
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)
@@ -77,11 +78,11 @@ enum lease_stall_cover lease_stall_cover(const struct lease *l)
     if (l->roster.endpoints != 0)
         return LEASE_COVER_READY;
     if (!l->all_read_pulse)
-        return LEASE_COVER_MEMBERS;
-    return l->holding ? LEASE_COVER_ROSTER : LEASE_COVER_NOT_HOLDER;
+        return LEASE_COVER_NEEDS_UPGRADE;
+    return l->holding ? LEASE_COVER_NEEDS_NODES : LEASE_COVER_NOT_HOLDER;
 }
 
-uint64_t lease_adoption_watch_ns(const struct lease *l)
+uint64_t lease_adoption_watch_left_ns(const struct lease *l)
 {
     return l->adoption.until_fast_ns != 0 && l->watch.row_known
                ? sub_ns(watch_takeable_slow_ns(l), l->now.slow_ns)
@@ -92,7 +93,7 @@ const char *lease_adoption_refusal(const struct lease *l)
 {
     static const char *const texts[LEASE_ADOPTION_STATES] = {
         [LEASE_ADOPTION_CONTESTED] = "another member has the lease, or may take it",
-        [LEASE_ADOPTION_UNREAD] = "the lease cannot be read",
+        [LEASE_ADOPTION_ROW_UNREAD] = "the lease cannot be read",
         [LEASE_ADOPTION_UNCLAIMED] = "the lease could not be claimed",
         [LEASE_ADOPTION_UNELECTABLE] = "this member may not lead",
         [LEASE_ADOPTION_NOT_RUNNING] = "its check does not report it as running",

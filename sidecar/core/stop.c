@@ -1,8 +1,8 @@
 /* Stopping the controller, and confirming that it is and stays stopped (R5, R6, R9, R13). */
 #include "core/internal.h"
 
-#define MIN_STOP_NS    (1 * LEASE_NS_PER_S) /* a shell script needs this long on a busy host */
-#define FAILED_STOP_NS (3 * LEASE_NS_PER_S) /* to stop a failed controller, which may hang */
+#define MIN_DEMOTE_NS       (1 * LEASE_NS_PER_S) /* a shell script needs this long on a busy host */
+#define UNHEALTHY_DEMOTE_NS (3 * LEASE_NS_PER_S) /* to stop a failed controller, which may hang */
 
 /*
  * R5: how long the demote hook may take while the database confirms the lease. No other member starts its
@@ -14,17 +14,17 @@ static uint64_t long_demote_budget_ns(const struct lease *l)
     bool planned = l->reason == LEASE_REASON_SHUTDOWN || l->reason == LEASE_REASON_STEP_DOWN ||
                    l->reason == LEASE_REASON_SWITCHOVER;
 
-    if (!l->holding || deadline_demote_due(l) || deadline_unguarded(l) || l->epoch_seen > l->own.epoch)
+    if (!l->holding || deadline_demote_due(l) || deadline_unenforced(l) || l->epoch_seen > l->own.epoch)
         return 0;
     if (l->stop.phase == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
         return 0;
     if (planned)
         return l->config.stop_timeout_ns;
-    return l->reason == LEASE_REASON_UNHEALTHY ? min_u64(FAILED_STOP_NS, l->config.stop_timeout_ns) : 0;
+    return l->reason == LEASE_REASON_UNHEALTHY ? min_u64(UNHEALTHY_DEMOTE_NS, l->config.stop_timeout_ns) : 0;
 }
 
 /* R9: a demote first kills what a running promote left. */
-void stop_begin(struct lease *l, struct lease_commands *out)
+void stop_begin_demote(struct lease *l, struct lease_commands *out)
 {
     const struct lease_timing *t = &l->config.timing;
 
@@ -35,7 +35,7 @@ void stop_begin(struct lease *l, struct lease_commands *out)
     uint64_t long_budget = long_demote_budget_ns(l);
 
     if (!l->holding) /* we have no lease that could run out */
-        budget = max_u64(budget, MIN_STOP_NS);
+        budget = max_u64(budget, MIN_DEMOTE_NS);
     l->stop.phase = long_budget > budget ? LEASE_STOP_LONG_DEMOTE : LEASE_STOP_DEMOTE;
     lease_start_hook(l, out, LEASE_HOOK_DEMOTE, max_u64(long_budget, budget));
 }
@@ -45,19 +45,19 @@ void stop_begin_fence(struct lease *l, struct lease_commands *out)
 {
     lease_kill_hook(l, out);
     if (l->stop.phase != LEASE_STOP_FENCE)
-        l->stop.fence_fast_ns = l->now.fast_ns;
+        l->stop.fence_ordered_fast_ns = l->now.fast_ns;
     l->stop.phase = LEASE_STOP_FENCE;
     if (l->guardian.fencing)
         return;
     if (!l->guardian.armed)
         l->guardian.epoch = max_u64(l->own.epoch, l->epoch_seen);
     l->guardian.fencing = true;
-    lease_emit(out, LEASE_COMMAND_FENCE)->guard.epoch = l->guardian.epoch;
+    lease_emit(out, LEASE_COMMAND_FENCE)->guardian.epoch = l->guardian.epoch;
 }
 
 uint64_t stop_fence_end_fast_ns(const struct lease *l)
 {
-    return add_ns(l->stop.fence_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
+    return add_ns(l->stop.fence_ordered_fast_ns, lease_timing_fence_lead_ns(&l->config.timing));
 }
 
 /* Records a confirmed stop. The confirmation is valid for one check interval. */
@@ -66,10 +66,10 @@ void stop_mark_confirmed(struct lease *l)
     l->controller.stopped = true;
     l->stop.required = false;
     l->controller.check_failures = 0;
-    l->controller.check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
+    l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
 }
 
-static void confirm_stop(struct lease *l, struct lease_commands *out)
+static void finish_stop(struct lease *l, struct lease_commands *out)
 {
     l->stop.phase = LEASE_STOP_CONFIRMED;
     stop_mark_confirmed(l);
@@ -80,7 +80,7 @@ static void confirm_stop(struct lease *l, struct lease_commands *out)
 void stop_drive(struct lease *l, struct lease_commands *out)
 {
     if (l->stop.phase == LEASE_STOP_LONG_DEMOTE && !l->hook.ended && long_demote_budget_ns(l) == 0) {
-        stop_begin(l, out); /* run the demote hook again, within D */
+        stop_begin_demote(l, out); /* run the demote hook again, within D */
         return;
     }
     if (l->stop.phase != LEASE_STOP_LONG_DEMOTE && l->stop.phase != LEASE_STOP_DEMOTE &&
@@ -93,7 +93,7 @@ void stop_drive(struct lease *l, struct lease_commands *out)
         l->stop.phase = LEASE_STOP_CHECK;
         lease_start_check(l, out);
     } else if (l->hook.result == LEASE_HOOK_STOPPED) {
-        confirm_stop(l, out);
+        finish_stop(l, out);
     } else {
         lease_emit_note(l, out, LEASE_NOTE_UNSTOPPED, l->reason);
         stop_begin_fence(l, out);
@@ -107,8 +107,8 @@ void stop_drive(struct lease *l, struct lease_commands *out)
 static void extend_confirmation(struct lease *l)
 {
     l->controller.check_failures = 0;
-    l->controller.check_fast_ns =
-        max_u64(l->controller.check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
+    l->controller.next_check_fast_ns =
+        max_u64(l->controller.next_check_fast_ns, from_now(l, l->config.timing.check_interval_ns / 2));
 }
 
 /* True: the result contradicts the confirmed stop. */
@@ -141,8 +141,8 @@ enum lease_reason stop_recheck(struct lease *l, struct lease_commands *out)
 }
 
 /* R6: a release needs a recent confirmation. stop_recheck() checks again as soon as that expires. */
-bool stop_is_fresh(const struct lease *l)
+bool stop_confirmed_recently(const struct lease *l)
 {
     return l->hook.id == 0 && l->controller.check_failures == 0 &&
-           l->now.fast_ns < l->controller.check_fast_ns;
+           l->now.fast_ns < l->controller.next_check_fast_ns;
 }

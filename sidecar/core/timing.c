@@ -4,14 +4,15 @@
 
 #define TTL_MIN_NS     (1 * LEASE_NS_PER_S)
 #define TTL_MAX_NS     (3600 * LEASE_NS_PER_S)
-#define PROMOTE_MIN_NS (60 * LEASE_NS_PER_S)    /* a short ttl does not make a controller start faster */
-#define STALL_NS       (6500 * LEASE_NS_PER_MS) /* the write stall when a node dies, with Galera's defaults */
+#define PROMOTE_MIN_NS (60 * LEASE_NS_PER_S) /* a short ttl does not make a controller start faster */
+#define NODE_DEATH_STALL_NS                                                                                  \
+    (6500 * LEASE_NS_PER_MS) /* the write stall when a node dies, with Galera's defaults */
 
 /*
  * The defaults for these ttls. Values in between are interpolated linearly. Outside this range they are
  * proportional to the first or last entry.
  */
-static const struct lease_timing anchors[] = {
+static const struct lease_timing default_anchors[] = {
     {.ttl_ns = 4000 * LEASE_NS_PER_MS,
      .renew_ns = 200 * LEASE_NS_PER_MS,
      .demote_budget_ns = 200 * LEASE_NS_PER_MS,
@@ -38,7 +39,7 @@ static const struct lease_timing anchors[] = {
      .check_budget_ns = 2000 * LEASE_NS_PER_MS},
 };
 
-enum { ANCHOR_COUNT = sizeof anchors / sizeof anchors[0] };
+enum { ANCHOR_COUNT = sizeof default_anchors / sizeof default_anchors[0] };
 
 /* Interpolates between (x0, y0) and (x1, y1), where y1 >= y0. Gives whole ms, which are easy to read. */
 static uint64_t interpolate(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t x1, uint64_t y1)
@@ -51,11 +52,11 @@ static uint64_t interpolate(uint64_t ttl_ns, uint64_t x0, uint64_t y0, uint64_t 
 void lease_timing_defaults(uint64_t ttl_ns, struct lease_timing *ret_t)
 {
     static const struct lease_timing zero = {};
-    const struct lease_timing *low = &zero, *high = &anchors[0];
+    const struct lease_timing *low = &zero, *high = &default_anchors[0];
 
-    for (size_t i = 0; i < ANCHOR_COUNT && ttl_ns > anchors[i].ttl_ns; i++) {
-        low = &anchors[i];
-        high = i + 1 < ANCHOR_COUNT ? &anchors[i + 1] : NULL;
+    for (size_t i = 0; i < ANCHOR_COUNT && ttl_ns > default_anchors[i].ttl_ns; i++) {
+        low = &default_anchors[i];
+        high = i + 1 < ANCHOR_COUNT ? &default_anchors[i + 1] : NULL;
     }
     if (!high) { /* the line from zero through the last anchor */
         high = low;
@@ -109,19 +110,19 @@ uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t)
 {
     uint64_t beat = lease_timing_heartbeat_ns(t), missed = 3 * beat + t->ttl_ns / 10;
-    uint64_t stalled = 2 * beat + min_u64(STALL_NS, t->ttl_ns * 13 / 20);
+    uint64_t stalled = 2 * beat + min_u64(NODE_DEATH_STALL_NS, t->ttl_ns * 13 / 20);
 
     return max_u64(missed, stalled);
 }
 
-uint64_t lease_timing_silent_ns(const struct lease_timing *t)
+uint64_t lease_timing_silence_ns(const struct lease_timing *t)
 {
     return sub_ns(lease_timing_valid_ns(t->ttl_ns), lease_timing_demote_lead_ns(t) + t->renew_ns);
 }
 
-uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t)
+uint64_t lease_timing_endpoint_timeout_ns(const struct lease_timing *t)
 {
-    uint64_t silent = lease_timing_silent_ns(t);
+    uint64_t silent = lease_timing_silence_ns(t);
     uint64_t limit = max_u64(silent / 2, sub_ns(silent, t->ttl_ns * 9 / 100));
 
     return min_u64(limit, t->ttl_ns * 2 / 5);
@@ -146,10 +147,10 @@ bool lease_timing_violates(const struct lease_timing *t, enum lease_timing_probl
     case LEASE_TIMING_TTL_RANGE: return t->ttl_ns < TTL_MIN_NS || t->ttl_ns > TTL_MAX_NS;
     case LEASE_TIMING_DURATION_RANGE: return any_duration_invalid(t);
     case LEASE_TIMING_RENEW_TOO_SLOW: return t->renew_ns > t->ttl_ns / 3;
-    case LEASE_TIMING_NO_SILENCE: return lease_timing_silent_ns(t) < t->renew_ns;
+    case LEASE_TIMING_SILENCE_TOO_SHORT: return lease_timing_silence_ns(t) < t->renew_ns;
     case LEASE_TIMING_POLL_TOO_SLOW: return t->poll_ns > t->ttl_ns / 4;
-    case LEASE_TIMING_MARGIN: return t->margin_ns < t->ttl_ns / 50;
-    case LEASE_TIMING_CHECK_BUDGET:
+    case LEASE_TIMING_MARGIN_TOO_SMALL: return t->margin_ns < t->ttl_ns / 50;
+    case LEASE_TIMING_CHECK_TOO_LONG:
         return t->check_budget_ns > t->kill_budget_ns && t->check_budget_ns > t->ttl_ns / 5;
     case LEASE_TIMING_OK:
     case LEASE_TIMING_PROBLEMS: break;
@@ -171,16 +172,16 @@ const char *lease_timing_problem_text(enum lease_timing_problem problem)
     case LEASE_TIMING_OK: return "the times fit together";
     case LEASE_TIMING_TTL_RANGE: return "ttl must lie between 1s and 1h";
     case LEASE_TIMING_DURATION_RANGE: return "every duration must be above zero and below a day";
-    case LEASE_TIMING_NO_SILENCE:
+    case LEASE_TIMING_SILENCE_TOO_SHORT:
         return "ttl - ttl/100 - (demote_budget + kill_budget + margin) - renew must be at least one renew: "
                "otherwise a single lost renewal stops the controller";
     case LEASE_TIMING_RENEW_TOO_SLOW:
         return "renew must be at most ttl/3: otherwise one lost renewal is too many";
     case LEASE_TIMING_POLL_TOO_SLOW:
         return "poll must be at most ttl/4: followers would notice a free lease late";
-    case LEASE_TIMING_MARGIN:
+    case LEASE_TIMING_MARGIN_TOO_SMALL:
         return "margin must be at least ttl/50: it covers scheduling delay before the deadline";
-    case LEASE_TIMING_CHECK_BUDGET:
+    case LEASE_TIMING_CHECK_TOO_LONG:
         return "check_budget must be at most kill_budget or ttl/5: otherwise a check that hangs is noticed "
                "late";
     case LEASE_TIMING_PROBLEMS: break;

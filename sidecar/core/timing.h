@@ -3,7 +3,7 @@
  * The timing arithmetic. All times are derived from the ttl. The validator refuses a set of times that would
  * break a rule.
  *
- * galera-lease.conf(5), TIMES, has a diagram; there "silence" is silent_ns.
+ * galera-lease.conf(5), TIMES, has a diagram.
  *
  * Units are nanoseconds. Pure: no clock, no allocation.
  */
@@ -30,13 +30,13 @@ struct lease_timing {
 
 enum lease_timing_problem {
     LEASE_TIMING_OK = 0,
-    LEASE_TIMING_TTL_RANGE,      /* ttl outside 1 s .. 1 h */
-    LEASE_TIMING_DURATION_RANGE, /* some duration is zero or above a day */
-    LEASE_TIMING_RENEW_TOO_SLOW, /* R > ttl/3: fewer than two tries before the demote point */
-    LEASE_TIMING_NO_SILENCE,     /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
-    LEASE_TIMING_POLL_TOO_SLOW,  /* poll > ttl/4: fail-over would be dominated by polling */
-    LEASE_TIMING_MARGIN,         /* M < 2 % of the ttl */
-    LEASE_TIMING_CHECK_BUDGET,   /* check budget > K and > ttl/5: a hung check is noticed late */
+    LEASE_TIMING_TTL_RANGE,         /* ttl outside 1 s .. 1 h */
+    LEASE_TIMING_DURATION_RANGE,    /* some duration is zero or above a day */
+    LEASE_TIMING_RENEW_TOO_SLOW,    /* R > ttl/3: fewer than two tries before the demote point */
+    LEASE_TIMING_SILENCE_TOO_SHORT, /* ttl*(1-epsilon) - (D+K+M) - R is less than one renewal interval */
+    LEASE_TIMING_POLL_TOO_SLOW,     /* poll > ttl/4: fail-over would be dominated by polling */
+    LEASE_TIMING_MARGIN_TOO_SMALL,  /* M < 2 % of the ttl */
+    LEASE_TIMING_CHECK_TOO_LONG,    /* check budget > K and > ttl/5: a hung check is noticed late */
     LEASE_TIMING_PROBLEMS
 };
 
@@ -75,10 +75,10 @@ uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
 uint64_t lease_timing_peer_timeout_ns(const struct lease_timing *t);
 
 /* The longest database silence that a leader survives: ttl*(1-epsilon)-(D+K+M)-R, at least 0. */
-uint64_t lease_timing_silent_ns(const struct lease_timing *t);
+uint64_t lease_timing_silence_ns(const struct lease_timing *t);
 
 /*
  * After this much silence we switch to the next endpoint. The limit is at most 0.4 ttl. It leaves the next
  * endpoint time to answer: half of the time until the demote point, or ttl*9/100 if that is less.
  */
-uint64_t lease_timing_endpoint_limit_ns(const struct lease_timing *t);
+uint64_t lease_timing_endpoint_timeout_ns(const struct lease_timing *t);

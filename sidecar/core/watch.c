@@ -54,7 +54,7 @@ static uint64_t row_ttl_ns(const struct lease_row *row)
  * How long to watch a row that may have lost commits (R4). A forgotten holder may rely on the configured ttl,
  * or on the longer ttl of a hold (R12) that we saw.
  */
-uint64_t watch_distrust_ns(const struct lease *l)
+uint64_t watch_lost_commit_wait_ns(const struct lease *l)
 {
     return lease_timing_watch_ns(max_u64(l->config.timing.ttl_ns, l->watch.held_ttl_ns));
 }
@@ -110,7 +110,7 @@ static bool other_member_led(const struct lease *l, const struct lease_row *row)
 void watch_forget_held_ttl(struct lease *l)
 {
     l->watch.held_ttl_ns = 0;
-    uint64_t watch_end_ns = add_ns(l->now.slow_ns, watch_distrust_ns(l));
+    uint64_t watch_end_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
 
     l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watch_end_ns);
     l->watch.quorum_ok_slow_ns = min_u64(l->watch.quorum_ok_slow_ns, watch_end_ns);
@@ -124,23 +124,23 @@ static void update_election(struct lease *l, const struct lease_row *row)
                    row->state != l->row.state;
 
     if (changed && row->state != LEASE_ROW_HELD) {
-        l->election.quick_until_fast_ns =
+        l->election.quick_poll_until_fast_ns =
             from_now(l, add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
         /* The handover may end before the next planned read. */
-        l->election.poll_fast_ns = min_u64(l->election.poll_fast_ns, from_now(l, QUICK_POLL_NS));
+        l->election.next_poll_fast_ns = min_u64(l->election.next_poll_fast_ns, from_now(l, QUICK_POLL_NS));
     }
     if (stepped_down(l) && other_member_led(l, row))
-        l->election.backoff_fast_ns = 0; /* we compete again if the new leader fails or releases */
+        l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
     /* We set ourselves as the target, because no other member could lead. */
     if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
-        l->election.backoff_fast_ns = 0;
+        l->election.backoff_until_fast_ns = 0;
 }
 
 /* The lease of our "earlier boot" is still being renewed. So our state file is a copy: erase its lease. */
 static void discard_copied_state(struct lease *l)
 {
     l->abandoned.rebooted_nonce = l->abandoned.nonce = NO_NONCE;
-    l->disk.erased = false;
+    l->disk.deadline_erased = false;
 }
 
 static void apply_row(struct lease *l, const struct lease_event *e, const struct lease_row *row)
@@ -150,7 +150,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     if (e->read.instance != l->watch.instance) {
         /* A server that was just started may have lost commits that were acknowledged. */
         l->watch.instance = e->read.instance;
-        l->watch.instance_ok_slow_ns = add_ns(now, sub_ns(watch_distrust_ns(l), e->read.instance_up_ns));
+        l->watch.instance_ok_slow_ns =
+            add_ns(now, sub_ns(watch_lost_commit_wait_ns(l), e->read.instance_up_ns));
     }
     update_election(l, row);
     if (l->watch.row_known && !nonce_is_zero(&l->abandoned.rebooted_nonce) &&
@@ -160,7 +161,7 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
     if (row_changed(l, row)) {
         if (row_recreated(l, row))
             l->watch.quorum_ok_slow_ns =
-                max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_distrust_ns(l)));
+                max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_lost_commit_wait_ns(l)));
         else if (l->watch.row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
                  row->version.counter > l->row.version.counter)
             watch_forget_held_ttl(l);
@@ -186,9 +187,9 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
         l->abandoned.nonce = NO_NONCE;
     l->abandoned.release_sent = false;
     l->watch.read_fast_ns = l->now.fast_ns;
-    l->watch.suspect = row->state == LEASE_ROW_FREE && !never_held(l) &&
-                       (row->version.epoch < l->epoch_seen || now < l->watch.instance_ok_slow_ns ||
-                        now < l->watch.quorum_ok_slow_ns);
+    l->watch.may_lack_commits = row->state == LEASE_ROW_FREE && !never_held(l) &&
+                                (row->version.epoch < l->epoch_seen || now < l->watch.instance_ok_slow_ns ||
+                                 now < l->watch.quorum_ok_slow_ns);
 }
 
 /*
@@ -202,7 +203,7 @@ uint64_t watch_trusted_slow_ns(const struct lease *l)
 {
     uint64_t trusted =
         max_u64(l->watch.since_slow_ns, max_u64(l->watch.instance_ok_slow_ns, l->watch.quorum_ok_slow_ns));
-    uint64_t distrusted = add_ns(l->watch.since_slow_ns, watch_distrust_ns(l));
+    uint64_t distrusted = add_ns(l->watch.since_slow_ns, watch_lost_commit_wait_ns(l));
 
     return l->row.version.epoch < l->epoch_seen ? max_u64(trusted, distrusted) : trusted;
 }
@@ -265,7 +266,7 @@ bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
 }
 
 /* For display: the holder has pulsed lately. */
-bool watch_pulse_seen(const struct lease *l)
+bool watch_pulse_seen_recently(const struct lease *l)
 {
     const struct lease_timing *t = &l->config.timing;
 

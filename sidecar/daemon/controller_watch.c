@@ -11,9 +11,9 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define MINUTE_NS    UINT64_C(60000000000)
-#define REAP_WAIT_NS (10 * LEASE_NS_PER_MS)
-#define REPEAT_NS    (200 * LEASE_NS_PER_MS)
+#define MINUTE_NS       UINT64_C(60000000000)
+#define REAP_WAIT_NS    (10 * LEASE_NS_PER_MS)
+#define DEATH_REPEAT_NS (200 * LEASE_NS_PER_MS)
 
 static void on_line(void *userdata, const char *line)
 {
@@ -72,9 +72,10 @@ void controller_watch_record_exit(const struct node *n)
         controller_record_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
 }
 
-static void queue_ended(struct node *n)
+static void queue_part_ended(struct node *n)
 {
-    struct lease_event e = {.type = LEASE_EVENT_ENDED, .ended = {.parts_left = controller_watch_any_left(n)}};
+    struct lease_event e = {.type = LEASE_EVENT_PART_ENDED,
+                            .ended = {.parts_left = controller_watch_any_left(n)}};
 
     e.ended.dead = process_main_died(n->config->run_dir);
     if (e.ended.dead || !e.ended.parts_left)
@@ -87,7 +88,7 @@ static void on_tree_end(void *userdata)
     struct watched_tree *t = userdata;
 
     close_tree(t);
-    queue_ended(t->node);
+    queue_part_ended(t->node);
 }
 
 static void watch_tree(struct watched_tree *t)
@@ -136,8 +137,9 @@ static void watch_main(void *userdata)
     if (fd >= 0 && pidref_alive(main_ref) && loop_watch(n->loop, fd, watch_main, n) >= 0) {
         n->controller.main_fd = steal_fd(&fd);
     } else if (process_main_died(n->config->run_dir)) {
-        loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REPEAT_NS, watch_main, n); /* only a leader reacts */
-        queue_ended(n);
+        loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, DEATH_REPEAT_NS, watch_main,
+                       n); /* only a leader reacts */
+        queue_part_ended(n);
     } else if ((fd >= 0 || process_read_main(n->config->run_dir) != main_ref) &&
                controller_watch_any_left(n)) {
         loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, REAP_WAIT_NS, watch_main, n);
@@ -163,18 +165,18 @@ void controller_watch_reset(struct node *n)
 }
 
 /* A command can end before its promote hook does. There is no tree to watch then. */
-static void after_promote(void *userdata)
+static void watch_main_or_queue_end(void *userdata)
 {
     struct node *n = userdata;
 
     if (command_read_start(n->config->run_dir).tree.exit != TREE_EXIT_NONE &&
         !process_main_died(n->config->run_dir))
-        queue_ended(n);
+        queue_part_ended(n);
     else
         watch_main(n);
 }
 
-void controller_watch_take(struct node *n, struct hook_run *run)
+void controller_watch_take_trees(struct node *n, struct hook_run *run)
 {
     for (unsigned i = 0; i < TREE_MAX; i++) {
         struct watched_tree *t = &n->controller.trees[i];
@@ -186,7 +188,7 @@ void controller_watch_take(struct node *n, struct hook_run *run)
         t->standby = pidref_from_pid(t->child.pid);
         watch_tree(t);
     }
-    loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, after_promote, n);
+    loop_set_timer(n->loop, NODE_TIMER_MAIN_PROCESS, 0, watch_main_or_queue_end, n);
 }
 
 struct controller_ref controller_watch_ref(const struct node *n)

@@ -30,7 +30,7 @@ void controller_watch_init(struct node *node);
 void controller_watch_reset(struct node *node);
 
 /* After a promote: takes over the surviving processes from @run. */
-void controller_watch_take(struct node *node, struct hook_run *run);
+void controller_watch_take_trees(struct node *node, struct hook_run *run);
 
 /* The processes of the promote hook have ended. Records how, unless we stopped them. */
 void controller_watch_record_exit(const struct node *node);

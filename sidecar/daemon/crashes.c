@@ -52,7 +52,7 @@ static bool is_crash(const struct lease_command *c)
 }
 
 /* The exit status may be written as late as the stop is confirmed, so the report waits for that. */
-void crashes_on_note(struct node *n, const struct lease_command *c, uint64_t at_ms)
+void crashes_detect_and_report(struct node *n, const struct lease_command *c, uint64_t at_ms)
 {
     if (is_crash(c)) {
         n->crashes.failed_epoch = c->note.epoch;
@@ -63,13 +63,13 @@ void crashes_on_note(struct node *n, const struct lease_command *c, uint64_t at_
     }
 }
 
-static struct crash_loop_window window_of(const struct node *n)
+static struct crash_loop_window configured_window(const struct node *n)
 {
     return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
 }
 
 /* Queries only during a crash loop or after a new epoch: every restart raises the epoch. */
-void crashes_tick(struct node *n)
+void crashes_query_if_due(struct node *n)
 {
     struct crashes *c = &n->crashes;
 
@@ -77,14 +77,14 @@ void crashes_tick(struct node *n)
         return;
     if (c->loop.crashes == 0 && c->known_epoch == n->lease.epoch_seen)
         return;
-    if (client_read_crash_loop(n->client, window_of(n)) == 0)
+    if (client_read_crash_loop(n->client, configured_window(n)) == 0)
         c->queried_epoch = n->lease.epoch_seen;
 }
 
-void crashes_on_answer(struct node *n, const struct client_answer *a)
+void crashes_store_crash_loop(struct node *n, const struct client_answer *a)
 {
     if (!a->table || !*a->table)
         return;
-    crash_loop_decode(*a->table, window_of(n), &n->crashes.loop);
+    crash_loop_decode(*a->table, configured_window(n), &n->crashes.loop);
     n->crashes.known_epoch = n->crashes.queried_epoch;
 }

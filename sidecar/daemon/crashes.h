@@ -17,6 +17,6 @@ struct crashes {
 };
 
 /* Call it for each note of the core. @at_ms is the note's wall time. */
-void crashes_on_note(struct node *node, const struct lease_command *note, uint64_t at_ms);
-void crashes_tick(struct node *node); /* once a second */
-void crashes_on_answer(struct node *node, const struct client_answer *answer);
+void crashes_detect_and_report(struct node *node, const struct lease_command *note, uint64_t at_ms);
+void crashes_query_if_due(struct node *node); /* once a second */
+void crashes_store_crash_loop(struct node *node, const struct client_answer *answer);

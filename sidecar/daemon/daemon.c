@@ -30,7 +30,7 @@
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
 
-#define FLUSH_NS             LEASE_NS_PER_S          /* for the last writes, while connected */
+#define FLUSH_CONNECTED_NS   LEASE_NS_PER_S          /* for the last writes, while connected */
 #define FLUSH_UNCONNECTED_NS (200 * LEASE_NS_PER_MS) /* the same, while not connected */
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
@@ -152,7 +152,7 @@ static void swap_incarnation(const struct node *n, struct lease_saved_state *sav
 }
 
 /* 0 or an exit code. */
-static int prepare(struct node *n, struct lease_saved_state *saved)
+static int prepare_node(struct node *n, struct lease_saved_state *saved)
 {
     const struct config *c = n->config;
 
@@ -187,7 +187,7 @@ static void flush_writes(struct node *n)
     while (!client_queue_is_empty(n->client)) {
         uint64_t now = clocks_boot_ns();
 
-        if (now - started >= (client_connected(n->client) ? FLUSH_NS : FLUSH_UNCONNECTED_NS))
+        if (now - started >= (client_connected(n->client) ? FLUSH_CONNECTED_NS : FLUSH_UNCONNECTED_NS))
             break;
         if (now - retried >= FLUSH_RETRY_NS) {
             client_retry_now(n->client);
@@ -205,7 +205,7 @@ static void flush_writes(struct node *n)
 }
 
 /* Cleans up. The lease does not depend on any of this. */
-static void end_run(struct node *n)
+static void clean_up_node(struct node *n)
 {
     /* Nothing was started, and the check hook cannot confirm it: the guardian would try for ever. */
     if (!n->lease.controller.stopped && !n->lease.stop.required)
@@ -260,7 +260,7 @@ int daemon_run(struct config *c, const char *trace)
     lease_config.incarnation = n->incarnation;
     lease_init(&n->lease, &lease_config);
     clocks_init(&n->clocks);
-    int r = prepare(n, &saved);
+    int r = prepare_node(n, &saved);
 
     if (r != 0)
         return r;
@@ -276,7 +276,7 @@ int daemon_run(struct config *c, const char *trace)
         return r == -EINVAL ? EXIT_RUN_CONFIG : EXIT_RUN_FAILED;
     }
     r = loop_run(n->loop);
-    end_run(n);
+    clean_up_node(n);
     if (n->lease.name.state == LEASE_NAME_DUPLICATE)
         return EXIT_RUN_DUPLICATE;
     if (n->schema_foreign)

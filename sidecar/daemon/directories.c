@@ -18,7 +18,7 @@
 #include "util/log.h"
 #include "util/service.h"
 
-#define OWNER_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
+#define OWNER_LOCK_TRIES 50 /* 1 s: a child of a killed sidecar may have the lock until its exec */
 
 static const struct timespec pause_20ms = {.tv_nsec = 20000000};
 
@@ -61,7 +61,7 @@ static int wait_for_lock(const struct config *c, int *ret_fd)
 }
 
 /* Does a live sidecar or guardian have the lock in @state_dir? */
-static bool is_locked(const char *state_dir)
+static bool state_dir_is_locked(const char *state_dir)
 {
     char path[PATH_MAX];
     int fd = -1;
@@ -81,7 +81,7 @@ static int lock_owner_file(const char *path)
 
     if (fd < 0)
         return -errno;
-    for (unsigned i = 0; i < OWNER_TRIES; i++) {
+    for (unsigned i = 0; i < OWNER_LOCK_TRIES; i++) {
         if (flock(fd, LOCK_EX | LOCK_NB) == 0)
             return fd;
         nanosleep(&pause_20ms, NULL);
@@ -107,7 +107,7 @@ static int claim_run_dir(const struct config *c)
 
     if (fd >= 0 && pread(fd, other, sizeof other - 1, 0) < 0)
         r = -errno;
-    if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && is_locked(other))) {
+    if (r == -EWOULDBLOCK || (strcmp(other, own) != 0 && state_dir_is_locked(other))) {
         log_error(
             "lock",
             "The sidecar cannot start: this run_dir is used by the sidecar of another lease or database",

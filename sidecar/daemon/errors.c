@@ -23,7 +23,7 @@ void errors_set_last(struct node *n, const char *format, ...)
     vsnprintf(n->errors.last, sizeof n->errors.last, format, args);
     utf8_sanitise(n->errors.last);
     va_end(args);
-    n->errors.last_at = (int64_t)time(NULL);
+    n->errors.last_at_s = (int64_t)time(NULL);
 }
 
 static bool throttle(struct node *n, const char *text, uint64_t repeat_ns)
@@ -31,7 +31,7 @@ static bool throttle(struct node *n, const char *text, uint64_t repeat_ns)
     uint64_t now = clocks_boot_ns();
     unsigned oldest = 0;
 
-    for (unsigned i = 0; i < ERRORS_RECENT; i++) {
+    for (unsigned i = 0; i < ERRORS_RECENT_MAX; i++) {
         if (strcmp(n->errors.recent[i].text, text) == 0 && now - n->errors.recent[i].at_ns < repeat_ns)
             return true;
         if (n->errors.recent[i].at_ns < n->errors.recent[oldest].at_ns)
@@ -58,7 +58,7 @@ static bool admit_to_log(struct node *n)
     return !throttle(n, n->errors.last, timeout && long_stall ? STALL_LOG_REPEAT_NS : ERROR_REPEAT_NS);
 }
 
-void errors_on_answer(struct node *n, const struct client_answer *a)
+void errors_report_if_failed(struct node *n, const struct client_answer *a)
 {
     if (a->error == 0)
         return;
@@ -71,7 +71,7 @@ void errors_on_answer(struct node *n, const struct client_answer *a)
                     lease_result_name(a->answer));
 }
 
-void errors_on_timeout(struct node *n, const char *endpoint)
+void errors_report_timeout(struct node *n, const char *endpoint)
 {
     if (!endpoint)
         return;

@@ -55,13 +55,13 @@ static void execute_command(struct node *n, const struct lease_command *c)
         break;
     case LEASE_COMMAND_CANCEL:
         counters_write_timed_out(&n->counters);
-        errors_on_timeout(n, client_cancel(n->client, c->cancel.op));
+        errors_report_timeout(n, client_cancel(n->client, c->cancel.op));
         break;
     case LEASE_COMMAND_HOOK: hooks_start(n, c); break;
     case LEASE_COMMAND_HOOK_KILL: hooks_kill(n, c->hook_kill.id); break;
     case LEASE_COMMAND_ARM: guardian_arm(n, c); break;
     case LEASE_COMMAND_EXTEND: guardian_extend(n, c); break;
-    case LEASE_COMMAND_FENCE: guardian_fence(n, c->guard.epoch); break;
+    case LEASE_COMMAND_FENCE: guardian_fence(n, c->guardian.epoch); break;
     case LEASE_COMMAND_DISARM: guardian_disarm(n); break;
     case LEASE_COMMAND_SAVE: save_record(n, c); break;
     case LEASE_COMMAND_NOTE: report_note(n, c); break;

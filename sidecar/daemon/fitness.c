@@ -36,7 +36,7 @@ static void report_fitness(struct node *n)
     n->status_due = true;
 }
 
-void fitness_after_step(struct node *n)
+void fitness_report_if_changed(struct node *n)
 {
     if (clocks_boot_ns() >= n->fitness.start_wait_end_ns)
         n->fitness.start_wait_end_ns = 0;
@@ -128,9 +128,9 @@ static void run_precheck(void *userdata, struct poller_result *ret)
 {
     const struct node *n = userdata;
     const struct config *c = n->config;
-    struct hook_facts facts = hooks_facts(n);
+    struct hook_facts facts = hooks_make_facts(n);
     struct hook_spec spec =
-        hooks_spec(n, HOOK_PRECHECK, c->precheck, n->cgroups.precheck, c->timing.check_budget_ns);
+        hooks_make_spec(n, HOOK_PRECHECK, c->precheck, n->cgroups.precheck, c->timing.check_budget_ns);
     enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_first_line, ret);
 
     ret->ok = outcome == HOOK_OK;
@@ -205,7 +205,7 @@ static void on_start_check(void *userdata)
     struct poller_result result;
     struct start_problem problem = {0};
 
-    if (!poller_take(f->start, &result))
+    if (!poller_take(f->start_poller, &result))
         return;
     start_problem_set(&problem, "%s", result.text);
     utf8_sanitise(problem.reason);
@@ -220,7 +220,7 @@ static void on_start_check(void *userdata)
         report_fitness(n);
 }
 
-void fitness_on_save_error(struct node *n)
+void fitness_mark_save_failed(struct node *n)
 {
     atomic_store(&n->fitness.start_check.save_failed, true);
 }
@@ -230,15 +230,15 @@ void fitness_on_save_error(struct node *n)
 void fitness_start(struct node *n)
 {
     n->fitness.start_wait_end_ns = clocks_boot_ns() + START_CHECK_WAIT_NS;
-    monitors_start_poller(n, "start", run_start_check, on_start_check, &n->fitness.start);
+    monitors_start_poller(n, "start", run_start_check, on_start_check, &n->fitness.start_poller);
     if (n->config->precheck[0])
         monitors_start_poller(n, "precheck", run_precheck, on_precheck, &n->fitness.precheck);
 }
 
 void fitness_end(struct fitness *f)
 {
-    if (f->start && poller_end(f->start, MONITORS_END_NS))
-        start_check_free(&f->start_check);
+    if (f->start_poller && poller_end(f->start_poller, MONITORS_END_TIMEOUT_NS))
+        start_check_deinit(&f->start_check);
     if (f->precheck)
-        poller_end(f->precheck, MONITORS_END_NS);
+        poller_end(f->precheck, MONITORS_END_TIMEOUT_NS);
 }

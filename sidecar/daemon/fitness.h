@@ -16,7 +16,7 @@ struct fitness {
     bool has_precheck_result;
     bool reported_fit; /* as last reported to the core */
 
-    struct poller *start;
+    struct poller *start_poller;
     struct start_check start_check;     /* belongs to that poller */
     uint64_t start_wait_end_ns;         /* its first result is awaited until then; 0: no longer */
     struct start_problem start_problem; /* its last result */
@@ -25,10 +25,10 @@ struct fitness {
 void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */
 void fitness_end(struct fitness *fitness);
 
-void fitness_after_step(struct node *node);
-void fitness_update_endpoint(struct node *node); /* after a database answer or a tick */
-void fitness_update_watchdog(struct node *node); /* after a report of the guardian */
-void fitness_on_save_error(struct node *node);   /* the state file could not be written */
+void fitness_report_if_changed(struct node *node);
+void fitness_update_endpoint(struct node *node);  /* after a database answer or a tick */
+void fitness_update_watchdog(struct node *node);  /* after a report of the guardian */
+void fitness_mark_save_failed(struct node *node); /* the state file could not be written */
 
 /* Why this member cannot be elected: one sentence. */
 void fitness_unfit_reason(const struct node *node, char *buf, size_t size);

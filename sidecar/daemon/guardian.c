@@ -112,9 +112,9 @@ static void log_watchdog_state(struct node *n)
     bool current;
     unsigned state = page_get_watchdog(n->guardian.page, &current);
 
-    if (state == n->guardian.watchdog_logged)
+    if (state == n->guardian.logged_watchdog_state)
         return;
-    n->guardian.watchdog_logged = state;
+    n->guardian.logged_watchdog_state = state;
     if (fault)
         log_warning("watchdog",
                     config_requires_watchdog(c)
@@ -156,7 +156,7 @@ static void step_down_if_no_watchdog(struct node *n)
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}};
 
-    if (!n->fitness.watchdog_missing || n->guardian.watchdog_logged == DEVICE_UNTRIED ||
+    if (!n->fitness.watchdog_missing || n->guardian.logged_watchdog_state == DEVICE_UNTRIED ||
         n->lease.role != LEASE_LEADER || n->lease.handover.active)
         return;
     log_warning("watchdog", "The watchdog is required and cannot be used: this member steps down", NULL,
@@ -175,7 +175,7 @@ static uint64_t idle_tick_limit(const struct lease_timing *t)
  * SIGKILL still works, and the next guardian finds the order in the page (R5). We count ticks, not time,
  * because this process may have been suspended too.
  */
-void guardian_tick(struct node *n)
+void guardian_supervise(struct node *n)
 {
     uint64_t attempts = atomic_load(&n->guardian.page->attempts), epoch;
 
@@ -200,18 +200,18 @@ void guardian_tick(struct node *n)
 
 void guardian_arm(struct node *n, const struct lease_command *c)
 {
-    n->guardian.deadline_ns = c->guard.deadline_ns;
-    if (page_arm(n->guardian.page, c->guard.epoch, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
+    n->guardian.deadline_ns = c->guardian.deadline_ns;
+    if (page_arm(n->guardian.page, c->guardian.epoch, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
         guardian_queue_fencing(n);
     guardian_process_wake(&n->guardian.process);
 }
 
 void guardian_extend(struct node *n, const struct lease_command *c)
 {
-    bool earlier = c->guard.deadline_ns < n->guardian.deadline_ns;
+    bool earlier = c->guardian.deadline_ns < n->guardian.deadline_ns;
 
-    n->guardian.deadline_ns = c->guard.deadline_ns;
-    if (page_extend(n->guardian.page, c->guard.deadline_ns, &n->clocks) == PAGE_FENCING)
+    n->guardian.deadline_ns = c->guardian.deadline_ns;
+    if (page_extend(n->guardian.page, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
         guardian_queue_fencing(n);
     if (earlier)
         guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
@@ -266,7 +266,7 @@ void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
                                   sizeof ret->advice);
 }
 
-void guardian_on_stop_confirmed(struct node *n)
+void guardian_mark_stop_confirmed(struct node *n)
 {
     atomic_store(&n->guardian.page->stop_confirmed, true);
     if (config_enables_watchdog(n->config))

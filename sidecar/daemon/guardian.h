@@ -15,8 +15,8 @@ struct guardian_link {
     int page_fd;
     struct guardian_process process;
     uint64_t started_ns, deadline_ns;
-    uint64_t attempts, idle_ticks; /* during a fence: its last sign of life, and the ticks since */
-    unsigned watchdog_logged;      /* enum device_state */
+    uint64_t attempts, idle_ticks;  /* during a fence: its last sign of life, and the ticks since */
+    unsigned logged_watchdog_state; /* enum device_state */
 };
 
 int guardian_init(struct node *node); /* 0 or an exit code */
@@ -37,11 +37,11 @@ void guardian_queue_if_stopped(struct node *node); /* only if the page says so *
  * Call every second. Kills a guardian that ignores an order to fence, so that a new guardian fences. A leader
  * without its required watchdog steps down.
  */
-void guardian_tick(struct node *node);
+void guardian_supervise(struct node *node);
 
 /* Why the configured watchdog cannot be used; NULL: it can, or there is none. */
 const char *guardian_watchdog_fault(const struct node *node);
 void guardian_watchdog_status(const struct node *node, struct view_watchdog *ret);
 
 /* A stop is confirmed: a watchdog that a killed guardian has left running may be stopped. */
-void guardian_on_stop_confirmed(struct node *node);
+void guardian_mark_stop_confirmed(struct node *node);

@@ -18,7 +18,7 @@ void history_add(struct node *n, struct client_event *event)
                     NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
 }
 
-void history_on_answer(struct node *n, const struct client_answer *a)
+void history_log_if_refused(struct node *n, const struct client_answer *a)
 {
     if (a->answer == LEASE_RESULT_REFUSED)
         log_warning("history",
@@ -27,13 +27,13 @@ void history_on_answer(struct node *n, const struct client_answer *a)
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
 }
 
-void history_tick(struct node *n)
+void history_prune_if_due(struct node *n)
 {
     if (n->lease.role == LEASE_LEADER && n->history.prune_ticks++ % PRUNE_TICKS == 0)
         client_prune_events(n->client, (uint32_t)n->config->history_days);
 }
 
-void history_on_pruned(struct node *n, const struct client_answer *a)
+void history_continue_pruning(struct node *n, const struct client_answer *a)
 {
     if (a->answer == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
         n->history.prune_ticks = 0;

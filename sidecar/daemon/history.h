@@ -14,6 +14,6 @@ struct history {
 };
 
 void history_add(struct node *node, struct client_event *event); /* sets its number */
-void history_on_answer(struct node *node, const struct client_answer *answer);
-void history_tick(struct node *node); /* once a second */
-void history_on_pruned(struct node *node, const struct client_answer *answer);
+void history_log_if_refused(struct node *node, const struct client_answer *answer);
+void history_prune_if_due(struct node *node); /* once a second */
+void history_continue_pruning(struct node *node, const struct client_answer *answer);

@@ -8,7 +8,7 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define HOOK_PERIOD 12 /* a follower runs the hook for every 12th check: once a minute */
+#define CHECKS_PER_HOOK_RUN 12 /* a follower runs the hook for every 12th check: once a minute */
 
 static void on_hook_ready(void *userdata);
 
@@ -18,7 +18,7 @@ static bool leads_in_stall(const struct node *n)
 }
 
 /* A check may fail throughout a stall. Only the first failure is logged. */
-static bool follows_stall_failure(const struct node *n)
+static bool check_has_failed_in_stall(const struct node *n)
 {
     return n->hooks.kind == LEASE_HOOK_CHECK && n->hooks.bad_check_code != 0 && leads_in_stall(n);
 }
@@ -27,7 +27,7 @@ static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
 
-    log_emit(follows_stall_failure(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
+    log_emit(check_has_failed_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
              "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s", n->config->name,
              hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run), LOG_QUOTE(line));
 }
@@ -64,7 +64,7 @@ static void unwatch_hook(struct node *n)
     n->hooks.out_fd = -1;
 }
 
-/* A hook of several steps has new descriptors at every step. */
+/* A hook of several parts has new descriptors for every part. */
 static void watch_hook(struct node *n)
 {
     n->hooks.end_fd = hook_end_fd(&n->hooks.run);
@@ -78,7 +78,7 @@ static void watch_hook(struct node *n)
 static void record_outcome(struct node *n, enum hook_outcome outcome)
 {
     bool is_check = n->hooks.kind == LEASE_HOOK_CHECK;
-    bool quiet = is_check && (outcome == HOOK_OK || outcome == HOOK_STOPPED || follows_stall_failure(n) ||
+    bool quiet = is_check && (outcome == HOOK_OK || outcome == HOOK_STOPPED || check_has_failed_in_stall(n) ||
                               (outcome == HOOK_TIMED_OUT && leads_in_stall(n)));
 
     log_emit(quiet                ? LOG_LEVEL_DEBUG
@@ -88,7 +88,7 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
              n->config->name, hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
              hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
              n->hooks.run.mixed ? " why=\"one part of the directory says running, another stopped\"" : "",
-             is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXPECTED "\"" : "");
+             is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXIT_CODES_TEXT "\"" : "");
     if (is_check)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
 }
@@ -108,7 +108,7 @@ static void finish_hook(struct node *n, enum hook_outcome outcome)
     record_outcome(n, outcome);
     queue_result(n, n->hooks.id, outcome);
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
-        controller_watch_take(n, &n->hooks.run);
+        controller_watch_take_trees(n, &n->hooks.run);
         crash_cleanup_unmark_promote(n);
     }
     if (n->hooks.kind == LEASE_HOOK_CHECK)
@@ -171,7 +171,7 @@ static const char *start_error_text(const struct hook_run *run, int r, char buf[
     return buf;
 }
 
-struct hook_facts hooks_facts(const struct node *n)
+struct hook_facts hooks_make_facts(const struct node *n)
 {
     struct hook_facts facts = config_hook_facts(n->config);
 
@@ -179,8 +179,8 @@ struct hook_facts hooks_facts(const struct node *n)
     return facts;
 }
 
-struct hook_spec hooks_spec(const struct node *n, enum hook_kind kind, const char *path, const char *cgroup,
-                            uint64_t budget_ns)
+struct hook_spec hooks_make_spec(const struct node *n, enum hook_kind kind, const char *path,
+                                 const char *cgroup, uint64_t budget_ns)
 {
     return (struct hook_spec){.kind = kind,
                               .path = path,
@@ -195,9 +195,10 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
     bool promote = c->hook.hook == LEASE_HOOK_PROMOTE;
     bool check = c->hook.hook == LEASE_HOOK_CHECK;
     const char *path = promote ? n->config->promote : check ? n->config->check : n->config->demote;
-    struct hook_spec spec = hooks_spec(n, hook_kinds[c->hook.hook].kind, path,
-                                       promote ? n->cgroups.controller : n->cgroups.hook, c->hook.budget_ns);
-    struct hook_facts facts = hooks_facts(n);
+    struct hook_spec spec =
+        hooks_make_spec(n, hook_kinds[c->hook.hook].kind, path,
+                        promote ? n->cgroups.controller : n->cgroups.hook, c->hook.budget_ns);
+    struct hook_facts facts = hooks_make_facts(n);
     char error[HOOK_LINE_MAX];
 
     facts.role = lease_role_name(n->lease.role);
@@ -238,7 +239,8 @@ static bool choose_quick_check(struct node *n, const struct lease_command *c)
     if (c->hook.hook != LEASE_HOOK_CHECK || !n->hooks.check_works)
         return false;
     if (n->lease.role == LEASE_FOLLOWER)
-        return n->lease.controller.check_failures == 0 && ++n->hooks.follower_checks % HOOK_PERIOD != 0;
+        return n->lease.controller.check_failures == 0 &&
+               ++n->hooks.follower_checks % CHECKS_PER_HOOK_RUN != 0;
     return n->lease.role == LEASE_LEADER || n->lease.role == LEASE_DEMOTING;
 }
 
@@ -259,14 +261,14 @@ void hooks_start(struct node *n, const struct lease_command *c)
         run_hook_command(n, c);
         return;
     }
-    n->hooks.deferred = *c;
+    n->hooks.deferred_command = *c;
     n->hooks.id = c->hook.id;
 }
 
 static void on_quick_check(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_command c = n->hooks.deferred;
+    struct lease_command c = n->hooks.deferred_command;
     enum hook_outcome outcome;
     uint32_t id;
 
@@ -285,7 +287,7 @@ static void on_quick_check(void *userdata)
     run_hook_command(n, &c);
 }
 
-void hooks_after_step(struct node *n)
+void hooks_sync_budget(struct node *n)
 {
     if (n->hooks.id == 0 || n->hooks.id != n->lease.hook.id ||
         n->lease.hook.until_fast_ns <= n->hooks.until_fast_ns)

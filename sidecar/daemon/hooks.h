@@ -10,7 +10,7 @@
 struct node;
 
 /* What a check hook must answer, for people. */
-#define CHECK_EXPECTED "exit code 0: the controller runs; 3: nothing of it is left"
+#define CHECK_EXIT_CODES_TEXT "exit code 0: the controller runs; 3: nothing of it is left"
 
 struct hooks {
     uint32_t id; /* the core's number of the running hook; 0: none runs */
@@ -22,9 +22,9 @@ struct hooks {
     int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
 
     struct quick_check quick_check;
-    bool check_works;              /* the check hook has run, and its last answer was running or stopped */
-    bool quick_check_running;      /* the hook runs only if the quick check cannot tell */
-    struct lease_command deferred; /* the command for that hook */
+    bool check_works;         /* the check hook has run, and its last answer was running or stopped */
+    bool quick_check_running; /* the hook runs only if the quick check cannot tell */
+    struct lease_command deferred_command; /* the command for that hook */
     unsigned follower_checks;
 };
 
@@ -33,9 +33,9 @@ void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
 
 /* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
-struct hook_facts hooks_facts(const struct node *node);
-struct hook_spec hooks_spec(const struct node *node, enum hook_kind kind, const char *path,
-                            const char *cgroup, uint64_t budget_ns);
+struct hook_facts hooks_make_facts(const struct node *node);
+struct hook_spec hooks_make_spec(const struct node *node, enum hook_kind kind, const char *path,
+                                 const char *cgroup, uint64_t budget_ns);
 
 /* Follows the core when a write stall pauses the promote hook's budget (R15). */
-void hooks_after_step(struct node *n);
+void hooks_sync_budget(struct node *n);

@@ -25,12 +25,12 @@
 #include "util/log.h"
 #include "util/parse.h"
 
-#define REPORTS_MAX      1000 /* in a tick; more than the socket collects while the loop hangs */
-#define OUTCOMES_MAX     4    /* in a tick */
-#define STABLE_NS        (HTTP_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause */
-#define HISTORY_EVERY_NS LEASE_NS_PER_S
-#define EXIT_WAIT_MS     200
-#define EXIT_NO_EXEC     127
+#define REPORTS_PER_TICK_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
+#define OUTCOMES_PER_TICK_MAX 4    /* in a tick */
+#define STABLE_UPTIME_NS      (HTTP_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause */
+#define HISTORY_EVERY_NS      LEASE_NS_PER_S
+#define EXIT_WAIT_MS          200
+#define EXIT_NO_EXEC          127
 
 /* ---------------------------------------------------------------- reports */
 
@@ -80,7 +80,7 @@ static void log_confine_gaps(struct node *n, int gaps)
                     NULL, "lease=%s", n->config->name);
 }
 
-static void on_viewer(struct node *n)
+static void read_history_if_due(struct node *n)
 {
     uint64_t now = clocks_boot_ns();
 
@@ -95,14 +95,14 @@ static bool handle_report(struct node *n, const struct http_report *r)
 {
     struct http_child *h = &n->http_child;
 
-    if (++h->report_count > REPORTS_MAX)
+    if (++h->report_count > REPORTS_PER_TICK_MAX)
         return false;
     if (r->kind == HTTP_REPORT_VIEWER)
-        on_viewer(n);
-    else if (r->kind == HTTP_REPORT_GAPS)
+        read_history_if_due(n);
+    else if (r->kind == HTTP_REPORT_CONFINE_GAPS)
         log_confine_gaps(n, r->value);
     else if (r->kind == HTTP_REPORT_OUTCOME && r->value <= 0 && r->value >= -EHWPOISON &&
-             ++h->outcome_count <= OUTCOMES_MAX)
+             ++h->outcome_count <= OUTCOMES_PER_TICK_MAX)
         on_outcome(n, r->value);
     else
         return false;
@@ -181,7 +181,7 @@ static void schedule_restart(struct node *n)
 
     close_watched(n, &h->report_fd);
     close_watched(n, &h->pidfd);
-    if (now - h->started_ns >= STABLE_NS)
+    if (now - h->started_ns >= STABLE_UPTIME_NS)
         h->pause_s = 0;
     h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
     h->pause_s += h->pause_s + 1 < HTTP_RETRY_S; /* the next tick comes up to a second later */
@@ -222,7 +222,7 @@ static void on_end(void *userdata)
     start_if_due(n);
 }
 
-static int start(struct node *n)
+static int start_process(struct node *n)
 {
     struct http_child *h = &n->http_child;
     int ends[2];
@@ -249,7 +249,7 @@ static void start_if_due(struct node *n)
     if (h->pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
-    int r = start(n);
+    int r = start_process(n);
 
     if (r >= 0)
         return;
@@ -287,7 +287,7 @@ void http_child_init(struct node *n)
     h->double_buffer = pair.double_buffer;
 }
 
-void http_child_tick(struct node *n)
+void http_child_supervise(struct node *n)
 {
     n->http_child.report_count = n->http_child.outcome_count = 0;
     if (n->http_child.double_buffer)

@@ -30,8 +30,8 @@ struct http_child {
 };
 
 /* Without http_listen all of these do nothing. */
-void http_child_init(struct node *node); /* creates the double buffer */
-void http_child_tick(struct node *node); /* once a second, after a view is posted */
+void http_child_init(struct node *node);      /* creates the double buffer */
+void http_child_supervise(struct node *node); /* once a second, after a view is posted */
 void http_child_end(struct node *node);
 
 /* For the member table; 0: none. */

@@ -25,14 +25,14 @@ _Static_assert(sizeof(struct view) <= BUFFER_PART_MAX && sizeof(struct keypair) 
                    sizeof(struct dashboard_events) <= BUFFER_PART_MAX,
                "a part does not fit in the double buffer");
 
-struct process {
+struct http_process {
     const struct double_buffer *double_buffer;
     const struct page *page;
     struct http_server *server;
     struct view view;
-    struct keypair pair;
+    struct keypair keypair;
     struct dashboard_reader dashboard;
-    uint64_t view_version, pair_version;
+    uint64_t view_version, keypair_version;
     uint64_t tried_ns; /* the last try */
     int outcome;       /* of the last try; above zero: there was none */
     bool serves;
@@ -49,7 +49,7 @@ static void send_report(enum http_report_kind kind, int value)
 static bool on_request(void *userdata, const char *path, const struct http_counts *counts,
                        struct handler_reply *reply)
 {
-    struct process *p = userdata;
+    struct http_process *p = userdata;
 
     double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
     struct view_now now = {.clocks = p->view.at,
@@ -71,16 +71,16 @@ static bool on_request(void *userdata, const char *path, const struct http_count
 }
 
 /* Begins to serve, loads a renewed certificate, or repeats a try that has failed. */
-static void open_server_if_due(struct process *p)
+static void open_server_if_due(struct http_process *p)
 {
-    bool renewed =
-        double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->pair_version, &p->pair, sizeof p->pair);
+    bool renewed = double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->keypair_version, &p->keypair,
+                                      sizeof p->keypair);
     bool first = p->outcome > 0 && !p->view.site.tls;
     bool retry = p->outcome < 0 && clocks_boot_ns() - p->tried_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
 
     if (!renewed && !first && !retry)
         return;
-    int r = http_server_open(p->server, p->view.site.tls ? p->pair.cert : NULL, p->pair.key);
+    int r = http_server_open(p->server, p->view.site.tls ? p->keypair.cert : NULL, p->keypair.key);
 
     if (r == 0 || r != p->outcome)
         send_report(HTTP_REPORT_OUTCOME, r);
@@ -103,7 +103,7 @@ static void detach_from_sidecar(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static int prepare(struct process *p)
+static int listen_and_confine(struct http_process *p)
 {
     struct http_config config = {
         .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_NS, .handler = on_request, .userdata = p};
@@ -120,16 +120,16 @@ static int prepare(struct process *p)
     if (r == 0)
         r = confine_self(p->view.site.pid);
     if (r > 0)
-        send_report(HTTP_REPORT_GAPS, r);
+        send_report(HTTP_REPORT_CONFINE_GAPS, r);
     return r < 0 ? r : http_server_new(&config, &p->server);
 }
 
 void http_main(void)
 {
-    static struct process p;
+    static struct http_process p;
 
     detach_from_sidecar();
-    int r = prepare(&p);
+    int r = listen_and_confine(&p);
 
     if (r < 0) {
         send_report(HTTP_REPORT_OUTCOME, r);

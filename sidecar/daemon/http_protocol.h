@@ -16,9 +16,9 @@ enum {
 };
 
 enum http_report_kind {
-    HTTP_REPORT_OUTCOME, /* 0: it serves, or has loaded a renewed certificate. Else a negative errno */
-    HTTP_REPORT_GAPS,    /* enum confine_gap */
-    HTTP_REPORT_VIEWER,  /* the dashboard is open, and needs the history */
+    HTTP_REPORT_OUTCOME,      /* 0: it serves, or has loaded a renewed certificate. Else a negative errno */
+    HTTP_REPORT_CONFINE_GAPS, /* enum confine_gap */
+    HTTP_REPORT_VIEWER,       /* the dashboard is open, and needs the history */
 };
 
 /* The only thing that the sidecar reads from it. */

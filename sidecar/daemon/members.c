@@ -11,20 +11,21 @@ void members_send_heartbeat(struct node *n)
     char reason[ROWS_TEXT_MAX + 1];
     enum lease_heartbeat_mode mode = lease_heartbeat_mode(&n->lease);
     bool ended = n->lease.exited;
-    struct client_heartbeat beat = {
-        .heartbeat = ++n->members.heartbeat,
-        .epoch_seen = n->lease.epoch_seen,
-        .priority = lease_effective_priority(&n->lease),
-        .port = (uint16_t)n->config->controller_port,
-        .http_port = http_child_port(n),
-        .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
-        .ended = ended,
-        .address = n->config->address,
-        .role = ended ? "ended" : lease_role_name(n->lease.role),
-        .why_not = lease_starting(&n->lease) ? ROWS_STARTING_TEXT : why_not_reason(n, reason, sizeof reason),
-        .version = n->config->controller_version,
-        .digest = n->monitors.digest,
-        .sidecar = build_version};
+    struct client_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
+                                    .epoch_seen = n->lease.epoch_seen,
+                                    .priority = lease_effective_priority(&n->lease),
+                                    .port = (uint16_t)n->config->controller_port,
+                                    .http_port = http_child_port(n),
+                                    .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
+                                    .ended = ended,
+                                    .address = n->config->address,
+                                    .role = ended ? "ended" : lease_role_name(n->lease.role),
+                                    .why_not = lease_controller_starting(&n->lease)
+                                                   ? ROWS_STARTING_TEXT
+                                                   : why_not_reason(n, reason, sizeof reason),
+                                    .version = n->config->controller_version,
+                                    .digest = n->monitors.digest,
+                                    .sidecar = build_version};
 
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
@@ -43,7 +44,7 @@ void members_read(struct node *n)
                         n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
 }
 
-bool members_on_answer(struct node *n, const struct client_answer *a)
+bool members_accept_list(struct node *n, const struct client_answer *a)
 {
     struct members *m = &n->members;
 
@@ -59,7 +60,7 @@ bool members_on_answer(struct node *n, const struct client_answer *a)
 }
 
 /* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
-void members_after_step(struct node *n)
+void members_announce_priority(struct node *n)
 {
     if (!n->lease.exited && lease_effective_priority(&n->lease) != n->members.priority)
         n->heartbeat_due = true;

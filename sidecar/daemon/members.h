@@ -15,7 +15,7 @@ struct members {
 };
 
 void members_send_heartbeat(struct node *node);
-void members_after_step(struct node *node); /* after the steps of the core */
+void members_announce_priority(struct node *node); /* after the steps of the core */
 void members_read(struct node *node);
 /* Takes a member list. False: the core must not get it, and a causal read follows. */
-bool members_on_answer(struct node *node, const struct client_answer *answer);
+bool members_accept_list(struct node *node, const struct client_answer *answer);

@@ -89,7 +89,7 @@ static void on_health(void *userdata)
         n->status_due = true;
 }
 
-void monitors_after_step(struct node *n)
+void monitors_update_epoch(struct node *n)
 {
     atomic_store(&n->monitors.leading_epoch, n->lease.role == LEASE_LEADER ? n->lease.own.epoch : 0);
 }
@@ -114,7 +114,7 @@ static void hash_files(void *userdata, struct poller_result *ret)
     drift_digest(n->monitors.drift, ret->text);
 }
 
-static void on_files(void *userdata)
+static void on_files_hashed(void *userdata)
 {
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
@@ -147,7 +147,7 @@ void monitors_set_drift(struct node *n, const char *drift)
                  n->config->name, n->config->member);
 }
 
-static void start_files(struct node *n)
+static void start_file_monitor(struct node *n)
 {
     const struct config *c = n->config;
     const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
@@ -163,7 +163,7 @@ static void start_files(struct node *n)
         log_error("watch", "The controller's files are not compared", NULL,
                   "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
     else
-        monitors_start_poller(n, "files", hash_files, on_files, &n->monitors.files);
+        monitors_start_poller(n, "files", hash_files, on_files_hashed, &n->monitors.files);
 }
 
 /* ---------------------------------------------------------------- start and end */
@@ -173,14 +173,14 @@ void monitors_start(struct node *n)
     if (n->config->health_url[0])
         monitors_start_poller(n, "health", run_health_probe, on_health, &n->monitors.health);
     if (n->config->files.count > 0)
-        start_files(n);
+        start_file_monitor(n);
 }
 
 void monitors_end(struct monitors *m)
 {
     atomic_store(&m->ending, true);
     if (m->health)
-        poller_end(m->health, MONITORS_END_NS);
-    if (!m->files || poller_end(m->files, MONITORS_END_NS))
+        poller_end(m->health, MONITORS_END_TIMEOUT_NS);
+    if (!m->files || poller_end(m->files, MONITORS_END_TIMEOUT_NS))
         m->drift = drift_free(m->drift); /* else its thread still uses it */
 }

@@ -6,7 +6,7 @@
 #include "monitor/poller.h"
 #include "util/loop.h"
 
-#define MONITORS_END_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
+#define MONITORS_END_TIMEOUT_NS (100 * LEASE_NS_PER_MS) /* the wait for a poller to end */
 
 struct node;
 
@@ -26,7 +26,7 @@ void monitors_start(struct node *node);
 void monitors_end(struct monitors *monitors);
 
 /* After each step of the core: tells the pollers whether this member leads. */
-void monitors_after_step(struct node *node);
+void monitors_update_epoch(struct node *node);
 
 /* @drift: the differing files, from our member row; NULL: the row is missing. */
 void monitors_set_drift(struct node *node, const char *drift);

@@ -27,7 +27,7 @@ static void subtract_elapsed(const struct node *n, struct lease_saved_state *sav
     saved->remaining_ns = clocks_left_ns(saved->remaining_ns, &n->state_read_at, &now);
 }
 
-static void step(struct node *n, struct lease_event *event)
+static void step_core(struct node *n, struct lease_event *event)
 {
     struct lease_commands commands;
 
@@ -43,7 +43,7 @@ static void step(struct node *n, struct lease_event *event)
     lease_step(&n->lease, event, &commands);
     counters_set_fencing(&n->counters, n->lease.guardian.fencing, clocks_boot_ns());
     status_post(n); /* /leader must say no before a hook or the guardian acts */
-    tracing_step(&n->tracing, &n->lease, event, &commands);
+    tracing_record_step(&n->tracing, &n->lease, event, &commands);
     execute_commands(n, &commands);
 }
 
@@ -71,15 +71,15 @@ static void run_steps(void *userdata)
     while (event_queue_pop(&n->events, &event)) {
         if (n->lease.exited)
             continue;
-        step(n, &event);
+        step_core(n, &event);
         if (n->events.count > 0 && !n->lease.exited)
             continue;
-        hooks_after_step(n);
-        monitors_after_step(n);
-        fitness_after_step(n);
-        members_after_step(n);
-        unit_watch_after_step(n);
-        stall_status_after_step(n);
+        hooks_sync_budget(n);
+        monitors_update_epoch(n);
+        fitness_report_if_changed(n);
+        members_announce_priority(n);
+        unit_watch_update(n);
+        stall_status_update(n);
         schedule_wake(n);
     }
     if (n->heartbeat_due)
@@ -115,7 +115,7 @@ static void notify_stopping(const struct node *n)
 static void on_signal(void *userdata, int signal)
 {
     struct node *n = userdata;
-    struct lease_event e = {.type = LEASE_EVENT_STOP};
+    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
 
     log_info("signal",
              n->exiting ? "The sidecar is already shutting down"
@@ -136,7 +136,7 @@ static void on_saved(void *userdata)
 
     while (saver_take(n->saver, &id, &error)) {
         if (error < 0) {
-            fitness_on_save_error(n);
+            fitness_mark_save_failed(n);
             errors_set_last(n, "state file: %s", strerror(-error));
             if (!errors_throttle(n, n->errors.last)) /* the write is retried */
                 log_error(
@@ -159,7 +159,7 @@ static void on_saved(void *userdata)
  */
 static void stop_if_schema_foreign(struct node *n, const struct client_answer *a)
 {
-    struct lease_event e = {.type = LEASE_EVENT_STOP};
+    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
 
     if (a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_NO_ROW ||
         a->answer == LEASE_RESULT_MISMATCH)
@@ -198,13 +198,13 @@ static void on_members(struct node *n, const struct client_answer *a)
                             .members = {.list = a->members, .count = a->member_count}};
     bool could_overwrite = lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
-    if (members_on_answer(n, a)) {
+    if (members_accept_list(n, a)) {
         push_and_step(n, &e);
         if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
             members_send_heartbeat(n); /* so that the others see us at once */
         requests_query_unfinished(n);
     }
-    stall_status_on_members(n);
+    stall_status_track_holder(n);
     status_post(n);
 }
 
@@ -228,7 +228,7 @@ static void on_write(struct node *n, const struct client_answer *a)
 
     counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
     push_and_step(n, &e);
-    requests_on_write(n, a);
+    requests_query_if_announced(n, a);
 }
 
 static void post_table(struct node *n, enum double_buffer_part part, const struct client_answer *a)
@@ -242,10 +242,10 @@ static void on_answer(const struct client_answer *a, void *userdata)
     bool ok = a->answer == LEASE_RESULT_OK;
 
     if (a->kind != CLIENT_PROBE) {
-        errors_on_answer(n, a);
+        errors_report_if_failed(n, a);
         stop_if_schema_foreign(n, a);
     }
-    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_on_answer(n, a))
+    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(n, a))
         members_read(n);
     switch (a->kind) {
     case CLIENT_READ: on_read(n, a); break;
@@ -257,24 +257,24 @@ static void on_answer(const struct client_answer *a, void *userdata)
         post_table(n, BUFFER_MEMBERS, a);
         break;
     case CLIENT_HISTORY: post_table(n, BUFFER_HISTORY, a); break;
-    case CLIENT_CRASH_LOOP: crashes_on_answer(n, a); break;
+    case CLIENT_CRASH_LOOP: crashes_store_crash_loop(n, a); break;
     case CLIENT_REQUESTS:
         if (ok)
-            requests_on_read(n, a);
+            requests_claim_next(n, a);
         break;
     case CLIENT_UNFINISHED_REQUESTS:
         if (ok)
-            requests_on_unfinished(n, a);
+            requests_abandon_unfinished(n, a);
         break;
-    case CLIENT_CLAIM_REQUEST: requests_on_claim(n, a); break;
+    case CLIENT_CLAIM_REQUEST: requests_execute_if_claimed(n, a); break;
     case CLIENT_FINISH_REQUEST:
-    case CLIENT_EVENT: history_on_answer(n, a); break;
-    case CLIENT_PRUNE: history_on_pruned(n, a); break;
+    case CLIENT_EVENT: history_log_if_refused(n, a); break;
+    case CLIENT_PRUNE: history_continue_pruning(n, a); break;
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON_REQUESTS: break;
     }
     run_steps(n); /* one dispatch may bring several answers */
-    stall_status_on_answer(n, a);
+    stall_status_track_writes(n, a);
 }
 
 static void on_client(void *userdata)
@@ -303,13 +303,13 @@ static void on_tick(void *userdata)
 
     client_tick(n->client, clocks_boot_ns());
     fitness_update_endpoint(n);
-    status_tick(n);
-    http_child_tick(n);
-    guardian_tick(n);
-    tracing_tick(&n->tracing, n->config->name);
-    history_tick(n);
+    status_post_with_details(n);
+    http_child_supervise(n);
+    guardian_supervise(n);
+    tracing_log_problems(&n->tracing, n->config->name);
+    history_prune_if_due(n);
     service_retry();
-    crashes_tick(n);
+    crashes_query_if_due(n);
     loop_set_inexact_timer(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 
@@ -319,7 +319,7 @@ static int start_client(struct node *n)
     struct client_config k = {.incarnation = n->incarnation,
                               .hedge_ns = c->timing.poll_ns,
                               .probe_idle_ns = 2 * c->timing.ttl_ns,
-                              .silence_ns = lease_timing_endpoint_limit_ns(&c->timing)};
+                              .silence_ns = lease_timing_endpoint_timeout_ns(&c->timing)};
 
     strcpy(k.lease, c->name);
     strcpy(k.member, c->member);
@@ -383,8 +383,8 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     monitors_start(n);
     status_init(n);
     http_child_init(n);
-    status_tick(n);
-    http_child_tick(n);
+    status_post_with_details(n);
+    http_child_supervise(n);
     crash_cleanup_report_fence(n);
     push_and_step(n, &e);
     guardian_start(n);

@@ -13,8 +13,9 @@
 #include "util/utf8.h"
 
 #define END_TIMEOUT_NS LEASE_NS_PER_S
-#define PAUSE_NS       LEASE_NS_PER_S /* after a webhook's first failure; doubled up to PAUSE_MAX_NS */
-#define PAUSE_MAX_NS   (60 * LEASE_NS_PER_S)
+#define RETRY_PAUSE_NS LEASE_NS_PER_S /* after a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS   \
+                                       */
+#define RETRY_PAUSE_MAX_NS (60 * LEASE_NS_PER_S)
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
 struct receiver {
@@ -78,7 +79,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
 /* ---------------------------------------------------------------- webhooks */
 
 /* Is the delivery queue ending? False while its pointer is unset: the first delivery may start earlier. */
-static bool is_abandoned(void *userdata)
+static bool queue_is_abandoned(void *userdata)
 {
     const struct receiver *r = userdata;
     struct delivery_queue *c = __atomic_load_n(&r->delivery_queue, __ATOMIC_ACQUIRE);
@@ -95,7 +96,7 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
                                     .lease = r->facts.lease,
                                     .member = r->facts.member,
                                     .timeout_ns = r->webhook->timeout_ns,
-                                    .is_cancelled = is_abandoned,
+                                    .is_cancelled = queue_is_abandoned,
                                     .userdata = r};
     const char *path = r->webhook->secret_file;
     char secret[ACCESS_PASSWORD_MAX + 1], error[WEBHOOK_ERROR_MAX + 1];
@@ -111,7 +112,7 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
     return result;
 }
 
-static void on_failed(void *userdata, const struct notice *notice, unsigned tries)
+static void log_lost_notice(void *userdata, const struct notice *notice, unsigned tries)
 {
     struct receiver *r = userdata;
     char error[WEBHOOK_ERROR_MAX + 1];
@@ -153,7 +154,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
     }
     snprintf(r->name, sizeof r->name, "%s", name);
     pthread_mutex_init(&r->lock, NULL);
-    r->facts = hooks_facts(n);
+    r->facts = hooks_make_facts(n);
     return r;
 }
 
@@ -163,12 +164,12 @@ static void start_notify_hook(struct node *n)
 
     if (!r)
         return;
-    r->hook = hooks_spec(n, HOOK_NOTIFY, n->config->notify, n->cgroups.notify, 0);
+    r->hook = hooks_make_spec(n, HOOK_NOTIFY, n->config->notify, n->cgroups.notify, 0);
     r->budget_ns = n->config->notify_budget_ns;
     r->events = (struct config_events){.notes = 1u << LEASE_NOTE_ROLE, .alarms = true};
-    add_receiver(
-        n, r,
-        &(struct delivery_queue_config){.deliver = run_hook, .failed = on_failed, .userdata = r, .tries = 1});
+    add_receiver(n, r,
+                 &(struct delivery_queue_config){
+                     .deliver = run_hook, .failed = log_lost_notice, .userdata = r, .tries = 1});
 }
 
 static void start_webhook(struct node *n, size_t index)
@@ -184,11 +185,11 @@ static void start_webhook(struct node *n, size_t index)
     r->events = r->webhook->events;
     add_receiver(n, r,
                  &(struct delivery_queue_config){.deliver = post_webhook,
-                                                 .failed = on_failed,
+                                                 .failed = log_lost_notice,
                                                  .userdata = r,
                                                  .tries = (unsigned)r->webhook->tries,
-                                                 .pause_ns = PAUSE_NS,
-                                                 .pause_max_ns = PAUSE_MAX_NS});
+                                                 .pause_ns = RETRY_PAUSE_NS,
+                                                 .pause_max_ns = RETRY_PAUSE_MAX_NS});
 }
 
 void notifications_start(struct node *n)
@@ -212,7 +213,7 @@ static void queue_notice(const struct node *n, struct receiver *r, struct notice
                     n->config->name, r->name, dropped);
 }
 
-void notifications_on_note(struct node *n, const struct lease_command *c, const struct client_event *event)
+void notifications_queue_note(struct node *n, const struct lease_command *c, const struct client_event *event)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};

@@ -17,8 +17,8 @@ struct notifications {
 void notifications_start(struct node *node);
 
 /* Call for every note. Each receiver has its own event filter. */
-void notifications_on_note(struct node *node, const struct lease_command *note,
-                           const struct client_event *event);
+void notifications_queue_note(struct node *node, const struct lease_command *note,
+                              const struct client_event *event);
 
 /* The new budget applies from the next notice on. */
 void notifications_set_budget(struct notifications *notifications, uint64_t budget_ns);

@@ -183,7 +183,7 @@ static void start_reading(struct reload *r)
                   strerror(error));
 }
 
-static void on_read(void *userdata)
+static void on_file_read(void *userdata)
 {
     struct reload *r = userdata;
     eventfd_t count;
@@ -224,7 +224,7 @@ int reload_start(struct node *n, struct config *config)
     r->node = n;
     r->config = config;
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_read, r);
+    int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_file_read, r);
 
     return error < 0 ? error : loop_watch_signal(n->loop, SIGHUP, on_hangup, r);
 }

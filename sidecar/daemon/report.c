@@ -34,7 +34,7 @@ static const struct note_text {
     [LEASE_NOTE_UNSTOPPED] =
         {LOG_LEVEL_ERROR,
          "The stop is not confirmed. The guardian fences the controller before the lease is released",
-         "See the line event=hook-end of the check hook. Expected is " CHECK_EXPECTED},
+         "See the line event=hook-end of the check hook. Expected is " CHECK_EXIT_CODES_TEXT},
     [LEASE_NOTE_HOLD] = {LOG_LEVEL_INFO, "The hold is in effect"},
     [LEASE_NOTE_UNHOLD] = {LOG_LEVEL_INFO, "The hold has ended"},
     [LEASE_NOTE_STARTING] =
@@ -178,21 +178,21 @@ void report_note(struct node *n, const struct lease_command *c)
                                  .reason = reason,
                                  .alarm = is_alarm(c)};
 
-    crashes_on_note(n, c, event.at_ms);
+    crashes_detect_and_report(n, c, event.at_ms);
     log_note(n, c);
     counters_on_note(&n->counters, c->note.note, c->note.role, event.alarm);
     format_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
-    notifications_on_note(n, c, &event);
+    notifications_queue_note(n, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;
 
     if (role || startup)
         members_send_heartbeat(n);
     if (role || startup || c->note.note == LEASE_NOTE_HOLD || c->note.note == LEASE_NOTE_UNHOLD)
         status_write(n); /* before the request is answered: its sender reads the status next */
-    requests_on_note(n, c);
+    requests_apply_note(n, c);
     if (c->note.note == LEASE_NOTE_STOPPED)
-        guardian_on_stop_confirmed(n);
+        guardian_mark_stop_confirmed(n);
 }
 
 /* If it started no controller, the sidecar ends even though the check hook has not confirmed a stop. */
@@ -202,6 +202,6 @@ void report_exit(const struct node *n)
         log_error("unstopped",
                   "The sidecar ends as requested. It has started no controller, but its check hook never "
                   "confirmed that none runs",
-                  "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXPECTED "\"",
+                  "Fix the check hook", "lease=%s check=%s code=%d expected=\"" CHECK_EXIT_CODES_TEXT "\"",
                   n->config->name, n->config->check, n->hooks.bad_check_code);
 }

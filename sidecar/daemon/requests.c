@@ -42,7 +42,7 @@ static const struct rows_request *next_request(const struct node *n, const struc
     return NULL;
 }
 
-static void finish(struct node *n, const char *outcome)
+static void finish_request(struct node *n, const char *outcome)
 {
     client_finish_request(n->client, n->requests.id, outcome);
     n->requests.id = 0;
@@ -59,9 +59,9 @@ static void finish_unconfirmed_hold(struct node *n)
     if (n->requests.state != REQUEST_EXECUTED || !hold || n->lease.hold.confirmed ||
         lease_hold_left_ns(&n->lease) != 0)
         return;
-    finish(n, n->requests.current.action == ACTION_HOLD
-                  ? "refused: the hold was over before the database confirmed it"
-                  : "done: the hold is over, the database had never confirmed it");
+    finish_request(n, n->requests.current.action == ACTION_HOLD
+                          ? "refused: the hold was over before the database confirmed it"
+                          : "done: the hold is over, the database had never confirmed it");
 }
 
 /*
@@ -72,7 +72,7 @@ static void finish_overdue_unhold(struct node *n)
 {
     if (n->requests.state == REQUEST_EXECUTED && n->requests.current.action == ACTION_UNHOLD &&
         clocks_boot_ns() - n->requests.executed_ns > 2 * n->config->timing.ttl_ns)
-        finish(
+        finish_request(
             n,
             "refused: not confirmed in time, because the state file or the database cannot be written; the "
             "hold ends as soon as they can");
@@ -84,7 +84,7 @@ static void query_requests(struct node *n)
         client_read_requests(n->client);
 }
 
-void requests_on_write(struct node *n, const struct client_answer *a)
+void requests_query_if_announced(struct node *n, const struct client_answer *a)
 {
     if (!a->requests_known)
         return;
@@ -110,19 +110,19 @@ static void poll_requests(void *userdata)
 {
     struct node *n = userdata;
 
-    if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claiming)
-        n->requests.claiming = client_claim_request(n->client, n->requests.id) == 0;
+    if (n->requests.id != 0 && n->requests.state == REQUEST_CLAIM_UNKNOWN && !n->requests.claim_under_way)
+        n->requests.claim_under_way = client_claim_request(n->client, n->requests.id) == 0;
     if (n->requests.id != 0)
         finish_unconfirmed_hold(n);
     if (n->requests.id != 0)
         finish_overdue_unhold(n);
     if (!renewals_announce_requests(n))
         query_requests(n);
-    if (n->requests.id != 0 || accepts_requests(n)) /* else requests_on_note() restarts the polling */
+    if (n->requests.id != 0 || accepts_requests(n)) /* else requests_apply_note() restarts the polling */
         schedule_poll(n, n->requests.id == 0 && renewals_announce_requests(n) ? SLOW_POLL_FACTOR : 1);
 }
 
-void requests_on_read(struct node *n, const struct client_answer *a)
+void requests_claim_next(struct node *n, const struct client_answer *a)
 {
     const struct rows_request *q = n->requests.id == 0 && accepts_requests(n) ? next_request(n, a) : NULL;
 
@@ -131,10 +131,10 @@ void requests_on_read(struct node *n, const struct client_answer *a)
     if (!q || client_claim_request(n->client, q->id) < 0)
         return;
     n->requests.id = q->id;
-    n->requests.released = false;
+    n->requests.lease_released = false;
     n->requests.current = *q;
     n->requests.state = REQUEST_CLAIMING;
-    n->requests.claiming = true;
+    n->requests.claim_under_way = true;
     schedule_poll(n, 1);
     /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
@@ -185,7 +185,7 @@ static bool refuse_if_silent(struct node *n, const char *target)
     snprintf(outcome, sizeof outcome,
              "refused: %s is not alive: last seen at %s (UTC). Alive and able to lead: %s", target,
              info ? info->seen_at : "?", others[0] ? others : "none");
-    finish(n, outcome);
+    finish_request(n, outcome);
     return true;
 }
 
@@ -233,13 +233,13 @@ static void execute_request(struct node *n)
         break;
     case ACTION_UNHOLD:
         if (lease_hold_left_ns(&n->lease) == 0) {
-            finish(n, "refused: there is no hold to end");
+            finish_request(n, "refused: there is no hold to end");
             return;
         }
         e.request.kind = LEASE_REQUEST_UNHOLD;
         break;
     case ACTION_ACK:
-    case ACTION_RELEASE: finish(n, "refused: no sidecar does this"); return;
+    case ACTION_RELEASE: finish_request(n, "refused: no sidecar does this"); return;
     }
     memcpy(e.request.target, q->target, sizeof e.request.target);
     if (q->action == ACTION_STEP_DOWN && !has_successor(n))
@@ -249,30 +249,30 @@ static void execute_request(struct node *n)
     event_queue_push(&n->events, &e);
 }
 
-void requests_on_claim(struct node *n, const struct client_answer *a)
+void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
 {
     bool claim_unknown = n->requests.state == REQUEST_CLAIM_UNKNOWN;
     bool conclusive = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH;
 
     if (a->request != n->requests.id)
         return;
-    n->requests.claiming = false;
+    n->requests.claim_under_way = false;
     if (a->answer == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
         n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
     else if (a->answer == LEASE_RESULT_MISMATCH && claim_unknown)
-        finish(n, "refused: the database did not say in time that it was claimed: ask again");
+        finish_request(n, "refused: the database did not say in time that it was claimed: ask again");
     else if (a->answer != LEASE_RESULT_OK)
         n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
     else if (!accepts_requests(n))
-        finish(n, "refused: this member does not lead any more");
+        finish_request(n, "refused: this member does not lead any more");
     else if (n->requests.current.epoch != 0 && n->requests.current.epoch != n->lease.own.epoch)
-        finish(n, "refused: it was meant for another epoch");
+        finish_request(n, "refused: it was meant for another epoch");
     else
         execute_request(n);
 }
 
 /* A note of the core may complete the open request. */
-void requests_on_note(struct node *n, const struct lease_command *c)
+void requests_apply_note(struct node *n, const struct lease_command *c)
 {
     bool hold = n->requests.current.action == ACTION_HOLD || n->requests.current.action == ACTION_UNHOLD;
     bool now_follower = c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER;
@@ -282,19 +282,20 @@ void requests_on_note(struct node *n, const struct lease_command *c)
         poll_requests(n);
     if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
         return;
-    n->requests.released = n->requests.released || c->note.note == LEASE_NOTE_RELEASED;
+    n->requests.lease_released = n->requests.lease_released || c->note.note == LEASE_NOTE_RELEASED;
     if (now_follower && hold) {
-        finish(n, "refused: the lease was given up before the database confirmed it");
-    } else if (now_follower && !n->requests.released) {
-        finish(n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
+        finish_request(n, "refused: the lease was given up before the database confirmed it");
+    } else if (now_follower && !n->requests.lease_released) {
+        finish_request(
+            n, "done: the controller is stopped; the lease was not given back: it ran out or was lost");
     } else if (now_follower) {
-        finish(n, "done: the controller is stopped and the lease is given back");
+        finish_request(n, "done: the controller is stopped and the lease is given back");
     } else if (c->note.note == LEASE_NOTE_HOLD && n->requests.current.action == ACTION_HOLD) {
         snprintf(outcome, sizeof outcome, "done: the lease lasts for %llu s at least",
                  (unsigned long long)(lease_hold_left_ns(&n->lease) / LEASE_NS_PER_S));
-        finish(n, outcome);
+        finish_request(n, outcome);
     } else if (c->note.note == LEASE_NOTE_UNHOLD && n->requests.current.action == ACTION_UNHOLD) {
-        finish(n, "done: the hold is over, the lease is as long as configured");
+        finish_request(n, "done: the hold is over, the lease is as long as configured");
     }
 }
 
@@ -312,7 +313,7 @@ void requests_query_unfinished(struct node *n)
  * Finishes the requests of a previous run, but skips the current request. Our own unsent outcomes are earlier
  * in the queue. The answer does not matter: the next read shows which requests remain.
  */
-void requests_on_unfinished(struct node *n, const struct client_answer *a)
+void requests_abandon_unfinished(struct node *n, const struct client_answer *a)
 {
     uint64_t ids[CLIENT_REQUESTS_MAX];
     size_t count = 0;

@@ -11,8 +11,8 @@ struct node;
 struct requests {
     uint64_t id;                 /* claimed and not finished; 0: none */
     struct rows_request current; /* that request, as read */
-    bool claiming;               /* a claim of it is under way */
-    bool released;               /* the lease was released since */
+    bool claim_under_way;        /* a claim of it is under way */
+    bool lease_released;         /* the lease was released since */
     enum {
         REQUEST_CLAIMING,
         REQUEST_CLAIM_UNKNOWN, /* a claim may have been applied, or may still be */
@@ -25,10 +25,11 @@ struct requests {
     char hold_reason[ROWS_TEXT_MAX + 1]; /* who asked for that hold, and why */
 };
 
-void requests_on_write(struct node *node, const struct client_answer *answer); /* of a write of the lease */
-void requests_on_read(struct node *node, const struct client_answer *answer);
-void requests_on_claim(struct node *node, const struct client_answer *answer);
+void requests_query_if_announced(struct node *node,
+                                 const struct client_answer *answer); /* of a write of the lease */
+void requests_claim_next(struct node *node, const struct client_answer *answer);
+void requests_execute_if_claimed(struct node *node, const struct client_answer *answer);
 void requests_query_unfinished(struct node *node); /* after each read of the member table */
-void requests_on_unfinished(struct node *node, const struct client_answer *answer);
-void requests_on_note(struct node *node, const struct lease_command *note);
+void requests_abandon_unfinished(struct node *node, const struct client_answer *answer);
+void requests_apply_note(struct node *node, const struct lease_command *note);
 const char *requests_hold_reason(const struct node *node, const struct lease_row *wanted);

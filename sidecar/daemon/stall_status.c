@@ -15,7 +15,7 @@ bool stall_status_is_stall_error(unsigned error)
 }
 
 /* A read may show a heartbeat long after it was written, and wall clocks may differ: take the older time. */
-static uint64_t holder_beat_ns(const struct node *n)
+static uint64_t holder_last_heartbeat_ns(const struct node *n)
 {
     const struct lease *l = &n->lease;
     const struct rows_member *info = client_member_info(n->client, l->row.holder);
@@ -30,7 +30,7 @@ static uint64_t holder_beat_ns(const struct node *n)
     return 0;
 }
 
-void stall_status_on_answer(struct node *n, const struct client_answer *a)
+void stall_status_track_writes(struct node *n, const struct client_answer *a)
 {
     struct stall_status *s = &n->stall_status;
     bool is_write = a->kind == CLIENT_WRITE || a->kind == CLIENT_HEARTBEAT;
@@ -41,15 +41,15 @@ void stall_status_on_answer(struct node *n, const struct client_answer *a)
     }
 }
 
-void stall_status_on_members(struct node *n)
+void stall_status_track_holder(struct node *n)
 {
-    n->stall_status.holder_beat_slow_ns = holder_beat_ns(n);
+    n->stall_status.holder_heartbeat_slow_ns = holder_last_heartbeat_ns(n);
 }
 
 uint64_t stall_status_holder_seen_ns(const struct node *n)
 {
     const struct lease *l = &n->lease;
-    uint64_t beat_ns = n->stall_status.holder_beat_slow_ns;
+    uint64_t beat_ns = n->stall_status.holder_heartbeat_slow_ns;
     uint64_t seen_ns =
         l->pulse.seen_slow_ns > l->watch.since_slow_ns ? l->pulse.seen_slow_ns : l->watch.since_slow_ns;
 
@@ -102,7 +102,7 @@ static void log_stall(struct node *n)
                     lease_stall_ns(l) / LEASE_NS_PER_S);
 }
 
-void stall_status_after_step(struct node *n)
+void stall_status_update(struct node *n)
 {
     struct stall_status *s = &n->stall_status;
     const struct lease *l = &n->lease;
@@ -116,8 +116,8 @@ void stall_status_after_step(struct node *n)
     } else if (renewed) {
         s->logged_fast_ns = 0;
     }
-    if (pulsing != s->pulsing && !l->exited) {
-        s->pulsing = pulsing;
+    if (pulsing != s->holder_pulsing && !l->exited) {
+        s->holder_pulsing = pulsing;
         n->status_due = true;
     }
 }

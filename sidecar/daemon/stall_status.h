@@ -8,16 +8,16 @@ struct node;
 #define STALL_LOG_REPEAT_NS (600 * LEASE_NS_PER_S)
 
 struct stall_status {
-    uint64_t written_fast_ns;     /* when a write last ended without waiting for the cluster */
-    uint64_t holder_beat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
-    uint64_t began_fast_ns;       /* of the last stall that we led through */
-    uint64_t logged_fast_ns;      /* 0: the log has no open stall */
-    bool pulsing;                 /* as the status file has it */
+    uint64_t written_fast_ns;          /* when a write last ended without waiting for the cluster */
+    uint64_t holder_heartbeat_slow_ns; /* the holder's last heartbeat as leader; 0: none */
+    uint64_t began_fast_ns;            /* of the last stall that we led through */
+    uint64_t logged_fast_ns;           /* 0: the log has no open stall */
+    bool holder_pulsing;               /* as the status file has it */
 };
 
-void stall_status_on_answer(struct node *node, const struct client_answer *answer); /* after the step */
-void stall_status_on_members(struct node *node);
-void stall_status_after_step(struct node *node);
+void stall_status_track_writes(struct node *node, const struct client_answer *answer); /* after the step */
+void stall_status_track_holder(struct node *node);
+void stall_status_update(struct node *node);
 
 struct freshness stall_status_freshness(const struct node *node);
 

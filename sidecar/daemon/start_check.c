@@ -16,9 +16,9 @@
 #include "util/executable.h"
 #include "util/fsio.h"
 
-#define AMPLE_BYTES (UINT64_C(1) << 20)
-#define AMPLE_FILES 16
-#define PLAIN_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+#define AMPLE_FREE_BYTES  (UINT64_C(1) << 20)
+#define AMPLE_FREE_INODES 16
+#define SHELL_SAFE_CHARS  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
 /* ---------------------------------------------------------------- directories */
 
@@ -28,8 +28,8 @@ static bool seems_writable(const char *directory)
     struct statvfs v;
 
     return statvfs(directory, &v) == 0 && access(directory, W_OK) == 0 &&
-           (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_BYTES) &&
-           (v.f_files == 0 || v.f_favail >= AMPLE_FILES);
+           (v.f_blocks == 0 || (uint64_t)v.f_bavail * v.f_frsize >= AMPLE_FREE_BYTES) &&
+           (v.f_files == 0 || v.f_favail >= AMPLE_FREE_INODES);
 }
 
 /* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
@@ -117,7 +117,7 @@ static bool promote_would_fail(const struct config *c, struct start_problem *ret
 static bool command_would_fail(const struct config *c, struct start_problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");
-    size_t length = strspn(line, PLAIN_CHARS);
+    size_t length = strspn(line, SHELL_SAFE_CHARS);
     const char *conf = FSIO_PATH(c->state_dir, "process.conf");
     char program[sizeof c->controller_command];
 
@@ -144,7 +144,7 @@ bool start_check_fails(struct start_check *s, const struct config *c, struct sta
     return false;
 }
 
-void start_check_free(struct start_check *s)
+void start_check_deinit(struct start_check *s)
 {
     start_watch_free(&s->units);
 }

@@ -18,4 +18,4 @@ struct start_check {
 
 /* True: the controller cannot start. */
 bool start_check_fails(struct start_check *check, const struct config *config, struct start_problem *ret);
-void start_check_free(struct start_check *check);
+void start_check_deinit(struct start_check *check);

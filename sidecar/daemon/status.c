@@ -80,7 +80,7 @@ static void collect_details(struct node *n, struct view_details *d)
     char text[ROWS_TEXT_MAX + 1];
 
     d->written_s = (int64_t)time(NULL);
-    d->starting = lease_starting(l);
+    d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
     d->rank = lease_rank(l);
     d->guardian_pid = n->guardian.process.pid;
@@ -89,10 +89,10 @@ static void collect_details(struct node *n, struct view_details *d)
     utf8_copy(d->health_text, sizeof d->health_text, n->monitors.last_health.text);
     utf8_copy(d->drift, sizeof d->drift, n->monitors.drift_list);
     utf8_copy(d->last_error, sizeof d->last_error, n->errors.last);
-    d->last_error_at_s = n->errors.last_at;
+    d->last_error_at_s = n->errors.last_at_s;
     d->adoption.state = l->adoption.state;
     utf8_copy(d->adoption.refusal, sizeof d->adoption.refusal, lease_adoption_refusal(l));
-    d->adoption.watch_left_ns = lease_adoption_watch_ns(l);
+    d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
     guardian_watchdog_status(n, &d->watchdog);
     d->reload = *reload_status(n->reload);
     d->crash_loop = n->crashes.loop;
@@ -144,7 +144,7 @@ void status_post(struct node *n)
         collect_and_post(n);
 }
 
-void status_tick(struct node *n)
+void status_post_with_details(struct node *n)
 {
     if (!n->http_child.double_buffer)
         return;
@@ -153,7 +153,7 @@ void status_tick(struct node *n)
     collect_and_post(n);
 }
 
-bool status_on_answer(struct node *n, const struct client_answer *a)
+bool status_record_answer(struct node *n, const struct client_answer *a)
 {
     const struct view *v = &n->status.view;
     bool answered = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH ||

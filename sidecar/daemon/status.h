@@ -21,8 +21,8 @@ void status_init(struct node *node);
 void status_write(struct node *node);
 
 /* The following ones serve only the HTTP process. Without it they do nothing. */
-void status_post(struct node *node); /* all but the details */
-void status_tick(struct node *node); /* the whole view; call it once a second */
+void status_post(struct node *node);              /* all but the details */
+void status_post_with_details(struct node *node); /* the whole view; call it once a second */
 
 /* For the answer to a lease statement. True: read the member table now. */
-bool status_on_answer(struct node *node, const struct client_answer *answer);
+bool status_record_answer(struct node *node, const struct client_answer *answer);

@@ -11,9 +11,9 @@
 #include "util/fsio.h"
 #include "util/log.h"
 
-#define LAST_LINES     12
-#define LAST_WIDTH     512
-#define END_TIMEOUT_NS LEASE_NS_PER_S
+#define LOGGED_LINES_MAX 12
+#define LOGGED_LINE_SIZE 512
+#define END_TIMEOUT_NS   LEASE_NS_PER_S
 
 static struct node *traced_node; /* for the assertion handler */
 
@@ -71,8 +71,8 @@ int tracing_start(struct node *n, const char *path)
     return is_path_error(r) ? r : 0;
 }
 
-void tracing_step(struct tracing *t, const struct lease *after, const struct lease_event *event,
-                  const struct lease_commands *commands)
+void tracing_record_step(struct tracing *t, const struct lease *after, const struct lease_event *event,
+                         const struct lease_commands *commands)
 {
     static char text[TRACE_STEP_MAX];
     int length = trace_step_print(event, commands, text, sizeof text);
@@ -86,7 +86,7 @@ void tracing_step(struct tracing *t, const struct lease *after, const struct lea
         trace_writer_put(t->trace_writer, length < 0 ? NULL : text, length < 0 ? 0 : (size_t)length, after);
 }
 
-void tracing_tick(struct tracing *t, const char *lease)
+void tracing_log_problems(struct tracing *t, const char *lease)
 {
     struct trace_writer_counts counts;
 
@@ -127,9 +127,9 @@ static void order_fence_if_armed(struct node *n)
 
 static void log_last_steps(const struct node *n)
 {
-    struct ring_line lines[LAST_LINES];
-    char text[LAST_WIDTH];
-    unsigned count = ring_last_lines(&n->tracing.ring, LAST_LINES, lines);
+    struct ring_line lines[LOGGED_LINES_MAX];
+    char text[LOGGED_LINE_SIZE];
+    unsigned count = ring_last_lines(&n->tracing.ring, LOGGED_LINES_MAX, lines);
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(text, sizeof text, "%.*s", (int)lines[i].length, lines[i].text);

@@ -23,10 +23,10 @@ struct tracing {
 int tracing_start(struct node *node, const char *path);
 
 /* Traces a step. Call before its commands are performed. */
-void tracing_step(struct tracing *tracing, const struct lease *after, const struct lease_event *event,
-                  const struct lease_commands *commands);
+void tracing_record_step(struct tracing *tracing, const struct lease *after, const struct lease_event *event,
+                         const struct lease_commands *commands);
 
 /* Logs dropped steps and write errors. */
-void tracing_tick(struct tracing *tracing, const char *lease);
+void tracing_log_problems(struct tracing *tracing, const char *lease);
 
 void tracing_end(struct tracing *tracing);

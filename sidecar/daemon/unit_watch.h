@@ -13,8 +13,8 @@ struct node;
 struct unit_watch {
     uint64_t epoch; /* 0: no thread runs */
     int fd;         /* a socket to the thread, which ends when we close it */
-    bool logged;
+    bool death_logged;
 };
 
 /* Call after each step: starts or ends the thread as the role demands. */
-void unit_watch_after_step(struct node *node);
+void unit_watch_update(struct node *node);

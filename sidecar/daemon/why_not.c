@@ -17,7 +17,7 @@ static bool check_hook_misbehaves(const struct node *n)
 }
 
 /* The row is unchanged, but the holder has given another sign of life. */
-static bool holder_seen(const struct node *n)
+static bool holder_seen_recently(const struct node *n)
 {
     const struct lease *l = &n->lease;
     uint64_t seen_ns = stall_status_holder_seen_ns(n);
@@ -39,12 +39,13 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     if (unusable && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
         return unusable;
 
-    if (status == LEASE_STATUS_HELD && !holder_seen(n) && lease_waiting(&n->lease, &unchanged_ns, &left_ns)) {
+    if (status == LEASE_STATUS_HELD && !holder_seen_recently(n) &&
+        lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns)) {
         snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(reason) - 1,
                  reason, (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;
     }
-    bool unread = status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT;
+    bool unread = status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT;
 
     if (unread && n->errors.last[0]) {
         snprintf(buf, size, "%.*s: %s", (int)strlen(reason) - 1, reason, n->errors.last);
@@ -52,13 +53,14 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     }
     const struct poller_result *health = &n->monitors.last_health;
 
-    if (n->lease.now.fast_ns < n->lease.election.backoff_fast_ns && health->tag != 0 && !health->ok) {
+    if (n->lease.now.fast_ns < n->lease.election.backoff_until_fast_ns && health->tag != 0 && !health->ok) {
         snprintf(buf, size, "%s health_url said last: %s", reason, health->text);
         return buf;
     }
     if (check_hook_misbehaves(n)) {
         snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXPECTED ".",
+                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT
+                 ".",
                  reason, n->hooks.bad_check_code);
         return buf;
     }
@@ -73,8 +75,8 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
 static bool is_waiting_for_long_ttl(const struct lease *l)
 {
     uint64_t ttl_ns = l->config.timing.ttl_ns, unchanged_ns, left_ns;
-    bool edited = l->role == LEASE_FOLLOWER && l->watch.suspect && l->row.ttl_ms > TTL_MAX_MS;
-    bool waits = lease_waiting(l, &unchanged_ns, &left_ns) || edited;
+    bool edited = l->role == LEASE_FOLLOWER && l->watch.may_lack_commits && l->row.ttl_ms > TTL_MAX_MS;
+    bool waits = lease_waits_for_holder(l, &unchanged_ns, &left_ns) || edited;
 
     return waits && unchanged_ns > ttl_ns && left_ns > 2 * ttl_ns;
 }
@@ -84,7 +86,7 @@ const char *why_not_action(const struct node *n, char *buf, size_t size)
     const char *advice = client_unusable_advice(n->client);
     enum lease_status status = lease_status(&n->lease);
 
-    if (!advice && (status == LEASE_STATUS_UNREAD || status == LEASE_STATUS_SILENT ||
+    if (!advice && (status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT ||
                     (status == LEASE_STATUS_UNFIT && client_unreachable_reason(n->client))))
         advice = advice_for(n->errors.database_code);
 

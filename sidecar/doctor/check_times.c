@@ -54,7 +54,7 @@ uint64_t doctor_ttl_needed_s(const struct config *c, uint64_t stall_ns)
     for (uint64_t s = 1; s <= TTL_MAX_S; s++) {
         config_timing_with_ttl(c, s * LEASE_NS_PER_S, &t);
         if (lease_timing_check(&t) == LEASE_TIMING_OK &&
-            lease_timing_silent_ns(&t) >= stall_ns + stall_ns / 10)
+            lease_timing_silence_ns(&t) >= stall_ns + stall_ns / 10)
             return s;
     }
     return 0;
@@ -149,7 +149,7 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
                                      struct findings *f)
 {
     const struct lease_timing *t = &c->timing;
-    uint64_t stall_ns = stall_duration(e), silent_ns = lease_timing_silent_ns(t);
+    uint64_t stall_ns = stall_duration(e), silent_ns = lease_timing_silence_ns(t);
     char stall_text[192], fix[FINDINGS_TEXT_MAX];
 
     snprintf(
@@ -175,7 +175,7 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
 static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint, const struct evs *e,
                                            struct findings *f)
 {
-    uint64_t silent_ns = lease_timing_silent_ns(&c->timing);
+    uint64_t silent_ns = lease_timing_silence_ns(&c->timing);
 
     /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock drift is added back. */
     if (e->ns[PEER] > silent_ns + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {

@@ -29,8 +29,8 @@ static const char *protection_name(enum lease_stall_cover cover)
     switch (cover) {
     case LEASE_COVER_READY: return "ready";
     case LEASE_COVER_OFF: return "off";
-    case LEASE_COVER_MEMBERS: return "needs-upgrade";
-    case LEASE_COVER_ROSTER: return "needs-nodes";
+    case LEASE_COVER_NEEDS_UPGRADE: return "needs-upgrade";
+    case LEASE_COVER_NEEDS_NODES: return "needs-nodes";
     case LEASE_COVER_NOT_HOLDER: break;
     }
     return NULL;

@@ -26,9 +26,9 @@ static const struct field hook_fields[] = {{"id", FIELD_U32, OFFSET(hook.id)},
                                            {"previous", FIELD_NAME, OFFSET(hook.previous)},
                                            {NULL}};
 static const struct field hook_kill_fields[] = {{"id", FIELD_U32, OFFSET(hook_kill.id)}, {NULL}};
-static const struct field guardian_fields[] = {{"epoch", FIELD_U64, OFFSET(guard.epoch)},
-                                               {"deadline", FIELD_NS, OFFSET(guard.deadline_ns)},
-                                               {"nonce", FIELD_NONCE, OFFSET(guard.nonce)},
+static const struct field guardian_fields[] = {{"epoch", FIELD_U64, OFFSET(guardian.epoch)},
+                                               {"deadline", FIELD_NS, OFFSET(guardian.deadline_ns)},
+                                               {"nonce", FIELD_NONCE, OFFSET(guardian.nonce)},
                                                {NULL}};
 static const struct field save_fields[] = {{"id", FIELD_U32, OFFSET(save.id)},
                                            {"durable", FIELD_BOOL, OFFSET(save.durable)},

@@ -296,9 +296,9 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->type = LEASE_EVENT_FITNESS;
         e->fitness.fit = what & 16;
         break;
-    case 14: e->type = what >= 0xe0 ? LEASE_EVENT_STOP : LEASE_EVENT_TICK; break;
+    case 14: e->type = what >= 0xe0 ? LEASE_EVENT_SHUTDOWN : LEASE_EVENT_TICK; break;
     case 15:
-        e->type = what >= 0xe0 ? LEASE_EVENT_ENDED : LEASE_EVENT_TICK;
+        e->type = what >= 0xe0 ? LEASE_EVENT_PART_ENDED : LEASE_EVENT_TICK;
         e->ended.dead = what >= 0xf0;
         break;
     default: e->type = LEASE_EVENT_TICK; break;

@@ -57,7 +57,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    start_check_free(&check);
+    start_check_deinit(&check);
     shell("umount state run && rm -r \"$PWD\"");
     return 0;
 }

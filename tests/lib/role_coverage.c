@@ -24,7 +24,7 @@ void role_coverage_write(const struct role_coverage *t, const char *path)
     }
     for (unsigned from = 0; from < LEASE_ROLES; from++)
         for (unsigned to = 0; to < LEASE_ROLES; to++)
-            if (lease_edge_legal((enum lease_role)from, (enum lease_role)to))
+            if (lease_role_change_legal((enum lease_role)from, (enum lease_role)to))
                 fprintf(f, "edge %s %s %" PRIu64 "\n", lease_role_name((enum lease_role)from),
                         lease_role_name((enum lease_role)to), t->edges[from][to]);
     for (unsigned i = 0; i < LEASE_REASONS; i++)

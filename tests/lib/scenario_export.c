@@ -119,8 +119,8 @@ static void renumber(const struct lease *l, struct lease_event *e)
     case LEASE_EVENT_FITNESS:
     case LEASE_EVENT_SETTINGS:
     case LEASE_EVENT_HEALTH:
-    case LEASE_EVENT_ENDED:
-    case LEASE_EVENT_STOP: break;
+    case LEASE_EVENT_PART_ENDED:
+    case LEASE_EVENT_SHUTDOWN: break;
     }
 }
 

@@ -74,18 +74,18 @@ static void normalise_stall_times(struct lease *l, uint64_t fast)
     memset(&l->stall, 0, sizeof l->stall);
     if (l->config.stall_timeout_ns == 0)
         return;
-    bool unconfirmed = l->writes.renewed_fast_ns > s.confirmed_fast_ns;
+    bool unconfirmed = l->writes.renewal_sent_fast_ns > s.confirmed_fast_ns;
 
     canon_age(&s.confirmed_fast_ns, fast,
               ttl); /* stall_timeout never comes, so a stall may have any length */
-    canon_due_time(&s.next_fast_ns, fast);
+    canon_due_time(&s.next_round_fast_ns, fast);
     canon_due_time(&s.deadline_ns, fast);
     l->stall.confirmed_fast_ns = s.confirmed_fast_ns << 1 | unconfirmed;
-    l->stall.next_fast_ns = s.next_fast_ns;
+    l->stall.next_round_fast_ns = s.next_round_fast_ns;
     l->stall.deadline_ns = s.deadline_ns;
-    canon_due_time(&s.grace_fast_ns, fast);
+    canon_due_time(&s.grace_until_fast_ns, fast);
     if (l->role == LEASE_PROMOTING || spec->checks || spec->restarts != 0)
-        l->stall.grace_fast_ns = s.grace_fast_ns;
+        l->stall.grace_until_fast_ns = s.grace_until_fast_ns;
     canon_age(&l->survey.sent_fast_ns, fast, ttl);
     canon_age(&l->probe.sent_fast_ns, fast, ttl);
 }
@@ -98,7 +98,7 @@ static void normalise_pulse_times(struct lease *l, uint64_t slow)
 
     l->pulse.seen_slow_ns = 0; /* only for reports */
     l->pulse.sent_slow_ns = l->pulse.sent_slow_ns >= l->pulse.since_slow_ns + watch;
-    canon_age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_limit_ns(t));
+    canon_age(&l->pulse.since_slow_ns, slow, watch + lease_timing_endpoint_timeout_ns(t));
 }
 
 static void normalise_lease_times(struct lease *l, const struct host *h)
@@ -107,11 +107,11 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
     const uint64_t fast = h->fast_ns, slow = h->slow_ns, slack = TICK_NS / 10;
     uint64_t *fast_due[] = {&l->next_send_fast_ns,
                             &l->handover.due_fast_ns,
-                            &l->controller.check_fast_ns,
+                            &l->controller.next_check_fast_ns,
                             &l->hook.until_fast_ns,
-                            &l->election.poll_fast_ns,
-                            &l->election.backoff_fast_ns,
-                            &l->election.quick_until_fast_ns,
+                            &l->election.next_poll_fast_ns,
+                            &l->election.backoff_until_fast_ns,
+                            &l->election.quick_poll_until_fast_ns,
                             &l->restart.due_fast_ns};
 
     for (size_t i = 0; i < sizeof fast_due / sizeof fast_due[0]; i++)
@@ -125,11 +125,11 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
     canon_deadline(&l->save.deadline_ns, fast);
     canon_deadline(&l->disk.deadline_ns, fast);
     canon_age(&l->watch.since_slow_ns, slow, lease_timing_watch_ns(t->ttl_ns) + slack);
-    canon_age(&l->writes.renewed_fast_ns, fast, t->renew_ns + t->poll_ns);
+    canon_age(&l->writes.renewal_sent_fast_ns, fast, t->renew_ns + t->poll_ns);
     canon_age(&l->op.sent_fast_ns, fast, t->ttl_ns);
     canon_age(&l->role_since_fast_ns, fast, t->ttl_ns + slack);
-    canon_age(&l->guardian.failed_fast_ns, fast, 3 * t->ttl_ns + slack);
-    canon_age(&l->stop.fence_fast_ns, fast, lease_timing_fence_lead_ns(t) + slack);
+    canon_age(&l->guardian.died_fast_ns, fast, 3 * t->ttl_ns + slack);
+    canon_age(&l->stop.fence_ordered_fast_ns, fast, lease_timing_fence_lead_ns(t) + slack);
     l->watch.read_fast_ns = 0; /* the next step is later */
 }
 
@@ -157,7 +157,7 @@ static void clear_dead_fields(struct lease *l)
     if (l->save.id == 0) {
         l->save.epoch = 0;
         l->save.deadline_ns = 0;
-        l->save.erases = false;
+        l->save.erases_deadline = false;
     }
     if (!l->claim.open) {
         memset(&l->claim.expected, 0, sizeof l->claim.expected);
@@ -176,24 +176,24 @@ static void clear_dead_fields(struct lease *l)
     if (memcmp(&l->abandoned.nonce, &(struct lease_nonce){{0}}, sizeof l->abandoned.nonce) == 0)
         l->abandoned.release_sent = false;
     if (l->stop.phase != LEASE_STOP_FENCE)
-        l->stop.fence_fast_ns = 0;
-    if (l->disk.erased)
+        l->stop.fence_ordered_fast_ns = 0;
+    if (l->disk.deadline_erased)
         l->disk.deadline_ns = 0;
-    if (l->guardian.failures == 0 && l->guardian.up)
-        l->guardian.failed_fast_ns = 0;
+    if (l->guardian.deaths == 0 && l->guardian.up)
+        l->guardian.died_fast_ns = 0;
     if (is_follower && !l->claim.open)
         l->disk.epoch = 0; /* below whatever it will hold */
     if (!is_follower && l->role != LEASE_BOOT)
-        l->election.poll_fast_ns = 0;
+        l->election.next_poll_fast_ns = 0;
     if (!is_follower && !is_leader && l->stop.phase != LEASE_STOP_CONFIRMED &&
         !(l->role == LEASE_ACQUIRING && l->controller.stopped))
-        l->controller.check_fast_ns = 0;
+        l->controller.next_check_fast_ns = 0;
     if (l->role != LEASE_DEMOTING && l->role != LEASE_FENCED)
         l->reason = LEASE_REASON_NONE; /* only for reports */
     if (l->role != LEASE_ACQUIRING && !(is_leader && l->restart.used + l->controller.promote_failures > 0))
         l->role_since_fast_ns = 0;
     if (l->row.state == LEASE_ROW_HELD)
-        l->election.quick_until_fast_ns = 0;
+        l->election.quick_poll_until_fast_ns = 0;
 }
 
 void canon_add_lease(struct lease *l, const struct host *h)

@@ -82,7 +82,7 @@ bool machine_arm(struct world *w, unsigned i, const struct lease_command *c)
     struct clocks now = now_of(h);
 
     load_page(h);
-    int r = page_arm(&page, c->guard.epoch, c->guard.deadline_ns, &now);
+    int r = page_arm(&page, c->guardian.epoch, c->guardian.deadline_ns, &now);
 
     store_page(h);
     return r == PAGE_FENCING;
@@ -94,7 +94,7 @@ bool machine_extend(struct world *w, unsigned i, const struct lease_command *c)
     struct clocks now = now_of(h);
 
     load_page(h);
-    int r = page_extend(&page, c->guard.deadline_ns, &now);
+    int r = page_extend(&page, c->guardian.deadline_ns, &now);
 
     store_page(h);
     return r == PAGE_FENCING;
@@ -340,7 +340,7 @@ static bool fault_in_hook(struct world *w, struct action a, enum fault fault)
 static bool inject_controller_death(struct world *w, struct action a)
 {
     struct host *h = &w->hosts[a.host];
-    struct lease_event e = {.type = LEASE_EVENT_ENDED};
+    struct lease_event e = {.type = LEASE_EVENT_PART_ENDED};
     bool reported = a.variant == 0;
 
     if (a.variant > 1 || (reported && (!h->alive || h->paused)) || !h->controller.alive ||

@@ -76,7 +76,7 @@ static void perform(struct world *w, unsigned i, struct queue *q, const struct l
         if (machine_extend(w, i, c))
             queue_fencing_event(q);
         break;
-    case LEASE_COMMAND_FENCE: machine_fence(w, i, c->guard.epoch); break;
+    case LEASE_COMMAND_FENCE: machine_fence(w, i, c->guardian.epoch); break;
     case LEASE_COMMAND_DISARM:
         if (machine_disarm(w, i))
             queue_fencing_event(q);
@@ -245,7 +245,7 @@ static bool operator_request(struct world *w, unsigned i, enum fault fault)
     if (fault == FAULT_STOP) {
         if (l->shutting_down || !world_spend_fault(w, fault))
             return false;
-        e = (struct lease_event){.type = LEASE_EVENT_STOP};
+        e = (struct lease_event){.type = LEASE_EVENT_SHUTDOWN};
     } else if ((l->role != LEASE_LEADER && l->role != LEASE_PROMOTING) || !world_spend_fault(w, fault)) {
         return false;
     }

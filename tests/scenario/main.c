@@ -117,7 +117,7 @@ static bool check_edges(void)
 
     for (unsigned from = 0; from < LEASE_ROLES; from++)
         for (unsigned to = 0; to < LEASE_ROLES; to++)
-            if (lease_edge_legal(from, to) && play_coverage.edges[from][to] == 0) {
+            if (lease_role_change_legal(from, to) && play_coverage.edges[from][to] == 0) {
                 fprintf(stderr, "no scenario takes the legal edge %s -> %s\n", lease_role_name(from),
                         lease_role_name(to));
                 all = false;

@@ -190,7 +190,7 @@ static int verb_ended(struct play *p, char *words[], unsigned count, const char 
 
 static int verb_stop(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    struct lease_event e = {.type = LEASE_EVENT_STOP};
+    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
 
     (void)words;
     if (count != 0)

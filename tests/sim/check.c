@@ -66,7 +66,7 @@ void check_cloned(struct world *w, const struct host *from, const struct host *t
     struct check *c = w->check;
 
     if (to->sidecar.lease.op.id != 0)
-        detection_ns += lease_timing_endpoint_limit_ns(t);
+        detection_ns += lease_timing_endpoint_timeout_ns(t);
     c->cloned = true;
     c->pulses_until[to->index] = c->pulses_until[from->index];
     c->twins_until = w->now + detection_ns;
@@ -84,7 +84,7 @@ static void remember_epoch(uint64_t *epoch_seen, uint64_t epoch)
 /* A later answer is ignored (R3), as after a pause of the sidecar. The next write is then denied in time. */
 static bool answered_in_time(const struct lease *l, const struct lease_event *e)
 {
-    return e->now.fast_ns < l->op.sent_fast_ns + lease_timing_endpoint_limit_ns(&l->config.timing);
+    return e->now.fast_ns < l->op.sent_fast_ns + lease_timing_endpoint_timeout_ns(&l->config.timing);
 }
 
 /* Records the epochs that this member has seen and must remember (R8). */

@@ -20,7 +20,7 @@ bool enable_prepare(struct world *w, const struct host *h)
         if (!first && random_chance(w, 10))
             continue;
         w->hosts[i].no_restart = true;
-        sidecar_feed(w, &w->hosts[i], &(struct lease_event){.type = LEASE_EVENT_STOP});
+        sidecar_feed(w, &w->hosts[i], &(struct lease_event){.type = LEASE_EVENT_SHUTDOWN});
         uint64_t later = first ? 0 : random_below(w, random_chance(w, 20) ? 20 * MS : 2 * ttl);
 
         fault_undo_later(w, delay + later, FAULT_ENABLE, i, first);

@@ -195,7 +195,7 @@ static bool inject_process_fault(struct world *w, struct host *h, enum fault fau
 {
     const struct lease_timing *t = &w->options.timing;
     bool running = both_running(w, h);
-    struct lease_event stop = {.type = LEASE_EVENT_STOP};
+    struct lease_event stop = {.type = LEASE_EVENT_SHUTDOWN};
 
     switch ((unsigned)fault) {
     case FAULT_SIDECAR_KILL:

@@ -39,8 +39,8 @@ static uint64_t shortest_backoff(const struct world *w)
         if (hung_promote(&w->hosts[i]))
             left = w->options.timing.ttl_ns
                    << (l->controller.promote_failures < 3 ? l->controller.promote_failures + 1 : 4);
-        if (w->hosts[i].sidecar.alive && l->election.backoff_fast_ns > l->now.fast_ns)
-            left = l->election.backoff_fast_ns - l->now.fast_ns;
+        if (w->hosts[i].sidecar.alive && l->election.backoff_until_fast_ns > l->now.fast_ns)
+            left = l->election.backoff_until_fast_ns - l->now.fast_ns;
         if (w->hosts[i].sidecar.alive && l->role == LEASE_DEMOTING &&
             l->reason == LEASE_REASON_PROMOTE_FAILED)
             left = w->options.timing.ttl_ns

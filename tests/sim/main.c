@@ -90,7 +90,7 @@ static unsigned print_edges(void)
     printf("role edges taken:\n");
     for (unsigned from = 0; from < LEASE_ROLES; from++)
         for (unsigned to = 0; to < LEASE_ROLES; to++) {
-            if (!lease_edge_legal((enum lease_role)from, (enum lease_role)to))
+            if (!lease_role_change_legal((enum lease_role)from, (enum lease_role)to))
                 continue;
             printf("  %-10s -> %-10s %10" PRIu64 "%s\n", lease_role_name((enum lease_role)from),
                    lease_role_name((enum lease_role)to), stats.coverage.edges[from][to],

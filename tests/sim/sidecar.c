@@ -71,8 +71,8 @@ static void arm(struct world *w, struct host *h, struct queue *q, const struct l
 {
     struct sim_sidecar *s = &h->sidecar;
 
-    s->armed_deadline_ns = c->guard.deadline_ns;
-    if (page_arm(&h->page, c->guard.epoch, c->guard.deadline_ns, &s->clocks) == PAGE_FENCING)
+    s->armed_deadline_ns = c->guardian.deadline_ns;
+    if (page_arm(&h->page, c->guardian.epoch, c->guardian.deadline_ns, &s->clocks) == PAGE_FENCING)
         queue_guardian_event(q, LEASE_GUARDIAN_FENCING);
     guardian_wake(w, h);
 }
@@ -80,10 +80,10 @@ static void arm(struct world *w, struct host *h, struct queue *q, const struct l
 static void extend(struct world *w, struct host *h, struct queue *q, const struct lease_command *c)
 {
     struct sim_sidecar *s = &h->sidecar;
-    bool earlier = c->guard.deadline_ns < s->armed_deadline_ns;
+    bool earlier = c->guardian.deadline_ns < s->armed_deadline_ns;
 
-    s->armed_deadline_ns = c->guard.deadline_ns;
-    if (page_extend(&h->page, c->guard.deadline_ns, &s->clocks) == PAGE_FENCING)
+    s->armed_deadline_ns = c->guardian.deadline_ns;
+    if (page_extend(&h->page, c->guardian.deadline_ns, &s->clocks) == PAGE_FENCING)
         queue_guardian_event(q, LEASE_GUARDIAN_FENCING);
     if (earlier)
         guardian_wake(w, h);
@@ -164,7 +164,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
     case LEASE_COMMAND_ARM: arm(w, h, q, c); break;
     case LEASE_COMMAND_EXTEND: extend(w, h, q, c); break;
     case LEASE_COMMAND_FENCE:
-        page_order_fence(&h->page, c->guard.epoch);
+        page_order_fence(&h->page, c->guardian.epoch);
         guardian_wake(w, h);
         break;
     case LEASE_COMMAND_DISARM: disarm(w, h, q); break;
@@ -314,7 +314,7 @@ void sidecar_on_controller_ended(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
     bool dead = h->controller.alive && h->controller.dead;
-    struct lease_event event = {.type = LEASE_EVENT_ENDED, .ended = {.parts_left = dead, .dead = dead}};
+    struct lease_event event = {.type = LEASE_EVENT_PART_ENDED, .ended = {.parts_left = dead, .dead = dead}};
 
     if (h->sidecar.alive && h->sidecar.gen == e->gen)
         sidecar_feed(w, h, &event);

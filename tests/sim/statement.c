@@ -78,7 +78,7 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
     /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */
     if (!claims && h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
         answers_pings(w, h->index, local_node(w, h)) &&
-        !lease_waiting(&h->sidecar.lease, &unchanged_ns, &left_ns)) {
+        !lease_waits_for_holder(&h->sidecar.lease, &unchanged_ns, &left_ns)) {
         h->sidecar.connected[h->sidecar.endpoint] = 0;
         h->sidecar.endpoint = local_node(w, h);
         h->sidecar.connected[h->sidecar.endpoint] = 0;

@@ -157,7 +157,7 @@ static void random_event(struct trace_event *t)
     struct lease_event *e = &t->event;
 
     memset(t, 0, sizeof *t);
-    e->type = random_below(LEASE_EVENT_STOP + 1);
+    e->type = random_below(LEASE_EVENT_SHUTDOWN + 1);
     e->now.fast_ns = random_number();
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     random_nonce(e->entropy);
@@ -196,12 +196,12 @@ static void random_event(struct trace_event *t)
         e->health.epoch = random_below(100);
         e->health.healthy = random_below(2);
         break;
-    case LEASE_EVENT_ENDED:
+    case LEASE_EVENT_PART_ENDED:
         e->ended.parts_left = random_below(2);
         e->ended.dead = random_below(2);
         break;
     case LEASE_EVENT_TICK:
-    case LEASE_EVENT_STOP: break;
+    case LEASE_EVENT_SHUTDOWN: break;
     }
     if (e->now.fast_ns == 0)
         e->now.slow_ns = 0; /* at time zero both are */
@@ -259,9 +259,9 @@ static void random_command(struct lease_command *c)
     case LEASE_COMMAND_EXTEND:
     case LEASE_COMMAND_FENCE:
     case LEASE_COMMAND_DISARM:
-        c->guard.epoch = random_number();
-        c->guard.deadline_ns = random_number();
-        random_nonce(c->guard.nonce.bytes);
+        c->guardian.epoch = random_number();
+        c->guardian.deadline_ns = random_number();
+        random_nonce(c->guardian.nonce.bytes);
         break;
     case LEASE_COMMAND_SAVE:
         c->save.id = (uint32_t)random_number();

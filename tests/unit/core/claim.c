@@ -82,7 +82,7 @@ static void test_resume_uses_new_nonce_and_restart_new_epoch(void **state)
 
     (void)state;
     start_sidecar(&w, &saved_state);
-    assert_int_equal(w.guard.type, LEASE_COMMAND_ARM);
+    assert_int_equal(w.guardian.type, LEASE_COMMAND_ARM);
     w.row = held_row(4, 40);
     feed_guardian_event(&w, LEASE_GUARDIAN_UP);
     answer_read(&w, LEASE_RESULT_OK);

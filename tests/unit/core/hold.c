@@ -27,7 +27,7 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     assert_int_equal(w.write.write.wanted.ttl_ms, 500000); /* towards the same end */
     uint64_t before = w.lease.deadline_ns;
 
-    assert_int_equal(w.guard.guard.deadline_ns, before);
+    assert_int_equal(w.guardian.guardian.deadline_ns, before);
     answer_write(&w, LEASE_RESULT_OK);
     assert_true(w.lease.deadline_ns >= before && w.lease.deadline_ns <= before + S);
     while (w.lease.hook.id != 0)
@@ -39,8 +39,8 @@ static void test_hold_extends_after_and_shortens_before_write(void **state)
     assert_int_equal(w.write.write.wanted.ttl_ms, 20000);
     /* R1: the answer may be lost, so the deadline falls before it is known. */
     assert_int_equal(w.lease.deadline_ns, w.now.fast_ns + 19800 * MS);
-    assert_int_equal(w.guard.type, LEASE_COMMAND_EXTEND);
-    assert_int_equal(w.guard.guard.deadline_ns, w.now.fast_ns + 19800 * MS);
+    assert_int_equal(w.guardian.type, LEASE_COMMAND_EXTEND);
+    assert_int_equal(w.guardian.guardian.deadline_ns, w.now.fast_ns + 19800 * MS);
 }
 
 static void test_hold_ends_by_itself(void **state)

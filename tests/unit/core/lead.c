@@ -16,7 +16,7 @@ static void test_start_needs_epoch_saved_and_seen(void **state)
     answer_read(&w, LEASE_RESULT_OK);
     assert_int_equal(w.promotes, 1);
     assert_int_equal(w.hook.hook.epoch, 1);
-    assert_int_equal(w.guard.type, LEASE_COMMAND_ARM); /* R5: armed before the hook */
+    assert_int_equal(w.guardian.type, LEASE_COMMAND_ARM); /* R5: armed before the hook */
 }
 
 static void test_deadline_counts_from_send(void **state)
@@ -33,7 +33,7 @@ static void test_deadline_counts_from_send(void **state)
     w.now.slow_ns += 3 * S;
     answer_write(&w, LEASE_RESULT_OK);
     assert_int_equal(w.lease.deadline_ns, sent + 20 * S - S / 5); /* R1 */
-    assert_int_equal(w.guard.guard.deadline_ns, w.lease.deadline_ns);
+    assert_int_equal(w.guardian.guardian.deadline_ns, w.lease.deadline_ns);
 }
 
 static void test_unknown_write_neither_extends_nor_loses(void **state)
@@ -133,7 +133,7 @@ static void test_silence_demotes_in_time(void **state)
 static void test_release_only_after_confirmed_stop(void **state)
 {
     struct world w;
-    struct lease_event e = {.type = LEASE_EVENT_STOP};
+    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
 
     (void)state;
     start_as_leader(&w);

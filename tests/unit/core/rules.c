@@ -6,11 +6,11 @@
 static void test_illegal_role_changes_are_rejected(void **state)
 {
     (void)state;
-    assert_false(lease_edge_legal(LEASE_DEMOTING, LEASE_LEADER));
-    assert_false(lease_edge_legal(LEASE_FENCED, LEASE_LEADER));
-    assert_false(lease_edge_legal(LEASE_FENCED, LEASE_ACQUIRING));
-    assert_false(lease_edge_legal(LEASE_FOLLOWER, LEASE_LEADER));
-    assert_true(lease_edge_legal(LEASE_FENCED, LEASE_FOLLOWER));
+    assert_false(lease_role_change_legal(LEASE_DEMOTING, LEASE_LEADER));
+    assert_false(lease_role_change_legal(LEASE_FENCED, LEASE_LEADER));
+    assert_false(lease_role_change_legal(LEASE_FENCED, LEASE_ACQUIRING));
+    assert_false(lease_role_change_legal(LEASE_FOLLOWER, LEASE_LEADER));
+    assert_true(lease_role_change_legal(LEASE_FENCED, LEASE_FOLLOWER));
 }
 
 static void test_default_times_are_valid(void **state)
@@ -21,22 +21,22 @@ static void test_default_times_are_valid(void **state)
     for (uint64_t ttl = 1; ttl <= 3600; ttl *= 2) {
         lease_timing_defaults(ttl * S, &t);
         assert_int_equal(lease_timing_check(&t), LEASE_TIMING_OK);
-        assert_int_equal(lease_timing_endpoint_limit_ns(&t), ttl * S * 2 / 5);
+        assert_int_equal(lease_timing_endpoint_timeout_ns(&t), ttl * S * 2 / 5);
         assert_true(lease_timing_heartbeat_ns(&t) >= t.renew_ns &&
                     lease_timing_heartbeat_ns(&t) <= ttl * S / 5);
         assert_true(lease_timing_valid_ns(ttl * S) < ttl * S && lease_timing_watch_ns(ttl * S) > ttl * S);
     }
     lease_timing_defaults(20 * S, &t);
     /* A leader counts on a renewal for 1 % less than the ttl. */
-    assert_int_equal(lease_timing_silent_ns(&t), 10 * S - S / 5);
-    assert_int_equal(lease_timing_endpoint_limit_ns(&t), 8 * S);
+    assert_int_equal(lease_timing_silence_ns(&t), 10 * S - S / 5);
+    assert_int_equal(lease_timing_endpoint_timeout_ns(&t), 8 * S);
     t.demote_budget_ns = 15 * S;
-    assert_int_equal(lease_timing_check(&t), LEASE_TIMING_NO_SILENCE);
+    assert_int_equal(lease_timing_check(&t), LEASE_TIMING_SILENCE_TOO_SHORT);
     lease_timing_defaults(20 * S, &t);
     t.check_budget_ns = 4 * S;
     assert_int_equal(lease_timing_check(&t), LEASE_TIMING_OK);
     t.check_budget_ns = 4 * S + 1;
-    assert_int_equal(lease_timing_check(&t), LEASE_TIMING_CHECK_BUDGET);
+    assert_int_equal(lease_timing_check(&t), LEASE_TIMING_CHECK_TOO_LONG);
 }
 
 /*
@@ -51,11 +51,11 @@ static void test_default_times_survive_node_failure(void **state)
     for (uint64_t ttl = 10; ttl <= 3600; ttl += ttl < 60 ? 1 : 60) {
         lease_timing_defaults(ttl * S, &t);
         assert_int_equal(lease_timing_check(&t), LEASE_TIMING_OK);
-        assert_true(lease_timing_silent_ns(&t) >= 7150 * S / 1000);
+        assert_true(lease_timing_silence_ns(&t) >= 7150 * S / 1000);
         assert_true(lease_timing_peer_timeout_ns(&t) >= 6500 * S / 1000 + 2 * lease_timing_heartbeat_ns(&t));
     }
     lease_timing_defaults(10 * S, &t);
-    assert_int_equal(lease_timing_silent_ns(&t), 7400 * S / 1000);
+    assert_int_equal(lease_timing_silence_ns(&t), 7400 * S / 1000);
 }
 
 /* A configuration that set the ttl and one other time under the old defaults is still valid. */
@@ -107,14 +107,14 @@ static void test_silent_endpoint_leaves_time_for_next(void **state)
         for (t.demote_budget_ns = S; t.demote_budget_ns <= 17 * S; t.demote_budget_ns += S / 10) {
             if (lease_timing_check(&t) != LEASE_TIMING_OK)
                 continue;
-            uint64_t second_write_ns = t.renew_ns + lease_timing_endpoint_limit_ns(&t);
+            uint64_t second_write_ns = t.renew_ns + lease_timing_endpoint_timeout_ns(&t);
             uint64_t demote_point_ns = lease_timing_valid_ns(t.ttl_ns) - lease_timing_demote_lead_ns(&t);
 
             allowed++;
             assert_true(second_write_ns + t.renew_ns / 2 <= demote_point_ns ||
                         second_write_ns + t.ttl_ns * 9 / 100 <= demote_point_ns);
-            assert_true(lease_timing_endpoint_limit_ns(&t) >= t.renew_ns / 2);
-            assert_true(lease_timing_endpoint_limit_ns(&t) <= 8 * S);
+            assert_true(lease_timing_endpoint_timeout_ns(&t) >= t.renew_ns / 2);
+            assert_true(lease_timing_endpoint_timeout_ns(&t) <= 8 * S);
         }
     assert_true(allowed > 1000);
 }

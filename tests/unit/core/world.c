@@ -39,9 +39,9 @@ void feed(struct world *w, struct lease_event *e)
             break;
         case LEASE_COMMAND_SAVE: w->save = *c; break;
         case LEASE_COMMAND_ARM:
-        case LEASE_COMMAND_EXTEND: w->guard = *c; break;
+        case LEASE_COMMAND_EXTEND: w->guardian = *c; break;
         case LEASE_COMMAND_FENCE:
-            w->guard = *c;
+            w->guardian = *c;
             w->fences++;
             break;
         case LEASE_COMMAND_EXIT: w->exits++; break;

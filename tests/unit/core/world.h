@@ -20,7 +20,7 @@ struct world {
     struct lease lease;
     struct lease_now now;
     struct lease_commands out;
-    struct lease_command write, read, hook, save, guard; /* the last of each */
+    struct lease_command write, read, hook, save, guardian; /* the last of each */
     unsigned writes, promotes, fences, releases, exits;
     uint8_t seed;
     struct lease_row row;

@@ -16,7 +16,7 @@ static void test_recommended_times_pass_the_check(void **state)
 
         fixture_reset();
         set_ttl(s);
-        if (!doctor_suggest_evs(lease_timing_silent_ns(&config.timing), options, sizeof options)) {
+        if (!doctor_suggest_evs(lease_timing_silence_ns(&config.timing), options, sizeof options)) {
             assert_true(s < 4);
             continue;
         }

@@ -42,11 +42,11 @@ static void assert_advised_times_fit(const char *ttl_text, const char *others, e
     snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", advised_ttl, margin, others);
     load_config(times);
     const struct feed_lease lease = config_watchdog_lease_times(&config.timing);
-    uint64_t silent_ns = lease_timing_silent_ns(&config.timing);
+    uint64_t silent_ns = lease_timing_silence_ns(&config.timing);
 
     assert_true(feed_min_timeout_limit_s(&lease, device_driver_expiries(driver)) >= min_timeout_s);
     assert_true(config.timing.ttl_ns >= before.ttl_ns);
-    assert_true(silent_ns >= lease_timing_silent_ns(&before) || silent_ns >= 10 * LEASE_NS_PER_S);
+    assert_true(silent_ns >= lease_timing_silence_ns(&before) || silent_ns >= 10 * LEASE_NS_PER_S);
 }
 
 static void test_advised_times_fit_the_watchdog(void **state)
@@ -137,7 +137,7 @@ static void test_advised_ttl_counts_the_watchdogs_margin(void **state)
          stall_ns += LEASE_NS_PER_S / 2) {
         load_config("");
         load_config(FORMAT(32, "ttl = \"%us\";", (unsigned)doctor_ttl_needed_s(&config, stall_ns)));
-        assert_true(lease_timing_silent_ns(&config.timing) >= stall_ns);
+        assert_true(lease_timing_silence_ns(&config.timing) >= stall_ns);
     }
 }
 
