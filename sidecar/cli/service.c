@@ -51,7 +51,7 @@ int service_load_config(const struct cli_options *o, bool verify, struct config 
 struct service service_read(const struct config *c)
 {
     _cleanup_(manager_close) struct manager m = {.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
-    _cleanup_(unit_info_free) struct unit_info unit = {0};
+    _cleanup_(unit_info_deinit) struct unit_info unit = {0};
     struct service s = {0};
 
     snprintf(s.name, sizeof s.name, "galera-lease@%s.service", c->name);

@@ -225,7 +225,7 @@ static int find_ttl(struct blocking *db, struct setup *s)
         r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
                        options + strlen(options), TABLE_CELL_MAX);
 
-    s->ttl_s = doctor_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
+    s->ttl_s = doctor_node_death_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
     s->ttl_s = s->ttl_s == 0 ? TTL_DEFAULT_S : max_u64(s->ttl_s, TTL_MIN_S);
     return r;
 }

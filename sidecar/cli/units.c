@@ -20,7 +20,7 @@ static_assert(CONFIG_UNITS_SIZE == UNIT_SET_NAMES_SIZE && CONFIG_UNITS_MAX == UN
 
 void units_deinit(struct units *units)
 {
-    unit_set_free(&units->set);
+    unit_set_deinit(&units->set);
 }
 
 static struct manager new_manager(void)
@@ -31,7 +31,7 @@ static struct manager new_manager(void)
 /* Call this after a change of the set. @r: the result of that change. */
 static int update_names(struct units *units, const struct manager *m, int r)
 {
-    if (r == 0 && unit_set_names(&units->set, units->names))
+    if (r == 0 && unit_set_list_names(&units->set, units->names))
         return CLI_OK;
     output_error("cannot read the controller's units: %s. Nothing was changed",
                  r == 0 ? "their names are too long" : m->error);
@@ -74,11 +74,11 @@ static int refuse_problems(const struct shape_problems *problems, bool accept_ri
     bool refused = false, acceptable = true;
 
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
-        if (p->acceptable && accept_risk)
+        if (p->is_acceptable_risk && accept_risk)
             continue;
         output_error("%s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
         refused = true;
-        acceptable = acceptable && p->acceptable;
+        acceptable = acceptable && p->is_acceptable_risk;
     }
     if (!refused)
         return CLI_OK;
@@ -92,7 +92,7 @@ int units_expand_and_check(const struct cli_options *o, struct units *units)
 {
     _cleanup_(manager_close) struct manager m = new_manager();
     char named[UNIT_SET_NAMES_SIZE];
-    struct shape shape = {.set = &units->set, .excluded = o->excluded_units, .named = named};
+    struct shape shape = {.set = &units->set, .excluded = o->excluded_units, .unit_arguments = named};
     struct shape_problems problems;
 
     strcpy(named, units->names);
@@ -121,7 +121,7 @@ int units_check_configured(const struct config *c, struct units *units, bool qui
                             "set controller_accept_risk = true on every host");
     else
         for (size_t i = 0; i < problems.count; i++)
-            units->legacy_risk_accepted |= !problems.list[i].acceptable || !c->controller_accept_risk;
+            units->legacy_risk_accepted |= !problems.list[i].is_acceptable_risk || !c->controller_accept_risk;
     if (r == CLI_OK && !quiet)
         warn_about_problems(&problems);
     return r;

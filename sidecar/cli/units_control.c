@@ -31,7 +31,7 @@ void units_plan_start(struct plan *plan, const struct units *units)
 
     if (units_all_running(units))
         return;
-    unit_set_sort(&sorted);
+    unit_set_sort_by_start_order(&sorted);
     UNIT_SET_FOREACH (u, &sorted) {
         enum unit_role role = unit_set_role(&sorted, u);
 

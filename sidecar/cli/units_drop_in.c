@@ -12,7 +12,7 @@
 
 static bool takes_drop_in(const struct unit_info *u)
 {
-    return !unit_name_is(u->id, "slice");
+    return !unit_name_has_type(u->id, "slice");
 }
 
 static const char *first_with_drop_in(const struct units *units)
@@ -25,21 +25,21 @@ static const char *first_with_drop_in(const struct units *units)
 
 const char *units_block_path(const struct units *units, char ret[PATH_MAX])
 {
-    drop_in_path(first_with_drop_in(units), ret);
+    drop_in_format_path(first_with_drop_in(units), ret);
     return ret;
 }
 
 bool units_any_gated(const struct config *c, const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set)
-        if (drop_in_probe(u->id, c->name) == DROP_IN_FILE_GATE)
+        if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_GATE)
             return true;
     return false;
 }
 
 bool units_are_blocked(const struct config *c, const struct units *units)
 {
-    return drop_in_probe(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
+    return drop_in_probe_file(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
 }
 
 /* An earlier run may have ended before its reload. */
@@ -103,9 +103,9 @@ static bool plan_gate_files(struct plan *plan, const struct config *c, const str
         if (strcmp(u->load_state, "not-found") == 0)
             printf("%s is not installed here. This host cannot run the controller until you install it\n",
                    u->id);
-        drop_in_path(u->id, path);
-        drop_in_text(&settings, &units->set, u, text);
-        if (drop_in_probe(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
+        drop_in_format_path(u->id, path);
+        drop_in_format_gate(&settings, &units->set, u, text);
+        if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
             refuse_other_lease(plan, u->id, path);
         reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
     }
@@ -117,10 +117,10 @@ static void report_former_members(const struct config *c, const struct unit_set 
 {
     char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
 
-    drop_in_list(c->name, names);
+    drop_in_list_units(c->name, names);
     WORDLIST_FOREACH (name, names)
         if (!unit_set_find(set, name.word)) {
-            drop_in_path(name.word, path);
+            drop_in_format_path(name.word, path);
             output_error(
                 "warning: %s is not in controller_unit, so nothing stops it. Add it there, or remove %s",
                 name.word, path);
@@ -169,9 +169,9 @@ void units_list_for_lease(const struct config *c, const struct units *units, cha
 {
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, &units->set)
-        if (takes_drop_in(u) && drop_in_probe(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
+        if (takes_drop_in(u) && drop_in_probe_file(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, u->id);
-    drop_in_list(c->name, ret);
+    drop_in_list_units(c->name, ret);
 }
 
 /* Writes @text to each drop-in of this lease; NULL removes them. */
@@ -185,7 +185,7 @@ static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const s
     WORDLIST_FOREACH (name, names) {
         const struct unit_info *u = unit_set_find(&units->set, name.word);
 
-        drop_in_path(name.word, path);
+        drop_in_format_path(name.word, path);
         bool changes = text ? plan_write(plan, path, text) : plan_remove(plan, path);
 
         reload = reload || changes || (u && needs_reload(u, DROP_IN_NONE));
@@ -198,7 +198,7 @@ bool units_plan_block(struct plan *plan, const struct config *c, const struct un
 {
     char path[PATH_MAX], text[DROP_IN_SIZE];
 
-    drop_in_block_text(c->name, units_block_path(units, path), text);
+    drop_in_format_block(c->name, units_block_path(units, path), text);
     return plan_own_drop_ins(plan, c, units, text);
 }
 

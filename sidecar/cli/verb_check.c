@@ -18,7 +18,7 @@
 
 static int exit_code(const struct findings *f, bool unreadable_password)
 {
-    switch (findings_worst(f)) {
+    switch (findings_worst_level(f)) {
     case FINDING_FAIL: return CHECK_FAIL;
     case FINDING_WARN: return unreadable_password ? CHECK_UNKNOWN : CHECK_WARN;
     case FINDING_OK:
@@ -43,9 +43,9 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
 {
     const struct finding *worst = findings_first_worst(f);
 
-    snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->counts[FINDING_FAIL],
-             f->counts[FINDING_WARN] + f->counts[FINDING_NOTICE], f->counts[FINDING_OK],
-             json ? "well" : "passed", f->counts[FINDING_SKIP], json ? "not looked at" : "skipped");
+    snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
+             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_NOTICE], f->level_counts[FINDING_OK],
+             json ? "well" : "passed", f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (worst)
         strbuf_append(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "", worst->where,
                       worst->text);

@@ -71,7 +71,7 @@ static void check_compared_file(struct config_reader *r, const config_setting_t 
 {
     glob_t found = {0};
     bool exists =
-        access(path, F_OK) == 0 || (drift_is_pattern(path) && glob(path, GLOB_NOSORT, NULL, &found) == 0);
+        access(path, F_OK) == 0 || (drift_is_glob(path) && glob(path, GLOB_NOSORT, NULL, &found) == 0);
 
     globfree(&found);
     if (exists)
@@ -80,7 +80,7 @@ static void check_compared_file(struct config_reader *r, const config_setting_t 
         config_error_nonfatal(r, given, "files", "\"%s\" ends with a space: there is no such file", path);
     else
         config_warn(r, given, "files", "%s \"%s\" on this host",
-                    drift_is_pattern(path) ? "nothing matches" : "there is no", path);
+                    drift_is_glob(path) ? "nothing matches" : "there is no", path);
 }
 
 void config_check_compared_files(struct config_reader *r)

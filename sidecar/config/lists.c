@@ -96,7 +96,8 @@ static void add_text(struct config_reader *r, const struct entry *e)
 
     if (problem)
         reject(r, e, "\"%.200s\" %s", e->text, problem);
-    else if (e->option->type == OPTION_PATTERNS && drift_pattern_check(e->text, reason, sizeof reason) != 0)
+    else if (e->option->type == OPTION_PATTERNS &&
+             drift_check_ignore_pattern(e->text, reason, sizeof reason) != 0)
         reject(r, e, "\"%.200s\" is not a regular expression: %s", e->text, reason);
     else
         strcpy(list->text[list->count++], e->text);
@@ -115,8 +116,8 @@ static bool are_two_entries(const struct option_row *o, const char *first, const
     if (o->type == OPTION_PATHS)
         return first[0] == '/' && second[0] == '/' && access(whole, F_OK) < 0;
     if (o->type == OPTION_PATTERNS)
-        return second[0] == '^' && drift_pattern_check(first, reason, sizeof reason) == 0 &&
-               drift_pattern_check(second, reason, sizeof reason) == 0;
+        return second[0] == '^' && drift_check_ignore_pattern(first, reason, sizeof reason) == 0 &&
+               drift_check_ignore_pattern(second, reason, sizeof reason) == 0;
     return true;
 }
 

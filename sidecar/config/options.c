@@ -93,7 +93,7 @@ const struct option_row option_rows[] = {
     {"files", OPTION_PATHS, 0, FIELD(files), NULL, 0, DRIFT_FILES_MAX,
      "files of the controller that should be the same on all hosts; a member that differs from the leader "
      "ranks last"},
-    {"ignore_lines", OPTION_PATTERNS, 0, FIELD(ignore_lines), NULL, 0, DRIFT_PATTERNS_MAX,
+    {"ignore_lines", OPTION_PATTERNS, 0, FIELD(ignore_lines), NULL, 0, DRIFT_IGNORE_PATTERNS_MAX,
      "lines to ignore in those files, as extended regular expressions"},
     {"require_match", OPTION_BOOL, 0, FIELD(require_match), "false", 0, 0,
      "true: a member whose files differ from the leader's does not lead"},

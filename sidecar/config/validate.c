@@ -180,7 +180,7 @@ static void check_http(struct config_reader *r)
             r, "http_listen",
             "\"%s\" is not a numeric address with a port, like \"127.0.0.1:8008\" or \"[::1]:8008\"",
             c->http_listen);
-    if (redirect_check(c->http_redirect) < 0)
+    if (redirect_check_template(c->http_redirect) < 0)
         config_reject_option(r, "http_redirect",
                              "\"%s\" is not an http:// or https:// URL with {address} and {port} in it",
                              c->http_redirect);

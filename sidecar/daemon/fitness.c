@@ -148,9 +148,9 @@ static void on_precheck(void *userdata)
     struct fitness *f = &n->fitness;
     struct poller_result result;
 
-    if (!poller_take(f->precheck, &result))
+    if (!poller_take_result(f->precheck, &result))
         return;
-    counters_hook_add(&n->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
+    counters_add_hook_run(&n->counters, COUNTERS_PRECHECK, !result.ok, result.took_ns);
     bool changed = !f->has_precheck_result || result.ok != f->precheck_result.ok ||
                    (!result.ok && strcmp(result.text, f->precheck_result.text) != 0);
 
@@ -205,7 +205,7 @@ static void on_start_check(void *userdata)
     struct poller_result result;
     struct start_problem problem = {0};
 
-    if (!poller_take(f->start_poller, &result))
+    if (!poller_take_result(f->start_poller, &result))
         return;
     start_problem_set(&problem, "%s", result.text);
     utf8_sanitise(problem.reason);
@@ -237,8 +237,8 @@ void fitness_start(struct node *n)
 
 void fitness_end(struct fitness *f)
 {
-    if (f->start_poller && poller_end(f->start_poller, MONITORS_END_TIMEOUT_NS))
+    if (f->start_poller && poller_stop_and_free(f->start_poller, MONITORS_END_TIMEOUT_NS))
         start_check_deinit(&f->start_check);
     if (f->precheck)
-        poller_end(f->precheck, MONITORS_END_TIMEOUT_NS);
+        poller_stop_and_free(f->precheck, MONITORS_END_TIMEOUT_NS);
 }

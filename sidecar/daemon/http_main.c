@@ -75,12 +75,12 @@ static void open_server_if_due(struct http_process *p)
 {
     bool renewed = double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->keypair_version, &p->keypair,
                                       sizeof p->keypair);
-    bool first = p->outcome > 0 && !p->view.site.tls;
+    bool first = p->outcome > 0 && !p->view.constants.tls;
     bool retry = p->outcome < 0 && clocks_boot_ns() - p->tried_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
 
     if (!renewed && !first && !retry)
         return;
-    int r = http_server_open(p->server, p->view.site.tls ? p->keypair.cert : NULL, p->keypair.key);
+    int r = http_server_start(p->server, p->view.constants.tls ? p->keypair.cert : NULL, p->keypair.key);
 
     if (r == 0 || r != p->outcome)
         send_report(HTTP_REPORT_OUTCOME, r);
@@ -106,7 +106,7 @@ static void detach_from_sidecar(void)
 static int listen_and_confine(struct http_process *p)
 {
     struct http_config config = {
-        .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_NS, .handler = on_request, .userdata = p};
+        .stop_fd = HTTP_REPORT_FD, .idle_ns = HTTP_IDLE_TIMEOUT_NS, .handler = on_request, .userdata = p};
     int r = double_buffer_map(HTTP_BUFFER_FD, &p->double_buffer);
 
     if (r == 0)
@@ -116,9 +116,9 @@ static int listen_and_confine(struct http_process *p)
     close(HTTP_BUFFER_FD);
     close(HTTP_PAGE_FD);
     double_buffer_read(p->double_buffer, BUFFER_VIEW, &p->view_version, &p->view, sizeof p->view);
-    r = http_server_listen(p->view.site.listen, &config.listen_fd);
+    r = http_server_listen(p->view.constants.listen, &config.listen_fd);
     if (r == 0)
-        r = confine_self(p->view.site.pid);
+        r = confine_self(p->view.constants.pid);
     if (r > 0)
         send_report(HTTP_REPORT_CONFINE_GAPS, r);
     return r < 0 ? r : http_server_new(&config, &p->server);

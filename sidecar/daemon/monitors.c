@@ -64,7 +64,7 @@ static void on_health(void *userdata)
     struct monitors *m = &n->monitors;
     struct poller_result result;
 
-    if (!poller_take(m->health, &result) || result.tag == 0)
+    if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;
@@ -73,9 +73,9 @@ static void on_health(void *userdata)
 
     m->last_health = result;
     if (result.ok)
-        n->counters.healthy++;
+        n->counters.healthy_answers++;
     else
-        n->counters.unhealthy++;
+        n->counters.unhealthy_answers++;
     if (changed && result.ok)
         log_info("health", "health_url reports a healthy controller", NULL,
                  "lease=%s member=%s epoch=%" PRIu64 " healthy=yes", n->config->name, n->config->member,
@@ -111,7 +111,7 @@ static void hash_files(void *userdata, struct poller_result *ret)
     const struct node *n = userdata;
 
     ret->ok = true;
-    drift_digest(n->monitors.drift, ret->text);
+    drift_compute_digest(n->monitors.drift, ret->text);
 }
 
 static void on_files_hashed(void *userdata)
@@ -120,7 +120,7 @@ static void on_files_hashed(void *userdata)
     struct monitors *m = &n->monitors;
     struct poller_result result;
 
-    if (!poller_take(m->files, &result) || strcmp(result.text, m->digest) == 0)
+    if (!poller_take_result(m->files, &result) || strcmp(result.text, m->digest) == 0)
         return;
     memcpy(m->digest, result.text, sizeof m->digest);
     log_info("files", "The controller's files were hashed", NULL, "lease=%s member=%s digest=%s",
@@ -180,7 +180,7 @@ void monitors_end(struct monitors *m)
 {
     atomic_store(&m->ending, true);
     if (m->health)
-        poller_end(m->health, MONITORS_END_TIMEOUT_NS);
-    if (!m->files || poller_end(m->files, MONITORS_END_TIMEOUT_NS))
+        poller_stop_and_free(m->health, MONITORS_END_TIMEOUT_NS);
+    if (!m->files || poller_stop_and_free(m->files, MONITORS_END_TIMEOUT_NS))
         m->drift = drift_free(m->drift); /* else its thread still uses it */
 }

@@ -13,8 +13,9 @@
 #include "util/utf8.h"
 
 #define END_TIMEOUT_NS LEASE_NS_PER_S
-#define RETRY_PAUSE_NS LEASE_NS_PER_S /* after a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS   \
-                                       */
+#define RETRY_PAUSE_NS                                                                                       \
+    LEASE_NS_PER_S /* after a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS                      \
+                    */
 #define RETRY_PAUSE_MAX_NS (60 * LEASE_NS_PER_S)
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
@@ -242,11 +243,11 @@ void notifications_end(struct notifications *a)
     uint64_t end = clocks_boot_ns() + END_TIMEOUT_NS;
 
     for (size_t i = 0; i < a->count; i++)
-        delivery_queue_stop(a->receivers[i]->delivery_queue);
+        delivery_queue_begin_drain(a->receivers[i]->delivery_queue);
     while (a->count > 0) {
         struct receiver *r = a->receivers[--a->count];
 
-        if (delivery_queue_end(r->delivery_queue, clocks_until_ns(end))) {
+        if (delivery_queue_drain_and_free(r->delivery_queue, clocks_until_ns(end))) {
             pthread_mutex_destroy(&r->lock);
             free(r);
         }

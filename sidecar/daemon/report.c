@@ -180,7 +180,7 @@ void report_note(struct node *n, const struct lease_command *c)
 
     crashes_detect_and_report(n, c, event.at_ms);
     log_note(n, c);
-    counters_on_note(&n->counters, c->note.note, c->note.role, event.alarm);
+    counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
     format_reason(n, c, reason, sizeof reason);
     history_add(n, &event);
     notifications_queue_note(n, c, &event);

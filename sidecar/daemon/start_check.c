@@ -138,7 +138,8 @@ bool start_check_fails(struct start_check *s, const struct config *c, struct sta
     if (state_dir_broken(s, c, ret) || promote_would_fail(c, ret))
         return true;
     if (config_promotes_with(c, "systemd"))
-        return run_dir_broken(c, ret) || start_watch_check(&s->units, c->controller_unit, c->run_dir, ret);
+        return run_dir_broken(c, ret) ||
+               start_watch_find_problem(&s->units, c->controller_unit, c->run_dir, ret);
     if (config_promotes_with(c, "process"))
         return (!has_process_record(c) && run_dir_broken(c, ret)) || command_would_fail(c, ret);
     return false;
@@ -146,5 +147,5 @@ bool start_check_fails(struct start_check *s, const struct config *c, struct sta
 
 void start_check_deinit(struct start_check *s)
 {
-    start_watch_free(&s->units);
+    start_watch_deinit(&s->units);
 }

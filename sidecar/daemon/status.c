@@ -37,7 +37,7 @@ static void collect_leadership(const struct node *n, struct view *v)
     v->epoch_seen = l->epoch_seen;
     v->guardian_up = l->guardian.up;
     v->regression = l->regression;
-    v->unstopped = l->stop.phase == LEASE_STOP_FENCE;
+    v->stop_unconfirmed = l->stop.phase == LEASE_STOP_FENCE;
     v->drifted = l->election.drifted;
     v->health = monitors_health(n);
 }
@@ -51,8 +51,8 @@ static void collect_stall(const struct node *n, struct view *v)
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
     v->stall_timeout_ns = l->config.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
-    if (l->stall.deadline_ns > v->answered_fast_ns + valid_ns) /* a good round is an answer, too */
-        v->answered_fast_ns = l->stall.deadline_ns - valid_ns;
+    if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns) /* a good round is an answer, too */
+        v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;
 }
 
 static void collect_holder(const struct node *n, struct view *v)
@@ -63,7 +63,7 @@ static void collect_holder(const struct node *n, struct view *v)
 
     v->row = l->row;
     v->row_known = l->watch.row_known;
-    v->row_since_slow_ns = stall_status_holder_seen_ns(n);
+    v->holder_seen_slow_ns = stall_status_holder_seen_ns(n);
     v->row_ttl_ns = l->watch.ttl_ns;
     v->holder_leads = holder && (rows_member_has_role(holder, "leader") || pulsing) &&
                       strcmp(l->row.holder, n->config->member) != 0;
@@ -110,7 +110,7 @@ static void collect_and_post(struct node *n)
 
     v->at = n->clocks;
     v->timing = n->lease.config.timing;
-    v->answered_fast_ns = n->status.answered_fast_ns;
+    v->db_answered_fast_ns = n->status.db_answered_fast_ns;
     collect_leadership(n, v);
     collect_stall(n, v);
     collect_holder(n, v);
@@ -122,7 +122,7 @@ static void collect_and_post(struct node *n)
 void status_init(struct node *n)
 {
     const struct config *c = n->config;
-    struct view_site *s = &n->status.view.site;
+    struct view_constants *s = &n->status.view.constants;
 
     s->pid = getpid();
     s->tls = c->http_tls_cert[0] != '\0';
@@ -132,7 +132,7 @@ void status_init(struct node *n)
     strcpy(s->member, c->member);
     snprintf(s->version, sizeof s->version, "%s", build_version);
     strcpy(s->listen, c->http_listen);
-    strcpy(s->redirect_url, c->http_redirect);
+    strcpy(s->redirect_template, c->http_redirect);
     strcpy(s->units, c->controller_unit);
 }
 
@@ -162,7 +162,7 @@ bool status_record_answer(struct node *n, const struct client_answer *a)
     if (!n->http_child.double_buffer || !answered)
         return false;
     clocks_sample(&n->clocks);
-    n->status.answered_fast_ns = n->clocks.fast_ns;
+    n->status.db_answered_fast_ns = n->clocks.fast_ns;
     /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
     return n->lease.role == LEASE_FOLLOWER && v->row_known && v->row.state == LEASE_ROW_HELD &&
            !v->holder_leads;

@@ -11,7 +11,7 @@ struct node;
 
 struct status {
     struct view view;                      /* as collected last */
-    uint64_t answered_fast_ns;             /* of the last answer about the lease; 0: none */
+    uint64_t db_answered_fast_ns;          /* of the last answer about the lease; 0: none */
     char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
 };
 

@@ -21,7 +21,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_host(const struct doctor_facts *facts, struct findings *f);
 
 /* A write stall or a lagging node, now; or a mark that prevents a takeover. */
-void doctor_check_stall(const struct doctor_facts *facts, struct findings *f);
+void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f);
 
 /* Would the leader keep leading through a write stall? */
 void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f);
@@ -36,7 +36,7 @@ void doctor_check_all(const struct doctor_facts *facts, struct findings *f);
  * The longest write stall when a node dies: the time to suspect the node, to notice that, and to agree on it
  * (measured: 6.0 to 6.4 s with 5 + 0.5 + 1, 1.1 to 2.2 s with 1 + 0.25 + 1). false: unknown.
  */
-bool doctor_stall_ns(const char *provider, uint64_t *ret_ns);
+bool doctor_node_death_stall_ns(const char *provider, uint64_t *ret_ns);
 
 /*
  * The shortest ttl, in whole seconds, that survives a silence of @stall_ns. Times that @config sets

@@ -4,11 +4,11 @@
 #include "doctor/check.h"
 #include "util/format.h"
 
-#define WARN_S (INT64_C(14) * 86400)
+#define EXPIRY_WARNING_S (INT64_C(14) * 86400)
 
 static const struct {
     const char *name, *effect, *fix;
-} uses[] = {
+} texts_by_use[] = {
     [CERTIFICATE_SERVER] = {"the server's certificate", "no sidecar can connect to that server through TLS",
                             "replace the files that ssl_cert and ssl_key of that server name, then run "
                             "FLUSH LOCAL SSL there"},
@@ -31,13 +31,13 @@ static void check_expiry(const struct doctor_certificate *c, int64_t now, struct
 {
     char date[FORMAT_TIME_SIZE];
 
-    if (c->expires - now > WARN_S)
+    if (c->expires_s - now > EXPIRY_WARNING_S)
         return;
-    format_utc((time_t)c->expires, "%F %R UTC", date);
-    findings_add(f, FINDING_WARN, "certificate", c->path, uses[c->use].fix, "%s%s%s %s on %s: %s%s",
-                 uses[c->use].name, c->subject[0] ? " " : "", c->subject,
-                 c->expires > now ? "expires" : "expired", date, c->expires > now ? "after that, " : "",
-                 uses[c->use].effect);
+    format_utc((time_t)c->expires_s, "%F %R UTC", date);
+    findings_add(f, FINDING_WARN, "certificate", c->path, texts_by_use[c->use].fix, "%s%s%s %s on %s: %s%s",
+                 texts_by_use[c->use].name, c->subject[0] ? " " : "", c->subject,
+                 c->expires_s > now ? "expires" : "expired", date, c->expires_s > now ? "after that, " : "",
+                 texts_by_use[c->use].effect);
 }
 
 void doctor_check_certificates(const struct doctor_facts *facts, struct findings *f)
@@ -47,11 +47,11 @@ void doctor_check_certificates(const struct doctor_facts *facts, struct findings
         struct tm tm = {0};
 
         /* Only a session with TLS has this value. */
-        if (!strptime(doctor_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
+        if (!strptime(doctor_node_value(n, "Ssl_server_not_after"), "%b %d %T %Y", &tm))
             continue;
-        server.expires = timegm(&tm);
-        check_expiry(&server, facts->now, f);
+        server.expires_s = timegm(&tm);
+        check_expiry(&server, facts->now_s, f);
     }
     for (size_t i = 0; i < facts->certificate_count; i++)
-        check_expiry(&facts->certificates[i], facts->now, f);
+        check_expiry(&facts->certificates[i], facts->now_s, f);
 }

@@ -6,25 +6,26 @@
 
 static bool same_cluster_uuid(const struct doctor_node *a, const struct doctor_node *b)
 {
-    return doctor_value_is(a, "wsrep_cluster_state_uuid", doctor_value(b, "wsrep_cluster_state_uuid"));
+    return doctor_node_value_is(a, "wsrep_cluster_state_uuid",
+                                doctor_node_value(b, "wsrep_cluster_state_uuid"));
 }
 
 /* Both views must be steady together for this long: nodes learn of a change at different times. */
-#define OVERLAP_NS (LEASE_NS_PER_S / 4)
+#define STEADY_OVERLAP_MIN_NS (LEASE_NS_PER_S / 4)
 
-static bool both_steady(const struct doctor_view *v, const struct doctor_view *w)
+static bool both_steady(const struct doctor_component_view *v, const struct doctor_component_view *w)
 {
     return v->steady && w->steady &&
-           max_u64(v->from_ns, w->from_ns) + OVERLAP_NS <= min_u64(v->to_ns, w->to_ns);
+           max_u64(v->from_ns, w->from_ns) + STEADY_OVERLAP_MIN_NS <= min_u64(v->to_ns, w->to_ns);
 }
 
-static bool same_view(const struct doctor_view *v, const struct doctor_view *w)
+static bool same_view(const struct doctor_component_view *v, const struct doctor_component_view *w)
 {
     return v->conf_id == w->conf_id && v->size == w->size;
 }
 
 /* Two halves of a split cluster may have the same size and conf_id. Only counting the servers shows that. */
-static bool servers_exceed_size(const struct doctor_facts *facts, const struct doctor_node *first)
+static bool more_servers_than_view_size(const struct doctor_facts *facts, const struct doctor_node *first)
 {
     size_t servers = 0;
 
@@ -65,7 +66,7 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
                      n->view.size, n->view.conf_id, first->endpoint, first->view.size, first->view.conf_id);
         single = false;
     }
-    if (single && servers_exceed_size(facts, first)) {
+    if (single && more_servers_than_view_size(facts, first)) {
         findings_add(f, FINDING_FAIL, "cluster", NULL, fix,
                      "more servers say that they are Primary than the %" PRIu64
                      " node(s) of their component: there are two components, and each may have a leader",
@@ -100,7 +101,7 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
 
     for (size_t i = 0; i < facts->node_count; i++) {
         const struct doctor_node *n = &facts->nodes[i];
-        const char *uuid = doctor_value(n, "wsrep_cluster_state_uuid");
+        const char *uuid = doctor_node_value(n, "wsrep_cluster_state_uuid");
 
         if (!n->reached || !n->server.galera || uuid[0] == '\0' || !n->server.primary ||
             n->unusable_error ==
@@ -113,10 +114,10 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
                              facts->nodes[j].endpoint);
         if (!first) {
             first = n;
-        } else if (!doctor_value_is(first, "wsrep_cluster_state_uuid", uuid)) {
+        } else if (!doctor_node_value_is(first, "wsrep_cluster_state_uuid", uuid)) {
             findings_add(f, FINDING_FAIL, "cluster", n->endpoint, "remove the endpoints of the wrong cluster",
                          "it belongs to another cluster (%s) than %s (%s): each would have a leader", uuid,
-                         first->endpoint, doctor_value(first, "wsrep_cluster_state_uuid"));
+                         first->endpoint, doctor_node_value(first, "wsrep_cluster_state_uuid"));
             differ = true;
         }
     }
@@ -125,11 +126,11 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
     if (first && !differ)
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,
                      "all endpoints that answer belong to one cluster of %s node(s)",
-                     doctor_value(first, "wsrep_cluster_size"));
-    if (first && doctor_value_is(first, "wsrep_cluster_size", "1"))
+                     doctor_node_value(first, "wsrep_cluster_size"));
+    if (first && doctor_node_value_is(first, "wsrep_cluster_size", "1"))
         findings_add(f, FINDING_WARN, "cluster", NULL, "use three nodes",
                      "the cluster has one node: when it is down, nobody leads");
-    if (first && doctor_value_is(first, "wsrep_cluster_size", "2"))
+    if (first && doctor_node_value_is(first, "wsrep_cluster_size", "2"))
         findings_add(f, FINDING_WARN, "cluster", NULL, "add a third node, or an arbitrator (garbd)",
                      "the cluster has two nodes: the loss of either can leave the other without a quorum");
 }
@@ -143,16 +144,16 @@ static void check_versions_agree(const struct doctor_facts *facts, struct findin
         if (!n->reached || !n->server.galera)
             continue;
         for (size_t k = 0; first && k < 2; k++)
-            if (!doctor_value_is(first, names[k], doctor_value(n, names[k])))
+            if (!doctor_node_value_is(first, names[k], doctor_node_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
                              "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
-                             k == 0 ? "MariaDB" : "the Galera provider is", doctor_value(n, names[k]),
-                             doctor_value(first, names[k]), first->endpoint);
+                             k == 0 ? "MariaDB" : "the Galera provider is", doctor_node_value(n, names[k]),
+                             doctor_node_value(first, names[k]), first->endpoint);
         first = first ? first : n;
     }
     if (first)
         findings_add(f, FINDING_OK, "version", NULL, NULL, "the Galera provider is %s",
-                     doctor_value(first, "wsrep_provider_version"));
+                     doctor_node_value(first, "wsrep_provider_version"));
 }
 
 void doctor_check_cluster(const struct doctor_facts *facts, struct findings *f)

@@ -10,9 +10,9 @@
 #include "util/format.h"
 
 /* A problem with one endpoint is a failure only if no usable endpoint is left. */
-static enum finding_level severity(const struct doctor_facts *facts)
+static enum finding_level endpoint_problem_level(const struct doctor_facts *facts)
 {
-    return doctor_any_usable(facts) ? FINDING_WARN : FINDING_FAIL;
+    return doctor_any_node_usable(facts) ? FINDING_WARN : FINDING_FAIL;
 }
 
 static const char *connect_advice(const struct doctor_node *n)
@@ -43,24 +43,25 @@ static void check_version(const struct doctor_node *n, struct findings *f)
     }
 }
 
-static void check_state(const struct doctor_facts *facts, const struct doctor_node *n, struct findings *f)
+static void check_node_state(const struct doctor_facts *facts, const struct doctor_node *n,
+                             struct findings *f)
 {
-    size_t problems_before = f->counts[FINDING_WARN] + f->counts[FINDING_FAIL];
+    size_t problems_before = f->level_counts[FINDING_WARN] + f->level_counts[FINDING_FAIL];
 
     if (n->server.wsrep_off && !facts->config->standalone) {
-        findings_add(f, severity(facts), "replication", n->endpoint,
+        findings_add(f, endpoint_problem_level(facts), "replication", n->endpoint,
                      "SET GLOBAL wsrep_on = ON, and look at init_connect",
                      "wsrep_on is OFF for sessions: writes on this node do not reach the cluster, so no "
                      "member leads through it");
         return;
     }
     if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->server)) {
-        findings_add(f, severity(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_ADVICE,
+        findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_ADVICE,
                      CLUSTER_LACKS_UUID_TEXT);
         return;
     }
     if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER) {
-        findings_add(f, severity(facts), "cluster", n->endpoint,
+        findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint,
                      "if this node should be in the old cluster: stop it, remove its grastate.dat and start "
                      "it as a joining node. If the new cluster replaces the old one and the old nodes are "
                      "stopped: galera-lease init --accept-cluster",
@@ -74,25 +75,26 @@ static void check_state(const struct doctor_facts *facts, const struct doctor_no
         return;
     }
     if (n->server.galera && !n->server.primary)
-        findings_add(f, severity(facts), "quorum", n->endpoint,
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "bring the other nodes back; if the whole cluster is down, bootstrap it by hand",
                      "it is in a component that is %s: without a quorum no member can lead through it",
                      n->server.cluster_status[0] ? n->server.cluster_status : "not Primary");
     else if (n->server.galera && !n->server.synced)
-        findings_add(f, severity(facts), "quorum", n->endpoint,
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "wait until it has caught up (a donor, too), or remove it from endpoints",
                      "it is %s, not Synced: its data may be stale",
-                     doctor_value(n, "wsrep_local_state_comment"));
+                     doctor_node_value(n, "wsrep_local_state_comment"));
     if (!n->server.writable)
-        findings_add(f, severity(facts), "quorum", n->endpoint,
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
                      "SET GLOBAL read_only = 0, once it may be written to",
                      "read_only is on: a lease cannot be written through it");
-    if (n->server.galera && !doctor_value_is(n, "wsrep_reject_queries", "NONE") &&
-        doctor_value(n, "wsrep_reject_queries")[0])
-        findings_add(f, severity(facts), "quorum", n->endpoint, "SET GLOBAL wsrep_reject_queries = NONE",
+    if (n->server.galera && !doctor_node_value_is(n, "wsrep_reject_queries", "NONE") &&
+        doctor_node_value(n, "wsrep_reject_queries")[0])
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
+                     "SET GLOBAL wsrep_reject_queries = NONE",
                      "wsrep_reject_queries is %s: it rejects statements",
-                     doctor_value(n, "wsrep_reject_queries"));
-    if (f->counts[FINDING_WARN] + f->counts[FINDING_FAIL] == problems_before)
+                     doctor_node_value(n, "wsrep_reject_queries"));
+    if (f->level_counts[FINDING_WARN] + f->level_counts[FINDING_FAIL] == problems_before)
         findings_add(f, FINDING_OK, "endpoint", n->endpoint, NULL, "%s%s%s, version %s", n->server.node_name,
                      n->server.node_name[0] ? " is " : "",
                      n->server.galera ? "Primary and Synced" : "a server without Galera", n->server.version);
@@ -122,12 +124,12 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
 {
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached) {
-            findings_add(f, severity(facts), "endpoint", n->endpoint, connect_advice(n),
+            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_advice(n),
                          "a sidecar cannot use it: %s (error %u)",
                          n->error_text[0] ? n->error_text : "no answer in time", n->error);
             continue;
         }
-        check_state(facts, n, f);
+        check_node_state(facts, n, f);
         check_version(n, f);
     }
     check_controller_endpoint(facts, f);

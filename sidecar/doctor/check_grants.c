@@ -12,7 +12,7 @@
 /* The rights of the role galera_lease_sidecar in sql/004_roles.sql. */
 static const struct need {
     const char *right, *object, *column; /* column NULL: of the whole object */
-} needed[] = {
+} needed_grants[] = {
     {"SELECT", "lease_and_epoch", NULL},
     {"SELECT", "member", NULL},
     {"SELECT", "request", NULL},
@@ -109,7 +109,7 @@ static bool is_granted(const struct doctor_database *d, const struct need *need)
     return false;
 }
 
-static bool has_role(const struct doctor_database *d)
+static bool has_sidecar_role(const struct doctor_database *d)
 {
     for (size_t i = 0; i < d->grant_count; i++)
         if (starts_with(d->grants[i], "GRANT `galera_lease_sidecar` TO "))
@@ -120,11 +120,11 @@ static bool has_role(const struct doctor_database *d)
 static size_t check_missing_grants(const struct doctor_database *d, struct findings *f)
 {
     char missing[500] = "";
-    size_t count = 0, listed = ARRAY_SIZE(needed);
+    size_t count = 0, listed = ARRAY_SIZE(needed_grants);
 
     for (size_t i = 0; i < listed + ACTION_COUNT; i++) {
-        struct need need =
-            i < listed ? needed[i] : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
+        struct need need = i < listed ? needed_grants[i]
+                                      : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
 
         if (is_granted(d, &need))
             continue;
@@ -176,7 +176,7 @@ static size_t check_excess_grants(const struct doctor_database *d, struct findin
 }
 
 /* "... WITH MAX_UPDATES_PER_HOUR 100": a sidecar writes several times a second. */
-static void check_limits(const struct doctor_database *d, struct findings *f)
+static void check_hourly_limits(const struct doctor_database *d, struct findings *f)
 {
     static const char *const limits[] = {"MAX_QUERIES_PER_HOUR ", "MAX_UPDATES_PER_HOUR ",
                                          "MAX_CONNECTIONS_PER_HOUR "};
@@ -204,8 +204,8 @@ void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
                      "SHOW GRANTS answered nothing: the rights are not looked at");
         return;
     }
-    check_limits(d, f);
-    if (has_role(d) && d->role[0] == '\0') {
+    check_hourly_limits(d, f);
+    if (has_sidecar_role(d) && d->role[0] == '\0') {
         findings_add(f, FINDING_FAIL, "rights", NULL,
                      DOCTOR_INIT_ADVICE ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
                      "the account has the role galera_lease_sidecar, but not as its default: the role's "

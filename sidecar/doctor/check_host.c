@@ -20,14 +20,14 @@ static void check_state_dir(const struct doctor_facts *facts, struct findings *f
 {
     const struct doctor_host *h = &facts->host;
 
-    if (!h->state_full && !h->state_read_only)
+    if (!h->state_dir_full && !h->state_dir_read_only)
         return;
     findings_add(f, FINDING_FAIL, "sidecar", facts->config->state_dir,
-                 h->state_read_only ? "find the cause in the kernel log, then remount it"
-                                    : "free some space there",
+                 h->state_dir_read_only ? "find the cause in the kernel log, then remount it"
+                                        : "free some space there",
                  "state_dir is %s: until it is writable, this member starts no controller and does not "
                  "release a lease that it holds",
-                 h->state_read_only ? "read-only" : "full");
+                 h->state_dir_read_only ? "read-only" : "full");
 }
 
 /* The status file is stale. Do not advise a restart of a leader that only could not write the file. */
@@ -41,14 +41,14 @@ static void report_unresponsive(const struct doctor_facts *facts, struct finding
                      "growing, set LOG of the process hook to another file",
                      "run_dir is full, so the sidecar (pid %lld) could not write for %lld s: it may still "
                      "lead or follow correctly",
-                     h->pid, h->age_s);
+                     h->pid, h->status_age_s);
     else
         findings_add(f, FINDING_FAIL, "sidecar", NULL,
                      "check the process and its log (event=status means that it could not write to run_dir, "
                      "which may have been full); if it hangs, restart it",
                      "the sidecar (pid %lld) has written nothing for %lld s: it hangs, is stopped, or died "
                      "and another process has its pid; run_dir is not full",
-                     h->pid, h->age_s);
+                     h->pid, h->status_age_s);
 }
 
 static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
@@ -62,7 +62,7 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
                      "no sidecar of lease %s runs on this host", facts->config->name);
         return;
     }
-    if (!h->responsive) {
+    if (!h->status_fresh) {
         report_unresponsive(facts, f);
         return;
     }
@@ -85,7 +85,7 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
 }
 
 /* Is the sidecar between leader and follower? Then the controller may or may not run. */
-static bool in_transition(const struct doctor_host *h)
+static bool role_is_changing(const struct doctor_host *h)
 {
     return doctor_sidecar_responds(h) && strcmp(h->role, "leader") != 0 && strcmp(h->role, "follower") != 0;
 }
@@ -95,9 +95,9 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
 {
     const struct doctor_host *h = &facts->host;
     const char *hook = facts->config->check;
-    bool changing = in_transition(h);
+    bool changing = role_is_changing(h);
 
-    if (h->sidecar_running && !h->responsive &&
+    if (h->sidecar_running && !h->status_fresh &&
         (h->check == DOCTOR_HOOK_RUNNING || h->check == DOCTOR_HOOK_STOPPED)) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member's role is unknown: the check hook's result is not compared with it");
@@ -109,7 +109,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
         findings_add(
             f, FINDING_FAIL, "hooks", hook,
             "run it by hand and fix the error that it prints; exit code 0 means running, 3 means stopped",
-            "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_text);
+            "the check hook reports neither \"running\" nor \"stopped\": %s", h->check_error);
         return;
     case DOCTOR_HOOK_RUNNING:
         if (changing)
@@ -148,7 +148,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
                      FORMAT_DURATION(facts->config->timing.check_budget_ns));
 }
 
-static void check_health(const struct doctor_facts *facts, struct findings *f)
+static void check_health_url(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
 
@@ -156,11 +156,12 @@ static void check_health(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_SKIP, "health_url", facts->config->health_url, NULL,
                      "its failure does not count while writes are stalled: %s", h->health_error);
     else if (doctor_sidecar_responds(h) && h->health_error[0])
-        findings_add(f, h->starting ? FINDING_WARN : FINDING_FAIL, "health_url", facts->config->health_url,
+        findings_add(f, h->controller_starting ? FINDING_WARN : FINDING_FAIL, "health_url",
+                     facts->config->health_url,
                      "check the controller's own log; if the controller is healthy, fix health_url, "
                      "health_text or health_ca",
                      "the controller runs%s, but this URL reports it as unhealthy: %s",
-                     h->starting ? " (it has just started)" : "", h->health_error);
+                     h->controller_starting ? " (it has just started)" : "", h->health_error);
 }
 
 void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
@@ -171,12 +172,12 @@ void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
     check_sidecar(facts, f);
     doctor_check_units(facts, f);
     check_hook_result(facts, f);
-    check_health(facts, f);
+    check_health_url(facts, f);
 }
 
 void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
 {
-    doctor_check_stall(facts, f); /* first, so that the summary names it */
+    doctor_check_current_stall(facts, f); /* first, so that the summary names it */
     doctor_check_endpoints(facts, f);
     doctor_check_replication(facts, f);
     doctor_check_cluster(facts, f);

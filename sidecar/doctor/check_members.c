@@ -8,7 +8,7 @@
 #include "doctor/check.h"
 #include "util/macro.h"
 
-static char member_state(const struct doctor_facts *facts, const struct rows_member *m)
+static char member_state_char(const struct doctor_facts *facts, const struct rows_member *m)
 {
     const struct member_context member_context = {
         .row = &facts->database.row, .ttl_ms = doctor_ttl_ms(facts), .freshness = facts->database.freshness};
@@ -22,7 +22,8 @@ static bool is_alive(const struct doctor_facts *facts, const struct rows_member 
 }
 
 /* Two live sidecars with the same name share one row. A foreign address in the row shows the duplicate. */
-static void check_own_name(const struct doctor_facts *facts, const struct rows_member *m, struct findings *f)
+static void check_own_name_is_unique(const struct doctor_facts *facts, const struct rows_member *m,
+                                     struct findings *f)
 {
     static const char fix[] = "give each host its own name: member = \"...\"";
     const struct config *c = facts->config;
@@ -41,7 +42,7 @@ static void check_own_name(const struct doctor_facts *facts, const struct rows_m
                      (double)m->seen_ms / 1e3);
 }
 
-static bool may_be_gone(const struct doctor_facts *facts, const struct rows_member *m)
+static bool may_be_gone_for_good(const struct doctor_facts *facts, const struct rows_member *m)
 {
     DOCTOR_FOREACH_NODE (n, facts) {
         if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced))
@@ -57,14 +58,14 @@ static void check_member(const struct doctor_facts *facts, const struct rows_mem
     char fix[FINDINGS_TEXT_MAX];
 
     if (strcmp(m->member.name, facts->config->member) == 0)
-        check_own_name(facts, m, f);
+        check_own_name_is_unique(facts, m, f);
     snprintf(
         fix, sizeof fix,
         "start its sidecar, or check that host; if it will not come back: galera-lease forget --member %s",
         m->member.name);
-    if (strcmp(m->role, "ended") != 0 && member_state(facts, m) == '-')
+    if (strcmp(m->role, "ended") != 0 && member_state_char(facts, m) == '-')
         findings_add(f, FINDING_WARN, "members", m->member.name,
-                     may_be_gone(facts, m)
+                     may_be_gone_for_good(facts, m)
                          ? fix
                          : "start its sidecar, or check that host. If the sidecar runs, its database node "
                            "may be a donor or behind: galera-lease status there",
@@ -110,7 +111,7 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
     const struct doctor_database *d = &facts->database;
     const struct doctor_host *h = &facts->host;
     bool has_local_reason = doctor_sidecar_responds(h) && h->reason[0];
-    char fix[sizeof h->log + 64];
+    char fix[sizeof h->log_path + 64];
 
     findings_add(f, needs_operator(facts, alive_count) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
                  has_local_reason && h->action[0] ? h->action
@@ -119,7 +120,7 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
                      : "start the sidecars",
                  "nobody leads; %zu member(s) alive%s%s", alive_count,
                  has_local_reason ? "; this one says: " : "", has_local_reason ? h->reason : "");
-    snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log);
+    snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log_path);
     if (has_local_reason && h->last_output[0])
         findings_add(f, FINDING_WARN, "members", NULL, fix, "the last output of this host's controller: %s",
                      h->last_output);
@@ -175,7 +176,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 
         check_member(facts, m, f);
         alive_count += is_alive(facts, m);
-        if ((member_state(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
+        if ((member_state_char(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
             strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
         else
@@ -186,7 +187,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     if (d->freshness.stale_ms > 0)
-        return; /* stale rows do not show who is alive: doctor_check_stall() reports that */
+        return; /* stale rows do not show who is alive: doctor_check_current_stall() reports that */
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,

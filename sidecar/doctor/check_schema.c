@@ -8,7 +8,7 @@
 #include "doctor/check.h"
 #include "util/macro.h"
 
-static void check_version(const struct doctor_node *n, struct findings *f)
+static void check_schema_version(const struct doctor_node *n, struct findings *f)
 {
     if (n->server.schema == SCHEMA_VERSION)
         return;
@@ -146,7 +146,7 @@ void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
 {
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && (!facts->nodes[i].server.galera || facts->nodes[i].server.primary))
-            check_version(&facts->nodes[i], f);
+            check_schema_version(&facts->nodes[i], f);
     if (!facts->database.connected) {
         findings_add(f, FINDING_SKIP, "schema", NULL, NULL,
                      "no endpoint is usable: tables, lease, rights and members are not checked");

@@ -14,7 +14,7 @@ static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
     enum finding_level level;
     const char *effect, *fix; /* fix NULL: set the provider option at run time */
-} settings[] = {
+} wanted_settings[] = {
     {"pc.ignore_sb", "false", FINDING_FAIL,
      "both halves of a split cluster keep running, and each has a leader", NULL},
     {"pc.ignore_quorum", "false", FINDING_FAIL,
@@ -43,7 +43,7 @@ static void format_provider_fix(const struct doctor_node *n, const char *name, c
 
     snprintf(variable, sizeof variable, "%s", name);
     variable[strcspn(variable, ".")] = '_';
-    if (doctor_value(n, "wsrep_provider_pc_weight")[0])
+    if (doctor_node_value(n, "wsrep_provider_pc_weight")[0])
         snprintf(buf, size, "SET GLOBAL wsrep_provider_%s = %s", variable, value);
     else
         snprintf(buf, size, "SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
@@ -56,16 +56,18 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
 {
     char value[96] = "", fix[FINDINGS_TEXT_MAX];
 
-    if (strchr(settings[i].name, '.'))
-        provider_value(n->provider, settings[i].name, value, sizeof value);
+    if (strchr(wanted_settings[i].name, '.'))
+        provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);
     else
-        snprintf(value, sizeof value, "%s", doctor_value(n, settings[i].name));
+        snprintf(value, sizeof value, "%s", doctor_node_value(n, wanted_settings[i].name));
     if (value[0] == '\0')
-        findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read", settings[i].name);
-    else if (!provider_value_equals(value, settings[i].wanted)) {
-        format_provider_fix(n, settings[i].name, settings[i].wanted, fix, sizeof fix);
-        findings_add(f, settings[i].level, "setting", n->endpoint, settings[i].fix ? settings[i].fix : fix,
-                     "%s is %s, not %s: %s", settings[i].name, value, settings[i].wanted, settings[i].effect);
+        findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read",
+                     wanted_settings[i].name);
+    else if (!provider_value_equals(value, wanted_settings[i].wanted)) {
+        format_provider_fix(n, wanted_settings[i].name, wanted_settings[i].wanted, fix, sizeof fix);
+        findings_add(f, wanted_settings[i].level, "setting", n->endpoint,
+                     wanted_settings[i].fix ? wanted_settings[i].fix : fix, "%s is %s, not %s: %s",
+                     wanted_settings[i].name, value, wanted_settings[i].wanted, wanted_settings[i].effect);
     }
 }
 
@@ -75,7 +77,7 @@ static void check_wait_timeout(const struct doctor_facts *facts, const struct do
 {
     uint64_t seconds, wanted = 3 * facts->config->timing.ttl_ns / LEASE_NS_PER_S + 1;
 
-    if (parse_u64(doctor_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
+    if (parse_u64(doctor_node_value(n, "wait_timeout"), &seconds) == 0 && seconds < wanted)
         findings_add(f, FINDING_WARN, "setting", n->endpoint,
                      "SET GLOBAL wait_timeout = 28800, and in the server's configuration",
                      "wait_timeout is %" PRIu64 " s, less than 3 ttl: the server closes the spare connection",
@@ -89,7 +91,7 @@ void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
     for (size_t n = 0; n < facts->node_count; n++) {
         if (!facts->nodes[n].reached)
             continue;
-        for (size_t i = 0; facts->nodes[n].server.galera && i < ARRAY_SIZE(settings); i++)
+        for (size_t i = 0; facts->nodes[n].server.galera && i < ARRAY_SIZE(wanted_settings); i++)
             check_setting(&facts->nodes[n], i, f);
         check_wait_timeout(facts, &facts->nodes[n], f);
         checked += facts->nodes[n].server.galera;
@@ -102,12 +104,12 @@ void doctor_check_settings(const struct doctor_facts *facts, struct findings *f)
 
 /* ---- clocks ---- */
 
-#define OFFSET_MAX_US 2000000 /* matters only for the times in the history */
+#define CLOCK_OFFSET_MAX_US 2000000 /* matters only for the times in the history */
 
 static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, int64_t error_us,
                                struct findings *f)
 {
-    if (llabs(offset_us) - error_us > OFFSET_MAX_US)
+    if (llabs(offset_us) - error_us > CLOCK_OFFSET_MAX_US)
         findings_add(f, FINDING_WARN, "clock", n->endpoint, "run a time service (chrony) on every host",
                      "its wall clock differs from this host's by %.1f s: times in the history are misleading "
                      "(the election is not affected)",
@@ -122,7 +124,7 @@ static void check_clock_offset(const struct doctor_node *n, int64_t offset_us, i
 /* Uses two readings, 0.6 s apart. Reports a wrong rate only if it is certain. */
 static void check_clock_rate(const struct doctor_node *n, struct findings *f)
 {
-    const struct doctor_sample *a = &n->samples[0], *b = &n->samples[1];
+    const struct doctor_clock_sample *a = &n->samples[0], *b = &n->samples[1];
     double server_elapsed_ns = (double)(b->server_us - a->server_us) * 1e3, max_rate, min_rate;
 
     if (b->before_ns <= a->after_ns)
@@ -140,7 +142,7 @@ static void check_clock_rate(const struct doctor_node *n, struct findings *f)
 void doctor_check_clocks(const struct doctor_facts *facts, struct findings *f)
 {
     DOCTOR_FOREACH_NODE (n, facts) {
-        const struct doctor_sample *s = &n->samples[0];
+        const struct doctor_clock_sample *s = &n->samples[0];
 
         if (!n->reached || n->sample_count == 0)
             continue;

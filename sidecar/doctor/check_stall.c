@@ -20,7 +20,7 @@ static void check_mark(const struct doctor_facts *facts, struct findings *f)
             "the pulse cannot be read, so this member cannot take over from a dead leader");
 }
 
-void doctor_check_stall(const struct doctor_facts *facts, struct findings *f)
+void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f)
 {
     const struct lease_row *row = &facts->database.row;
     struct freshness freshness = facts->database.freshness;

@@ -12,7 +12,7 @@
 #include "util/macro.h"
 
 /* Returns 1, for counting. */
-static size_t warn(struct findings *f, const char *where, const char *cause, const char *remedy)
+static size_t report_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
 {
     const char *fix = FORMAT(
         FINDINGS_TEXT_MAX,
@@ -23,7 +23,7 @@ static size_t warn(struct findings *f, const char *where, const char *cause, con
     return 1;
 }
 
-static size_t check_members(const struct doctor_database *d, struct findings *f)
+static size_t check_members_read_pulse(const struct doctor_database *d, struct findings *f)
 {
     size_t count = 0;
 
@@ -38,35 +38,36 @@ static size_t check_members(const struct doctor_database *d, struct findings *f)
                 remedy, sizeof remedy,
                 "start an upgraded sidecar there; if it will not come back: galera-lease forget --member %s",
                 m->member.name);
-        count += warn(f, m->member.name, "this member's last heartbeat is from an earlier version or schema",
-                      remedy);
+        count += report_unprotected(
+            f, m->member.name, "this member's last heartbeat is from an earlier version or schema", remedy);
     }
     return count;
 }
 
-static size_t check_pulse(const struct doctor_node *n, struct findings *f)
+static size_t check_node_accepts_pulse(const struct doctor_node *n, struct findings *f)
 {
     char cause[2 * DOCTOR_TEXT_MAX];
 
     if (!n->pulse_refused)
         return 0;
     if (!n->server.writable)
-        return warn(f, n->endpoint, "read_only is on, so this node refuses pulses",
-                    "SET GLOBAL read_only = 0");
+        return report_unprotected(f, n->endpoint, "read_only is on, so this node refuses pulses",
+                                  "SET GLOBAL read_only = 0");
     if (n->pulse_error == 0)
-        return warn(f, n->endpoint, "check_constraint_checks is off, so this node refuses pulses",
-                    "SET GLOBAL check_constraint_checks = 1");
+        return report_unprotected(f, n->endpoint,
+                                  "check_constraint_checks is off, so this node refuses pulses",
+                                  "SET GLOBAL check_constraint_checks = 1");
     snprintf(cause, sizeof cause, "this node refuses pulses: %s (error %u)", n->pulse_error_text,
              n->pulse_error);
     bool missing = n->pulse_error == ER_TABLEACCESS_DENIED_ERROR || n->pulse_error == ER_NO_SUCH_TABLE ||
                    n->pulse_error == ER_BAD_FIELD_ERROR;
 
-    return warn(f, n->endpoint, cause,
-                missing ? DOCTOR_INIT_ADVICE
-                        : "wait for the end of its backup or state transfer, or fix that error");
+    return report_unprotected(
+        f, n->endpoint, cause,
+        missing ? DOCTOR_INIT_ADVICE : "wait for the end of its backup or state transfer, or fix that error");
 }
 
-static bool in_cluster(const struct doctor_node *n)
+static bool in_primary_component(const struct doctor_node *n)
 {
     return n->reached && n->server.galera && n->server.primary;
 }
@@ -81,10 +82,10 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
         const struct doctor_node *n = &facts->nodes[i];
         bool duplicate = false;
 
-        if (!in_cluster(n))
+        if (!in_primary_component(n))
             continue;
         for (size_t j = 0; j < i; j++)
-            duplicate = duplicate || (in_cluster(&facts->nodes[j]) &&
+            duplicate = duplicate || (in_primary_component(&facts->nodes[j]) &&
                                       facts->nodes[j].server.instance == n->server.instance);
         reachable++;
         nodes += !duplicate;
@@ -94,14 +95,16 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
         return 0;
     snprintf(cause, sizeof cause, "this host reaches %zu of the cluster's %" PRIu64 " nodes", nodes, size);
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
-        return warn(f, NULL, cause, "make all endpoints reachable from this host");
+        return report_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
-        return warn(f, NULL, cause,
-                    "the local socket is not enough: list every node in endpoints, set tls_ca, run "
-                    "galera-lease init with --account-host, and restart the sidecar");
-    return warn(f, NULL, cause,
-                "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
-                "arbitrator (garbd) takes no pulses: replace it with a database node");
+        return report_unprotected(
+            f, NULL, cause,
+            "the local socket is not enough: list every node in endpoints, set tls_ca, run "
+            "galera-lease init with --account-host, and restart the sidecar");
+    return report_unprotected(
+        f, NULL, cause,
+        "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+        "arbitrator (garbd) takes no pulses: replace it with a database node");
 }
 
 static bool protection_enabled(const struct doctor_facts *facts)
@@ -118,13 +121,14 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
     size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
 
     if (d->schema.older_revision || !d->schema.known)
-        return count + warn(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
-    if (!d->pulse_readable)
         return count +
-               warn(f, NULL, "the pulse table of this lease is missing or unreadable", DOCTOR_INIT_ADVICE);
+               report_unprotected(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
+    if (!d->pulse_readable)
+        return count + report_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
+                                          DOCTOR_INIT_ADVICE);
     for (size_t i = 0; i < facts->node_count; i++)
-        count += check_pulse(&facts->nodes[i], f);
-    return count + check_members(d, f);
+        count += check_node_accepts_pulse(&facts->nodes[i], f);
+    return count + check_members_read_pulse(d, f);
 }
 
 void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f)
@@ -141,7 +145,8 @@ void doctor_check_stall_protection(const struct doctor_facts *facts, struct find
         findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",
                      d->row.holder);
     else
-        warn(f, d->row.holder, "the leader is not ready to pulse",
-             "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that finds "
-             "no cause, run galera-lease init, and restart the leader's sidecar");
+        report_unprotected(
+            f, d->row.holder, "the leader is not ready to pulse",
+            "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that finds "
+            "no cause, run galera-lease init, and restart the leader's sidecar");
 }

@@ -13,36 +13,36 @@
 #define TTL_MAX_S      3600
 #define SUSPECT_MIN_NS (LEASE_NS_PER_S / 2) /* below that, a busy network evicts healthy nodes */
 
-static const char *const keys[] = {"evs.suspect_timeout",       "evs.inactive_timeout",
-                                   "evs.inactive_check_period", "evs.keepalive_period",
-                                   "evs.install_timeout",       "evs.join_retrans_period",
-                                   "gmcast.peer_timeout",       "repl.causal_read_timeout"};
-enum { SUSPECT, INACTIVE, INACTIVE_CHECK, KEEPALIVE, INSTALL, RETRANS, PEER, CAUSAL, KEYS };
+static const char *const timeout_options[] = {"evs.suspect_timeout",       "evs.inactive_timeout",
+                                              "evs.inactive_check_period", "evs.keepalive_period",
+                                              "evs.install_timeout",       "evs.join_retrans_period",
+                                              "gmcast.peer_timeout",       "repl.causal_read_timeout"};
+enum { SUSPECT, INACTIVE, INACTIVE_CHECK, KEEPALIVE, INSTALL, RETRANS, PEER, CAUSAL, TIMEOUT_COUNT };
 
-struct evs {
-    uint64_t ns[KEYS];
+struct galera_timeouts {
+    uint64_t ns[TIMEOUT_COUNT];
 };
 
-static bool read_evs(const char *provider, struct evs *ret)
+static bool parse_timeouts(const char *provider, struct galera_timeouts *ret)
 {
-    for (size_t i = 0; i < KEYS; i++)
-        if (!provider_time_ns(provider, keys[i], &ret->ns[i]))
+    for (size_t i = 0; i < TIMEOUT_COUNT; i++)
+        if (!provider_get_duration_ns(provider, timeout_options[i], &ret->ns[i]))
             return false;
     return true;
 }
 
-static uint64_t stall_duration(const struct evs *e)
+static uint64_t node_death_stall_ns(const struct galera_timeouts *e)
 {
     return e->ns[SUSPECT] + e->ns[INACTIVE_CHECK] + e->ns[RETRANS];
 }
 
-bool doctor_stall_ns(const char *provider, uint64_t *ret_ns)
+bool doctor_node_death_stall_ns(const char *provider, uint64_t *ret_ns)
 {
-    struct evs e;
+    struct galera_timeouts e;
 
-    if (!read_evs(provider, &e))
+    if (!parse_timeouts(provider, &e))
         return false;
-    *ret_ns = stall_duration(&e);
+    *ret_ns = node_death_stall_ns(&e);
     return true;
 }
 
@@ -83,7 +83,8 @@ bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
 
 /* ---- problems that no ttl can fix ---- */
 
-static void check_retransmission(const struct doctor_node *n, const struct evs *e, struct findings *f)
+static void check_retransmission(const struct doctor_node *n, const struct galera_timeouts *e,
+                                 struct findings *f)
 {
     if (e->ns[INSTALL] < 3 * e->ns[RETRANS])
         findings_add(f, FINDING_FAIL, TOPIC, n->endpoint,
@@ -100,7 +101,8 @@ static void check_retransmission(const struct doctor_node *n, const struct evs *
                      FORMAT_DURATION(e->ns[RETRANS]), FORMAT_DURATION(e->ns[SUSPECT]));
 }
 
-static void check_timeout_ratios(const struct doctor_node *n, const struct evs *e, struct findings *f)
+static void check_timeout_ratios(const struct doctor_node *n, const struct galera_timeouts *e,
+                                 struct findings *f)
 {
     static const struct {
         int smaller, larger;
@@ -117,8 +119,8 @@ static void check_timeout_ratios(const struct doctor_node *n, const struct evs *
             continue;
         findings_add(f, FINDING_WARN, TOPIC, n->endpoint,
                      "keep the evs.* times in the same proportions as Galera's defaults",
-                     "%s %s does not fit %s %s: %s", keys[rules[i].smaller],
-                     FORMAT_DURATION(e->ns[rules[i].smaller]), keys[rules[i].larger],
+                     "%s %s does not fit %s %s: %s", timeout_options[rules[i].smaller],
+                     FORMAT_DURATION(e->ns[rules[i].smaller]), timeout_options[rules[i].larger],
                      FORMAT_DURATION(e->ns[rules[i].larger]), rules[i].effect);
     }
 }
@@ -129,27 +131,27 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
                               size_t size)
 {
     uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
-    char evs[400];
+    char galera_timeouts[400];
 
     if (ttl_s > 0)
         snprintf(buf, size, "set ttl = \"%" PRIu64 "s\" or more on every host", ttl_s);
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
-    if (doctor_suggest_evs(silent_ns, evs, sizeof evs))
+    if (doctor_suggest_evs(silent_ns, galera_timeouts, sizeof galera_timeouts))
         strbuf_append(
             buf, size,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
             "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
-            FORMAT_DURATION(c->timing.ttl_ns), evs);
+            FORMAT_DURATION(c->timing.ttl_ns), galera_timeouts);
     else
         strbuf_append(buf, size, "; no evs.* times are safe for ttl %s", FORMAT_DURATION(c->timing.ttl_ns));
 }
 
-static void check_ttl_survives_stall(const struct config *c, const char *endpoint, const struct evs *e,
-                                     struct findings *f)
+static void check_ttl_survives_stall(const struct config *c, const char *endpoint,
+                                     const struct galera_timeouts *e, struct findings *f)
 {
     const struct lease_timing *t = &c->timing;
-    uint64_t stall_ns = stall_duration(e), silent_ns = lease_timing_silence_ns(t);
+    uint64_t stall_ns = node_death_stall_ns(e), silent_ns = lease_timing_silence_ns(t);
     char stall_text[192], fix[FINDINGS_TEXT_MAX];
 
     snprintf(
@@ -172,8 +174,8 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
                  stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns), ttl_s);
 }
 
-static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint, const struct evs *e,
-                                           struct findings *f)
+static void check_peer_and_causal_timeouts(const struct config *c, const char *endpoint,
+                                           const struct galera_timeouts *e, struct findings *f)
 {
     uint64_t silent_ns = lease_timing_silence_ns(&c->timing);
 
@@ -193,15 +195,16 @@ static void check_peer_and_causal_timeouts(const struct config *c, const char *e
     }
 }
 
-static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea, const struct doctor_node *b,
-                              const struct evs *eb, struct findings *f)
+static void check_timeouts_agree(const struct doctor_node *a, const struct galera_timeouts *ea,
+                                 const struct doctor_node *b, const struct galera_timeouts *eb,
+                                 struct findings *f)
 {
     char text[400] = "";
 
-    for (size_t i = 0; i < KEYS; i++) {
+    for (size_t i = 0; i < TIMEOUT_COUNT; i++) {
         if (ea->ns[i] == eb->ns[i])
             continue;
-        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", keys[i],
+        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", timeout_options[i],
                       FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
     }
     if (text[0])
@@ -214,12 +217,12 @@ static void check_nodes_agree(const struct doctor_node *a, const struct evs *ea,
 void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL, *slowest = NULL;
-    struct evs e, first_evs, slowest_evs;
+    struct galera_timeouts e, first_timeouts, slowest_timeouts;
 
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached || !n->server.galera)
             continue;
-        if (!read_evs(n->provider, &e)) {
+        if (!parse_timeouts(n->provider_options, &e)) {
             findings_add(f, FINDING_SKIP, TOPIC, n->endpoint, NULL,
                          "wsrep_provider_options could not be read: its times are not checked");
             continue;
@@ -227,15 +230,15 @@ void doctor_check_times(const struct doctor_facts *facts, struct findings *f)
         check_retransmission(n, &e, f);
         check_timeout_ratios(n, &e, f);
         if (first)
-            check_nodes_agree(first, &first_evs, n, &e, f);
+            check_timeouts_agree(first, &first_timeouts, n, &e, f);
         else
-            first = n, first_evs = e;
-        if (!slowest || stall_duration(&e) > stall_duration(&slowest_evs))
-            slowest = n, slowest_evs = e;
+            first = n, first_timeouts = e;
+        if (!slowest || node_death_stall_ns(&e) > node_death_stall_ns(&slowest_timeouts))
+            slowest = n, slowest_timeouts = e;
     }
     if (!slowest)
         return;
     /* Use the values of the slowest node: the other nodes wait for it. */
-    check_ttl_survives_stall(facts->config, slowest->endpoint, &slowest_evs, f);
-    check_peer_and_causal_timeouts(facts->config, slowest->endpoint, &slowest_evs, f);
+    check_ttl_survives_stall(facts->config, slowest->endpoint, &slowest_timeouts, f);
+    check_peer_and_causal_timeouts(facts->config, slowest->endpoint, &slowest_timeouts, f);
 }

@@ -8,13 +8,14 @@
 #define FIX_SIZE (UNIT_NAME_SIZE + 128)
 
 /* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
-static void check_active(const struct doctor_host *h, const struct doctor_unit *u, struct findings *f)
+static void check_active_without_lease(const struct doctor_host *h, const struct doctor_unit *u,
+                                       struct findings *f)
 {
-    if (!wordlist_has("active activating reloading", u->active) ||
+    if (!wordlist_has("active activating reloading", u->active_state) ||
         (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
         return;
     findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl stop %s", u->name),
-                 "the controller's unit is %s, and this member does not lead", u->active);
+                 "the controller's unit is %s, and this member does not lead", u->active_state);
 }
 
 /* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
@@ -60,24 +61,24 @@ static void check_startable(const struct doctor_facts *facts, const struct docto
 /* systemd starts an enabled unit at boot, even without the lease. */
 static void check_autostart(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    if (u->state[0] == '\0')
+    if (u->file_state[0] == '\0')
         findings_add(f, FINDING_SKIP, "unit", u->name, NULL, "cannot query systemctl: not checked");
     else if (u->gated)
         check_gate(facts, u, f);
-    else if (strcmp(u->state, "not-found") == 0)
+    else if (strcmp(u->file_state, "not-found") == 0)
         findings_add(f, FINDING_WARN, "unit", u->name, "set controller_unit to the controller's unit",
-                     "there is no such unit on this host (%s)", u->state);
+                     "there is no such unit on this host (%s)", u->file_state);
     else if (needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", u->name, "galera-lease enable --lease NAME",
                      "its drop-in is missing: systemd may start the controller's unit on a member that does "
                      "not lead, and this member cannot start it");
-    else if (wordlist_has("enabled enabled-runtime alias generated", u->state))
+    else if (wordlist_has("enabled enabled-runtime alias generated", u->file_state))
         findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl disable %s", u->name),
                      "the controller's unit is %s: it starts at boot, even if another member leads",
-                     u->state);
+                     u->file_state);
     else
         findings_add(f, FINDING_OK, "unit", u->name, NULL,
-                     "the controller's unit is %s: it does not start by itself", u->state);
+                     "the controller's unit is %s: it does not start by itself", u->file_state);
 }
 
 static void check_shape(const struct doctor_facts *facts, struct findings *f)
@@ -85,7 +86,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
-        if (p->acceptable && facts->config->controller_accept_risk)
+        if (p->is_acceptable_risk && facts->config->controller_accept_risk)
             findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
         else
             findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,
@@ -97,8 +98,8 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
             FORMAT(FIX_SIZE, "systemctl start %s", h->stopped_requirement),
             "the controller requires this service, which was stopped here: this member cannot start the "
             "controller");
-    if (h->former_member[0])
-        findings_add(f, FINDING_WARN, "unit", h->former_member,
+    if (h->unlisted_gated_unit[0])
+        findings_add(f, FINDING_WARN, "unit", h->unlisted_gated_unit,
                      "add it to controller_unit, or remove its zz-galera-lease.conf",
                      "it has our drop-in, but is not in controller_unit: it can start on the leader, and "
                      "nothing stops it");
@@ -120,7 +121,7 @@ void doctor_check_units(const struct doctor_facts *facts, struct findings *f)
     for (size_t i = 0; i < h->unit_count; i++) {
         const struct doctor_unit *u = &h->units[i];
 
-        check_active(h, u, f);
+        check_active_without_lease(h, u, f);
         if (needs_gate(facts) || !u->unloaded)
             check_startable(facts, u, f);
         if (!needs_gate(facts) || !u->unloaded) /* such a unit shows no drop-in */

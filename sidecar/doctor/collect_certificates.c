@@ -6,7 +6,7 @@
 
 #include "doctor/collect.h"
 
-static int64_t expiry_of(const X509 *certificate)
+static int64_t expiry_s(const X509 *certificate)
 {
     struct tm tm;
 
@@ -27,30 +27,31 @@ static bool is_superseded(const STACK_OF(X509_INFO) * all, const X509 *ca, int64
     for (int i = 0; i < sk_X509_INFO_num(all); i++) {
         const X509 *other = certificate_at(all, i);
 
-        if (other && expiry_of(other) > expiry_of(ca) &&
-            (expiry_of(ca) <= now || X509_subject_name_cmp(other, ca) == 0))
+        if (other && expiry_s(other) > expiry_s(ca) &&
+            (expiry_s(ca) <= now || X509_subject_name_cmp(other, ca) == 0))
             return true;
     }
     return false;
 }
 
 /* Finds the certificate that expires first. config_load() reports a file that cannot be read. */
-static void read_certificates(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
+static void add_earliest_expiry(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
 {
     BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
     STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
-    struct doctor_certificate earliest = {.use = use, .path = path, .expires = INT64_MAX};
+    struct doctor_certificate earliest = {.use = use, .path = path, .expires_s = INT64_MAX};
     bool bundle = use == CERTIFICATE_DATABASE_CA || use == CERTIFICATE_WEB_CA;
 
     for (int i = 0; i < sk_X509_INFO_num(all); i++) {
         const X509 *cert = certificate_at(all, i);
 
-        if (!cert || expiry_of(cert) >= earliest.expires || (bundle && is_superseded(all, cert, facts->now)))
+        if (!cert || expiry_s(cert) >= earliest.expires_s ||
+            (bundle && is_superseded(all, cert, facts->now_s)))
             continue;
-        earliest.expires = expiry_of(cert);
+        earliest.expires_s = expiry_s(cert);
         X509_NAME_oneline(X509_get_subject_name(cert), earliest.subject, sizeof earliest.subject);
     }
-    if (earliest.expires != INT64_MAX)
+    if (earliest.expires_s != INT64_MAX)
         facts->certificates[facts->certificate_count++] = earliest;
     sk_X509_INFO_pop_free(all, X509_INFO_free);
     BIO_free(file);
@@ -62,14 +63,14 @@ void doctor_collect_certificates(struct doctor_facts *facts)
     const struct config *c = facts->config;
     struct access_tls tls;
 
-    facts->now = time(NULL);
+    facts->now_s = time(NULL);
     config_get_tls(c, &tls);
     if (tls.ca[0]) {
-        read_certificates(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
-        read_certificates(facts, CERTIFICATE_CLIENT, c->tls_cert);
+        add_earliest_expiry(facts, CERTIFICATE_DATABASE_CA, c->tls_ca);
+        add_earliest_expiry(facts, CERTIFICATE_CLIENT, c->tls_cert);
     }
-    read_certificates(facts, CERTIFICATE_HTTP, c->http_tls_cert);
-    read_certificates(facts, CERTIFICATE_WEB_CA, c->health_ca);
+    add_earliest_expiry(facts, CERTIFICATE_HTTP, c->http_tls_cert);
+    add_earliest_expiry(facts, CERTIFICATE_WEB_CA, c->health_ca);
     for (size_t i = 0; i < c->webhooks.count; i++)
-        read_certificates(facts, CERTIFICATE_WEB_CA, c->webhooks.list[i].ca_file);
+        add_earliest_expiry(facts, CERTIFICATE_WEB_CA, c->webhooks.list[i].ca_file);
 }

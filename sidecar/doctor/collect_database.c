@@ -25,15 +25,15 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
 }
 
 /* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
-#define OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
+#define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
 
 static void query_tables(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
-                                   "information_schema.statistics " OUR_TABLES
-                                   " AND index_name = 'PRIMARY') FROM information_schema.tables " OUR_TABLES
-                                   " AND table_type = 'BASE TABLE'");
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
+        db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
+            "information_schema.statistics " WHERE_OUR_TABLES
+            " AND index_name = 'PRIMARY') FROM information_schema.tables " WHERE_OUR_TABLES
+            " AND table_type = 'BASE TABLE'");
 
     if (!t)
         return;
@@ -54,7 +54,7 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
         utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
     for (size_t i = 0; grants && i < grants->rows && d->grant_count < DOCTOR_GRANTS_MAX; i++)
         if (!strstr(table_text(grants, i, 0), "`galera_lease`.`pulse_"))
-            utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_MAX, table_text(grants, i, 0));
+            utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)

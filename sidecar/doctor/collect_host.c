@@ -14,7 +14,7 @@
 #include "util/fsio.h"
 #include "util/utf8.h"
 
-static void copy_text(const json_t *s, const char *key, char *buf, size_t size)
+static void copy_status_text(const json_t *s, const char *key, char *buf, size_t size)
 {
     snprintf(buf, size, "%s", status_file_text(s, key));
     utf8_sanitise(buf);
@@ -23,7 +23,7 @@ static void copy_text(const json_t *s, const char *key, char *buf, size_t size)
 static void read_status(struct doctor_facts *facts)
 {
     struct doctor_host *h = &facts->host;
-    json_t *s = status_file_read(facts->config, &h->age_s, &h->responsive);
+    json_t *s = status_file_read(facts->config, &h->status_age_s, &h->status_fresh);
 
     h->sidecar_running = s != NULL;
     h->run_dir_full = status_file_disk_full(facts->config->run_dir);
@@ -32,21 +32,21 @@ static void read_status(struct doctor_facts *facts)
     h->regression = json_is_true(json_object_get(s, "regression"));
     h->units_changed = json_object_get(s, "units") &&
                        strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
-    copy_text(s, "role", h->role, sizeof h->role);
-    copy_text(s, "why_not_leader", h->reason, sizeof h->reason);
-    copy_text(s, "action", h->action, sizeof h->action);
-    copy_text(json_object_get(s, "watchdog"), "fault", h->watchdog.fault, sizeof h->watchdog.fault);
-    copy_text(json_object_get(s, "watchdog"), "advice", h->watchdog.advice, sizeof h->watchdog.advice);
+    copy_status_text(s, "role", h->role, sizeof h->role);
+    copy_status_text(s, "why_not_leader", h->reason, sizeof h->reason);
+    copy_status_text(s, "action", h->action, sizeof h->action);
+    copy_status_text(json_object_get(s, "watchdog"), "fault", h->watchdog.fault, sizeof h->watchdog.fault);
+    copy_status_text(json_object_get(s, "watchdog"), "advice", h->watchdog.advice, sizeof h->watchdog.advice);
     const json_t *health = json_object_get(s, "health_url");
 
     if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
-        copy_text(health, "why", h->health_error, sizeof h->health_error);
-    h->starting = json_is_true(json_object_get(s, "starting"));
+        copy_status_text(health, "why", h->health_error, sizeof h->health_error);
+    h->controller_starting = json_is_true(json_object_get(s, "starting"));
     json_decref(s);
 }
 
 /* The process hook records the path of its controller's log. */
-static void find_log(const char *run_dir, char *buf, size_t size)
+static void find_controller_log(const char *run_dir, char *buf, size_t size)
 {
     char path[CONFIG_PATH_MAX + 16];
     size_t length;
@@ -63,8 +63,8 @@ static void read_last_output(struct doctor_facts *facts)
 {
     char text[4096];
 
-    find_log(facts->config->run_dir, facts->host.log, sizeof facts->host.log);
-    int fd = open(facts->host.log, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    find_controller_log(facts->config->run_dir, facts->host.log_path, sizeof facts->host.log_path);
+    int fd = open(facts->host.log_path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
     if (fd < 0)
         return;
@@ -81,7 +81,7 @@ static void read_last_output(struct doctor_facts *facts)
     utf8_sanitise(facts->host.last_output);
 }
 
-static void executable_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
+static void format_libexec_path(const struct doctor_facts *facts, const char *name, char *buf, size_t size)
 {
     snprintf(buf, size, "%s/%s", facts->host.libexec_dir, name);
 }
@@ -92,9 +92,9 @@ static void probe_executables(struct doctor_facts *facts)
     char path[CONFIG_PATH_MAX + 32];
 
     snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
-    executable_path(facts, "galera-lease-guardian", path, sizeof path);
+    format_libexec_path(facts, "galera-lease-guardian", path, sizeof path);
     h->guardian_executable = access(path, X_OK) == 0;
-    executable_path(facts, "galera-lease-launch", path, sizeof path);
+    format_libexec_path(facts, "galera-lease-launch", path, sizeof path);
     h->launcher_executable = access(path, X_OK) == 0;
 }
 
@@ -103,14 +103,15 @@ static void probe_state_dir(struct doctor_facts *facts)
 {
     struct statvfs v;
 
-    facts->host.state_full = status_file_disk_full(facts->config->state_dir);
-    facts->host.state_read_only = statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
+    facts->host.state_dir_full = status_file_disk_full(facts->config->state_dir);
+    facts->host.state_dir_read_only =
+        statvfs(facts->config->state_dir, &v) == 0 && (v.f_flag & ST_RDONLY) != 0;
 }
 
 void doctor_collect_host(struct doctor_facts *facts)
 {
     read_status(facts);
-    facts->host.old_build = facts->host.responsive && executable_replaced(facts->host.pid);
+    facts->host.old_build = facts->host.status_fresh && executable_replaced(facts->host.pid);
     read_last_output(facts);
     probe_executables(facts);
     probe_state_dir(facts);
@@ -143,7 +144,7 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
 
     hook_facts.role = h->role;
     hook_facts.reason = "doctor";
-    executable_path(facts, "galera-lease-launch", launcher, sizeof launcher);
+    format_libexec_path(facts, "galera-lease-launch", launcher, sizeof launcher);
     enum hook_outcome outcome = hook_run_blocking(&spec, &hook_facts, keep_first_line, line);
 
     h->check_elapsed_ns = clocks_boot_ns() - start_ns;
@@ -151,9 +152,9 @@ void doctor_collect_check_hook(struct doctor_facts *facts)
                : outcome == HOOK_STOPPED ? DOCTOR_HOOK_STOPPED
                                          : DOCTOR_HOOK_UNHEALTHY;
     if (outcome == HOOK_TIMED_OUT)
-        snprintf(h->check_text, sizeof h->check_text, "no answer within check_budget");
+        snprintf(h->check_error, sizeof h->check_error, "no answer within check_budget");
     else if (outcome == HOOK_NOT_RUN)
-        snprintf(h->check_text, sizeof h->check_text, "it cannot be run");
+        snprintf(h->check_error, sizeof h->check_error, "it cannot be run");
     else if (h->check == DOCTOR_HOOK_UNHEALTHY)
-        snprintf(h->check_text, sizeof h->check_text, "%s", line[0] ? line : "it failed without output");
+        snprintf(h->check_error, sizeof h->check_error, "%s", line[0] ? line : "it failed without output");
 }

@@ -13,7 +13,7 @@
 #include "hook/hook.h"
 #include "util/clocks.h"
 
-#define LIMIT_NS LEASE_NS_PER_S
+#define CONNECT_TIMEOUT_NS LEASE_NS_PER_S
 
 /* Returns a connecting socket, or -1 with errno. Numeric addresses only: a name lookup has no time limit. */
 static int start_connect(const struct rows_member *m)
@@ -49,7 +49,7 @@ static bool is_connected(int fd)
 /* Waits until every port has answered, or until the time limit. */
 static void wait_for_connects(struct pollfd *fds, bool *unreachable, size_t count)
 {
-    uint64_t end = clocks_boot_ns() + LIMIT_NS;
+    uint64_t end = clocks_boot_ns() + CONNECT_TIMEOUT_NS;
 
     for (;;) {
         uint64_t now = clocks_boot_ns();

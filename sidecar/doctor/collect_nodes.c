@@ -16,7 +16,7 @@
 #include "util/utf8.h"
 
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
-#define CLOCK_PAUSE_NS (600 * LEASE_NS_PER_MS)
+#define CLOCK_SAMPLE_GAP_NS (600 * LEASE_NS_PER_MS)
 
 /* Serialises the test writes to one server. In parallel, two could pass db/admission.h and then hang. */
 struct server_mutex {
@@ -29,7 +29,7 @@ struct node_probe {
     const struct doctor_login *login;
     struct doctor_node *node;
     struct thread thread;
-    bool started;
+    bool thread_started;
 };
 
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
@@ -54,15 +54,15 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 
     if (!t || t->rows != 1 || t->columns != 2)
         return;
-    utf8_copy(n->provider, sizeof n->provider, table_text(t, 0, 0));
-    utf8_copy(n->provider + strlen(n->provider), sizeof n->provider - strlen(n->provider),
-              table_text(t, 0, 1));
+    utf8_copy(n->provider_options, sizeof n->provider_options, table_text(t, 0, 0));
+    utf8_copy(n->provider_options + strlen(n->provider_options),
+              sizeof n->provider_options - strlen(n->provider_options), table_text(t, 0, 1));
 }
 
 /* Reads the view once. It is not steady if a condition is not met or the query fails. */
-static struct doctor_view query_view(struct blocking *db)
+static struct doctor_component_view query_view(struct blocking *db)
 {
-    struct doctor_view v = {.from_ns = clocks_boot_ns()};
+    struct doctor_component_view v = {.from_ns = clocks_boot_ns()};
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db, "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
             "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')");
@@ -87,19 +87,21 @@ static struct doctor_view query_view(struct blocking *db)
     return v;
 }
 
-static struct doctor_view merge_views(const struct doctor_view *first, const struct doctor_view *second)
+static struct doctor_component_view merge_views(const struct doctor_component_view *first,
+                                                const struct doctor_component_view *second)
 {
-    return (struct doctor_view){.steady = first->steady && second->steady &&
-                                          first->conf_id == second->conf_id && first->size == second->size,
-                                .conf_id = first->conf_id,
-                                .size = first->size,
-                                .from_ns = first->to_ns,
-                                .to_ns = second->from_ns};
+    return (struct doctor_component_view){.steady = first->steady && second->steady &&
+                                                    first->conf_id == second->conf_id &&
+                                                    first->size == second->size,
+                                          .conf_id = first->conf_id,
+                                          .size = first->size,
+                                          .from_ns = first->to_ns,
+                                          .to_ns = second->from_ns};
 }
 
 static void query_clock(struct blocking *db, struct doctor_node *n)
 {
-    struct doctor_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
+    struct doctor_clock_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
     _cleanup_(table_freep) struct table *t =
         blocking_query_or_null(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
     uint64_t us;
@@ -156,7 +158,7 @@ static void probe_replication(const struct doctor_login *l, struct doctor_node *
     snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
 }
 
-static pthread_mutex_t *claim_mutex(struct server_mutex *mutex, uint64_t instance)
+static pthread_mutex_t *find_or_assign_mutex(struct server_mutex *mutex, uint64_t instance)
 {
     for (;; mutex++) {
         uint64_t found = 0;
@@ -199,7 +201,8 @@ static void probe_node(void *userdata)
     struct node_probe *p = userdata;
     struct doctor_node *n = p->node;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    uint64_t pause_ns = p->login->limit_ns / 4 < CLOCK_PAUSE_NS ? p->login->limit_ns / 4 : CLOCK_PAUSE_NS;
+    uint64_t pause_ns =
+        p->login->limit_ns / 4 < CLOCK_SAMPLE_GAP_NS ? p->login->limit_ns / 4 : CLOCK_SAMPLE_GAP_NS;
 
     struct blocking_error error = {0};
     int r = open_node(p->login, n, false, &db, &error);
@@ -211,7 +214,7 @@ static void probe_node(void *userdata)
     n->reached = true;
     n->server = *blocking_facts(db);
     query_clock(db, n);
-    struct doctor_view first = query_view(db);
+    struct doctor_component_view first = query_view(db);
 
     query_values(
         db, n,
@@ -227,7 +230,7 @@ static void probe_node(void *userdata)
     clocks_sleep(pause_ns);
     if (n->sample_count == 1)
         query_clock(db, n);
-    struct doctor_view second = query_view(db);
+    struct doctor_component_view second = query_view(db);
 
     n->view = merge_views(&first, &second);
     if (n->server.primary)
@@ -235,7 +238,7 @@ static void probe_node(void *userdata)
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */
-    pthread_mutex_t *lock = claim_mutex(p->mutexes, n->server.instance);
+    pthread_mutex_t *lock = find_or_assign_mutex(p->mutexes, n->server.instance);
 
     pthread_mutex_lock(lock);
     probe_replication(p->login, n);
@@ -253,12 +256,12 @@ void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *fac
     for (size_t i = 0; i < facts->node_count; i++) {
         facts->nodes[i].endpoint = l->config->endpoints[i];
         node_probe[i] = (struct node_probe){.mutexes = mutexes, .login = l, .node = &facts->nodes[i]};
-        node_probe[i].started =
+        node_probe[i].thread_started =
             thread_start(&node_probe[i].thread, probe_node, &node_probe[i], THREAD_DEFAULT_STACK) == 0;
-        if (!node_probe[i].started)
+        if (!node_probe[i].thread_started)
             probe_node(&node_probe[i]);
     }
     for (size_t i = 0; i < facts->node_count; i++)
-        if (node_probe[i].started)
+        if (node_probe[i].thread_started)
             thread_end(&node_probe[i].thread, THREAD_FOREVER);
 }

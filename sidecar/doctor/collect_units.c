@@ -12,8 +12,8 @@
 #include "util/subprocess.h"
 #include "util/wordlist.h"
 
-#define UNIT_LIMIT_MS 3000
-#define OUTPUT_SIZE   512
+#define SYSTEMD_TIMEOUT_MS 3000
+#define OUTPUT_SIZE        512
 
 /* Returns the last line of the output, or NULL if systemctl does not answer. */
 static const char *query_systemctl(const char *verb, const char *unit, char output[OUTPUT_SIZE])
@@ -21,7 +21,7 @@ static const char *query_systemctl(const char *verb, const char *unit, char outp
     char line[UNIT_NAME_SIZE + 64];
 
     snprintf(line, sizeof line, "systemctl %s --no-pager --no-legend -- %s", verb, unit);
-    int status = subprocess_read(line, UNIT_LIMIT_MS, output, OUTPUT_SIZE);
+    int status = subprocess_read(line, SYSTEMD_TIMEOUT_MS, output, OUTPUT_SIZE);
 
     if (status < 0 || !WIFEXITED(status) || WEXITSTATUS(status) == 127) /* 127: it could not be loaded */
         return NULL;
@@ -46,16 +46,16 @@ static void read_file_state(const char *unit, char *state, size_t size)
         snprintf(state, size, "not-found");
 }
 
-static void copy_members(const struct config *c, struct manager *m, const struct unit_set *set,
-                         struct doctor_host *h)
+static void collect_unit_facts(const struct config *c, struct manager *m, const struct unit_set *set,
+                               struct doctor_host *h)
 {
     const struct drop_in_settings settings = {c->name, c->run_dir, c->controller_accept_risk};
     char gated[UNIT_SET_NAMES_SIZE] = "";
 
-    drop_in_list(c->name, gated);
+    drop_in_list_units(c->name, gated);
     WORDLIST_FOREACH (name, gated)
         if (!unit_set_find(set, name.word))
-            strcpy(h->former_member, name.word);
+            strcpy(h->unlisted_gated_unit, name.word);
     UNIT_SET_FOREACH (u, set) {
         if (unit_set_role(set, u) == UNIT_SLICE)
             continue;
@@ -65,9 +65,10 @@ static void copy_members(const struct config *c, struct manager *m, const struct
                                   .needs_reload = u->need_daemon_reload,
                                   .outdated = !drop_in_up_to_date(&settings, set, u)};
         snprintf(d->name, sizeof d->name, "%s", u->id);
-        snprintf(d->state, sizeof d->state, "%s", u->unit_file_state[0] ? u->unit_file_state : u->load_state);
-        snprintf(d->active, sizeof d->active, "%s", u->active_state);
-        d->unloaded = startable_unloaded(u, &d->start_problem);
+        snprintf(d->file_state, sizeof d->file_state, "%s",
+                 u->unit_file_state[0] ? u->unit_file_state : u->load_state);
+        snprintf(d->active_state, sizeof d->active_state, "%s", u->active_state);
+        d->unloaded = startable_find_load_problem(u, &d->start_problem);
         d->startable = d->unloaded ? STARTABLE_NO : startable_check_programs(m, set, u, &d->start_problem);
     }
 }
@@ -77,8 +78,8 @@ void doctor_collect_units(struct doctor_facts *facts)
     const struct config *c = facts->config;
     struct doctor_host *h = &facts->host;
     _cleanup_(manager_close) struct manager m = {.deadline_ns =
-                                                     clocks_boot_ns() + UNIT_LIMIT_MS * LEASE_NS_PER_MS};
-    _cleanup_(unit_set_free) struct unit_set set = {0};
+                                                     clocks_boot_ns() + SYSTEMD_TIMEOUT_MS * LEASE_NS_PER_MS};
+    _cleanup_(unit_set_deinit) struct unit_set set = {0};
     struct shape shape = {.set = &set, .excluded = c->controller_exclude};
     int r = unit_set_read(&set, &m, c->controller_unit);
 
@@ -88,15 +89,15 @@ void doctor_collect_units(struct doctor_facts *facts)
             struct doctor_unit *d = &h->units[h->unit_count++];
 
             if (!unit_name_complete(name.word, d->name))
-                strcpy(d->state, "not-found");
+                strcpy(d->file_state, "not-found");
             else if (r == -EHOSTDOWN)
-                read_file_state(d->name, d->state, sizeof d->state);
+                read_file_state(d->name, d->file_state, sizeof d->file_state);
         }
         return;
     }
-    copy_members(c, &m, &set, h);
+    collect_unit_facts(c, &m, &set, h);
     inspect_shape(&shape, &m, c->run_dir);
     shape_check(&shape, &h->shape);
     h->legacy_drop_in = drop_in_any_legacy(&set);
-    dependencies_find_required(&m, &set, c->run_dir, h->stopped_requirement);
+    dependencies_find_stopped_required(&m, &set, c->run_dir, h->stopped_requirement);
 }

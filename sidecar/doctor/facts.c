@@ -5,7 +5,7 @@
 
 #include "schema/schema.h"
 
-const char *doctor_value(const struct doctor_node *n, const char *name)
+const char *doctor_node_value(const struct doctor_node *n, const char *name)
 {
     for (size_t i = 0; i < n->value_count; i++)
         if (strcasecmp(n->values[i].name, name) == 0) /* the case of some status names varies */
@@ -13,9 +13,9 @@ const char *doctor_value(const struct doctor_node *n, const char *name)
     return "";
 }
 
-bool doctor_value_is(const struct doctor_node *n, const char *name, const char *text)
+bool doctor_node_value_is(const struct doctor_node *n, const char *name, const char *text)
 {
-    return strcmp(doctor_value(n, name), text) == 0;
+    return strcmp(doctor_node_value(n, name), text) == 0;
 }
 
 bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *n)
@@ -25,12 +25,12 @@ bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_no
         return false;
     if (!n->server.galera)
         return facts->config->standalone;
-    return n->server.primary && n->server.synced && !doctor_value_is(n, "wsrep_ready", "OFF") &&
-           (doctor_value_is(n, "wsrep_reject_queries", "NONE") ||
-            doctor_value_is(n, "wsrep_reject_queries", ""));
+    return n->server.primary && n->server.synced && !doctor_node_value_is(n, "wsrep_ready", "OFF") &&
+           (doctor_node_value_is(n, "wsrep_reject_queries", "NONE") ||
+            doctor_node_value_is(n, "wsrep_reject_queries", ""));
 }
 
-bool doctor_any_usable(const struct doctor_facts *facts)
+bool doctor_any_node_usable(const struct doctor_facts *facts)
 {
     for (size_t i = 0; i < facts->node_count; i++)
         if (doctor_node_usable(facts, &facts->nodes[i]))
@@ -45,7 +45,7 @@ uint64_t doctor_ttl_ms(const struct doctor_facts *facts)
 
 bool doctor_sidecar_responds(const struct doctor_host *h)
 {
-    return h->sidecar_running && h->responsive;
+    return h->sidecar_running && h->status_fresh;
 }
 
 bool doctor_sidecar_leads(const struct doctor_host *h)

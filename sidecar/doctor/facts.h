@@ -14,18 +14,18 @@
 #include "schema/survey.h"
 #include "db/worker.h"
 
-#define DOCTOR_VALUES_MAX   48
-#define DOCTOR_PROVIDER_MAX 8192
-#define DOCTOR_GRANTS_MAX   128
-#define DOCTOR_GRANT_MAX    1024
-#define DOCTOR_TABLES_MAX   64
-#define DOCTOR_TEXT_MAX     256
-#define DOCTOR_ACTION_MAX   512
+#define DOCTOR_VALUES_MAX           48
+#define DOCTOR_PROVIDER_OPTIONS_MAX 8192
+#define DOCTOR_GRANTS_MAX           128
+#define DOCTOR_GRANT_TEXT_MAX       1024
+#define DOCTOR_TABLES_MAX           64
+#define DOCTOR_TEXT_MAX             256
+#define DOCTOR_ACTION_MAX           512
 
 #define DOCTOR_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
 
 /* A reading of a server's clock, between two readings of our clock. */
-struct doctor_sample {
+struct doctor_clock_sample {
     uint64_t before_ns, after_ns; /* clocks_boot_ns() */
     int64_t wall_us;              /* our wall clock, half way */
     int64_t server_us;            /* the server's wall clock, some time in between */
@@ -35,7 +35,7 @@ struct doctor_sample {
  * The Galera component of a server between two readings. All nodes of a component agree on conf_id and size.
  * But a node sees a change only when it reaches that change in its apply queue.
  */
-struct doctor_view {
+struct doctor_component_view {
     bool steady;             /* Primary, Synced, empty queue, and equal in both readings */
     uint64_t conf_id, size;  /* wsrep_cluster_conf_id (counts membership changes); node count */
     uint64_t from_ns, to_ns; /* clocks_boot_ns() */
@@ -51,10 +51,10 @@ struct doctor_node {
     struct {
         char name[48], text[96];
     } values[DOCTOR_VALUES_MAX];
-    char provider[DOCTOR_PROVIDER_MAX]; /* wsrep_provider_options */
+    char provider_options[DOCTOR_PROVIDER_OPTIONS_MAX]; /* wsrep_provider_options */
     size_t sample_count;
-    struct doctor_sample samples[2];
-    struct doctor_view view;
+    struct doctor_clock_sample samples[2];
+    struct doctor_component_view view;
     struct freshness freshness;
     bool pulse_refused;
     unsigned pulse_error; /* 0: the survey ran without error, but reported a refusal */
@@ -94,16 +94,16 @@ struct doctor_database {
     } tables[DOCTOR_TABLES_MAX];
     char role[64]; /* the active role; empty: none */
     size_t grant_count;
-    char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_MAX];
+    char grants[DOCTOR_GRANTS_MAX][DOCTOR_GRANT_TEXT_MAX];
 };
 
 struct doctor_unit {
     char name[UNIT_NAME_SIZE];
-    char state[64], active[64]; /* as systemctl is-enabled and is-active say; empty: not known */
-    bool gated;                 /* its drop-in lets only the lease start it */
-    bool needs_reload;          /* systemd has not read its newest files */
-    bool outdated;              /* enable would write another drop-in */
-    bool unloaded;              /* masked, not installed, or with a bad setting */
+    char file_state[64], active_state[64]; /* as systemctl is-enabled and is-active say; empty: not known */
+    bool gated;                            /* its drop-in lets only the lease start it */
+    bool needs_reload;                     /* systemd has not read its newest files */
+    bool outdated;                         /* enable would write another drop-in */
+    bool unloaded;                         /* masked, not installed, or with a bad setting */
     enum startable startable;
     struct start_problem start_problem; /* why not */
 };
@@ -117,17 +117,17 @@ enum doctor_hook_result {
 
 /* This host. */
 struct doctor_host {
-    bool sidecar_running;             /* a sidecar of this lease runs here, going by its pid */
-    bool responsive;                  /* ... and has written its status lately */
-    bool run_dir_full;                /* run_dir is too full for the status file */
-    bool state_full, state_read_only; /* state_dir, if it is there */
-    char role[64];                    /* from the status file */
+    bool sidecar_running;                     /* a sidecar of this lease runs here, going by its pid */
+    bool status_fresh;                        /* ... and has written its status lately */
+    bool run_dir_full;                        /* run_dir is too full for the status file */
+    bool state_dir_full, state_dir_read_only; /* state_dir, if it is there */
+    char role[64];                            /* from the status file */
     char reason[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
-    char health_error[DOCTOR_TEXT_MAX]; /* the leader's health_url error; empty: healthy, or not asked */
-    bool starting;                      /* the controller has given no good answer yet */
-    char log[CONFIG_PATH_MAX + 16];     /* the controller's log, with the process hook */
-    char last_output[DOCTOR_TEXT_MAX];  /* ... and its last line; empty: none */
-    long long age_s, pid;               /* from the status file */
+    char health_error[DOCTOR_TEXT_MAX];  /* the leader's health_url error; empty: healthy, or not asked */
+    bool controller_starting;            /* the controller has given no good answer yet */
+    char log_path[CONFIG_PATH_MAX + 16]; /* the controller's log, with the process hook */
+    char last_output[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
+    long long status_age_s, pid;         /* from the status file */
     bool guardian_up, regression;
     struct config_watchdog_verdict watchdog;       /* as the running sidecar reports it */
     struct config_watchdog_verdict next_watchdog;  /* as this build and this configuration would find it */
@@ -139,10 +139,10 @@ struct doctor_host {
     struct shape_problems shape;
     bool legacy_drop_in;                      /* 0.1.0 has enabled the unit */
     bool units_changed;                       /* the sidecar runs with another controller_unit */
-    char former_member[UNIT_NAME_SIZE];       /* has our drop-in, but is not configured; empty: none */
+    char unlisted_gated_unit[UNIT_NAME_SIZE]; /* has our drop-in, but is not configured; empty: none */
     char stopped_requirement[UNIT_NAME_SIZE]; /* systemd/dependencies.h; empty: none */
     enum doctor_hook_result check;
-    char check_text[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
+    char check_error[DOCTOR_TEXT_MAX]; /* details, if unhealthy */
     uint64_t check_elapsed_ns;
 };
 
@@ -159,7 +159,7 @@ struct doctor_certificate {
     enum doctor_certificate_use use;
     const char *path;
     char subject[DOCTOR_TEXT_MAX];
-    int64_t expires; /* Unix time */
+    int64_t expires_s; /* Unix time */
 };
 
 struct doctor_facts {
@@ -168,7 +168,7 @@ struct doctor_facts {
     struct doctor_node nodes[CONFIG_ENDPOINTS_MAX];
     struct doctor_database database;
     struct doctor_host host;
-    int64_t now; /* Unix time */
+    int64_t now_s; /* Unix time */
     size_t certificate_count;
     struct doctor_certificate certificates[DOCTOR_CERTIFICATES_MAX];
 };
@@ -177,8 +177,8 @@ struct doctor_facts {
     for (const struct doctor_node *n = (facts)->nodes; (n) < (facts)->nodes + (facts)->node_count; (n)++)
 
 /* A variable or status value of the server; "" if it is unknown. */
-const char *doctor_value(const struct doctor_node *node, const char *name);
-bool doctor_value_is(const struct doctor_node *node, const char *name, const char *text);
+const char *doctor_node_value(const struct doctor_node *node, const char *name);
+bool doctor_node_value_is(const struct doctor_node *node, const char *name, const char *text);
 
 /*
  * Can a sidecar use the node? It must be reached, Primary, synced and writable, accept statements, and have a
@@ -187,7 +187,7 @@ bool doctor_value_is(const struct doctor_node *node, const char *name, const cha
 bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_node *node);
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
-bool doctor_any_usable(const struct doctor_facts *facts);
+bool doctor_any_node_usable(const struct doctor_facts *facts);
 
 uint64_t doctor_ttl_ms(const struct doctor_facts *facts);
 bool doctor_sidecar_responds(const struct doctor_host *host);

@@ -27,7 +27,7 @@ void findings_add(struct findings *f, enum finding_level level, const char *topi
 {
     va_list args;
 
-    f->counts[level]++;
+    f->level_counts[level]++;
     if (!make_room(f, level))
         return;
     struct finding *finding = &f->list[f->count++];
@@ -42,18 +42,18 @@ void findings_add(struct findings *f, enum finding_level level, const char *topi
     utf8_sanitise(finding->text);
 }
 
-enum finding_level findings_worst(const struct findings *f)
+enum finding_level findings_worst_level(const struct findings *f)
 {
-    if (f->counts[FINDING_FAIL] > 0)
+    if (f->level_counts[FINDING_FAIL] > 0)
         return FINDING_FAIL;
-    if (f->counts[FINDING_WARN] > 0)
+    if (f->level_counts[FINDING_WARN] > 0)
         return FINDING_WARN;
-    return f->counts[FINDING_NOTICE] > 0 ? FINDING_NOTICE : FINDING_OK;
+    return f->level_counts[FINDING_NOTICE] > 0 ? FINDING_NOTICE : FINDING_OK;
 }
 
 const struct finding *findings_first_worst(const struct findings *f)
 {
-    enum finding_level worst = findings_worst(f);
+    enum finding_level worst = findings_worst_level(f);
 
     for (size_t i = 0; worst != FINDING_OK && i < f->count; i++)
         if (f->list[i].level == worst)

@@ -27,9 +27,9 @@ struct finding {
 };
 
 struct findings {
-    size_t count; /* beyond FINDINGS_MAX only counted in @counts */
+    size_t count; /* beyond FINDINGS_MAX only counted in @level_counts */
     struct finding list[FINDINGS_MAX];
-    size_t counts[FINDING_LEVELS];
+    size_t level_counts[FINDING_LEVELS];
 };
 
 /* @where and @fix may be NULL. */
@@ -38,7 +38,7 @@ __attribute__((format(printf, 6, 7))) void findings_add(struct findings *f, enum
                                                         const char *format, ...);
 
 /* The worst of all verdicts: OK, NOTICE, WARN or FAIL. */
-enum finding_level findings_worst(const struct findings *f);
+enum finding_level findings_worst_level(const struct findings *f);
 
 /* The first finding of the worst level; NULL when all is well. */
 const struct finding *findings_first_worst(const struct findings *f);

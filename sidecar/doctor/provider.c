@@ -9,7 +9,7 @@
 
 #define VALUE_MAX 64
 
-bool provider_value(const char *options, const char *key, char *buf, size_t size)
+bool provider_get_value(const char *options, const char *key, char *buf, size_t size)
 {
     size_t length = strlen(key);
 
@@ -53,7 +53,7 @@ bool provider_value_equals(const char *value, const char *wanted)
            (parse_boolean(wanted) >= 0 && parse_boolean(value) == parse_boolean(wanted));
 }
 
-static uint64_t unit_ns(char letter, bool in_time_part)
+static uint64_t time_unit_ns(char letter, bool in_time_part)
 {
     switch (letter) {
     case 'D': return in_time_part ? 0 : 86400 * NS_PER_S;
@@ -80,7 +80,7 @@ static bool parse_component(const char **text, bool in_time_part, uint64_t *sum_
                 fraction = fraction * 10 + (uint64_t)(*c - '0');
                 scale *= 10;
             }
-    unit = unit_ns(*c, in_time_part);
+    unit = time_unit_ns(*c, in_time_part);
     if (unit == 0 || whole > UINT64_C(4000000000000000000) / unit)
         return false;
     *sum_ns += whole * unit + (uint64_t)((double)unit * ((double)fraction / (double)scale));
@@ -115,11 +115,11 @@ bool provider_parse_duration(const char *text, uint64_t *ret_ns)
     return has_component;
 }
 
-bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns)
+bool provider_get_duration_ns(const char *options, const char *key, uint64_t *ret_ns)
 {
     char value[VALUE_MAX];
 
-    return provider_value(options, key, value, sizeof value) && provider_parse_duration(value, ret_ns);
+    return provider_get_value(options, key, value, sizeof value) && provider_parse_duration(value, ret_ns);
 }
 
 void provider_format_duration(uint64_t ns, char *buf, size_t size)

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 /* The value of @key in "a.b = 1; c.d = PT5S; ..."; false: it is not there, or does not fit. */
-bool provider_value(const char *options, const char *key, char *buf, size_t size);
+bool provider_get_value(const char *options, const char *key, char *buf, size_t size);
 
 /* Does @value mean @wanted? Galera treats true, yes, on and 1 as equal, and likewise their opposites. */
 bool provider_value_equals(const char *value, const char *wanted);
@@ -14,7 +14,7 @@ bool provider_value_equals(const char *value, const char *wanted);
 bool provider_parse_duration(const char *text, uint64_t *ret_ns);
 
 /* The value of @key, as a duration. */
-bool provider_time_ns(const char *options, const char *key, uint64_t *ret_ns);
+bool provider_get_duration_ns(const char *options, const char *key, uint64_t *ret_ns);
 
 /* "PT0.5S" */
 void provider_format_duration(uint64_t ns, char *buf, size_t size);

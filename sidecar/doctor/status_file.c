@@ -9,7 +9,7 @@
 
 #include "util/fsio.h"
 
-#define TEXT_MAX 32768
+#define STATUS_FILE_MAX 32768
 
 static long long status_integer(const json_t *o, const char *key)
 {
@@ -18,7 +18,7 @@ static long long status_integer(const json_t *o, const char *key)
 
 json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
 {
-    static char text[TEXT_MAX];
+    static char text[STATUS_FILE_MAX];
     char path[CONFIG_PATH_MAX + 16];
 
     snprintf(path, sizeof path, "%s/status.json", c->run_dir);
@@ -51,5 +51,5 @@ bool status_file_disk_full(const char *directory)
         return false;
     uint64_t blocks = geteuid() == 0 ? v.f_bfree : v.f_bavail; /* some are kept for root */
 
-    return (v.f_blocks > 0 && blocks * v.f_frsize < TEXT_MAX) || (v.f_files > 0 && v.f_favail == 0);
+    return (v.f_blocks > 0 && blocks * v.f_frsize < STATUS_FILE_MAX) || (v.f_files > 0 && v.f_favail == 0);
 }

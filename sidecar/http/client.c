@@ -13,7 +13,7 @@
 #include "util/clocks.h"
 #include "util/compat.h"
 
-#define POLL_MS 50 /* is_cancelled is called this often */
+#define CANCEL_POLL_MS 50 /* is_cancelled is called this often */
 
 struct transfer {
     CURL *easy;
@@ -29,9 +29,9 @@ struct transfer {
  * such a transfer. The caller's next request waits for that thread, or lookups would pile up.
  */
 static _Thread_local struct {
-    bool runs;
+    bool running;
     pthread_t id;
-} cleaner;
+} cleanup_thread;
 
 int http_client_init(void)
 {
@@ -109,21 +109,21 @@ static CURLcode set_options(struct transfer *t, const struct http_client_request
     SET(CURLOPT_HTTPHEADER, t->headers);
     SET(CURLOPT_WRITEFUNCTION, on_body);
     SET(CURLOPT_WRITEDATA, response);
-    if (q->post) {
-        SET(CURLOPT_POSTFIELDSIZE, (long)strlen(q->post));
-        SET(CURLOPT_POSTFIELDS, q->post);
+    if (q->post_body) {
+        SET(CURLOPT_POSTFIELDSIZE, (long)strlen(q->post_body));
+        SET(CURLOPT_POSTFIELDS, q->post_body);
     }
 #undef SET
     return r;
 }
 
 /* One round of work or of waiting, at most @wait_ms. False: curl has failed. */
-static bool iterate(struct transfer *t, int wait_ms)
+static bool transfer_iterate(struct transfer *t, int wait_ms)
 {
     int running = 1;
 
-    cleaner.runs = cleaner.runs && pthread_tryjoin_np(cleaner.id, NULL) != 0;
-    if (cleaner.runs) {
+    cleanup_thread.running = cleanup_thread.running && pthread_tryjoin_np(cleanup_thread.id, NULL) != 0;
+    if (cleanup_thread.running) {
         poll(NULL, 0, wait_ms);
         return true;
     }
@@ -150,7 +150,7 @@ static int run_until_done(struct transfer *t, const struct http_client_request *
                      (unsigned long long)(q->timeout_ns / NS_PER_MS));
             return HTTP_CLIENT_FAILED;
         }
-        if (!iterate(t, left_ms < POLL_MS ? (int)left_ms : POLL_MS))
+        if (!transfer_iterate(t, left_ms < CANCEL_POLL_MS ? (int)left_ms : CANCEL_POLL_MS))
             return -EIO;
     }
     const CURLMsg *message = curl_multi_info_read(t->multi, &left);
@@ -201,16 +201,17 @@ static void *transfer_free(void *userdata)
     return NULL;
 }
 
-static void transfer_end(struct transfer *t)
+static void transfer_free_without_blocking(struct transfer *t)
 {
-    /* While a cleaner runs, this transfer has not begun. */
-    if (!t->done && !t->resolved && !cleaner.runs && pthread_create(&cleaner.id, NULL, transfer_free, t) == 0)
-        cleaner.runs = true;
+    /* While the cleanup thread runs, this transfer has not begun. */
+    if (!t->done && !t->resolved && !cleanup_thread.running &&
+        pthread_create(&cleanup_thread.id, NULL, transfer_free, t) == 0)
+        cleanup_thread.running = true;
     else
         transfer_free(t);
 }
 
-static struct curl_slist *header_list(const struct http_client_request *q)
+static struct curl_slist *build_header_list(const struct http_client_request *q)
 {
     struct curl_slist *list = NULL, *longer;
 
@@ -233,10 +234,11 @@ int http_client_send(const struct http_client_request *q, struct http_client_res
     *ret = (struct http_client_response){0};
     if (!t)
         return r;
-    *t = (struct transfer){.easy = curl_easy_init(), .multi = curl_multi_init(), .headers = header_list(q)};
+    *t = (struct transfer){
+        .easy = curl_easy_init(), .multi = curl_multi_init(), .headers = build_header_list(q)};
     if (t->easy && t->multi && (t->headers || !q->headers || !q->headers[0]))
         r = transfer_run(t, q, ret);
-    transfer_end(t);
+    transfer_free_without_blocking(t);
     return r;
 }
 
@@ -251,7 +253,7 @@ static bool has_part(CURLU *u, CURLUPart part)
     return has;
 }
 
-static bool scheme_ok(CURLU *u)
+static bool is_http_or_https(CURLU *u)
 {
     char *scheme = NULL;
     bool ok = curl_url_get(u, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
@@ -271,7 +273,7 @@ int http_client_url_check(const char *url, char *ret_reason, size_t size)
     else if (curl_url_set(u, CURLUPART_URL, url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
              !has_part(u, CURLUPART_HOST))
         reason = "is not an address: write http://host/path or https://host/path";
-    else if (!scheme_ok(u))
+    else if (!is_http_or_https(u))
         reason = "is neither http nor https";
     else if (has_part(u, CURLUPART_USER) || has_part(u, CURLUPART_PASSWORD))
         reason = "contains a user name or password, which would be shown with the URL";

@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define HTTP_CLIENT_TEXT_MAX 200
-#define HTTP_CLIENT_BODY_MAX 65536 /* of a response; the rest is not read */
+#define HTTP_CLIENT_ERROR_MAX 200
+#define HTTP_CLIENT_BODY_MAX  65536 /* of a response; the rest is not read */
 
 enum http_client_result {
     HTTP_CLIENT_OK = 0,
@@ -23,7 +23,7 @@ enum http_client_result {
 
 struct http_client_request {
     const char *url;
-    const char *post;                     /* a JSON body; NULL: this is a GET */
+    const char *post_body;                /* a JSON body; NULL: this is a GET */
     const char *const *headers;           /* "Name: value" each, then NULL; NULL: none */
     const char *ca_file;                  /* the only trusted CA; NULL or "": the system's CAs */
     uint64_t timeout_ns;                  /* for the whole request */
@@ -32,10 +32,10 @@ struct http_client_request {
 };
 
 struct http_client_response {
-    int status;                           /* 0: no response */
-    char error[HTTP_CLIENT_TEXT_MAX + 1]; /* why there is no response; printable ASCII */
-    char *body;                           /* http_client_response_deinit() frees it; NULL: none */
-    size_t length;                        /* of body, without the final NUL; body may contain other NULs */
+    int status;                            /* 0: no response */
+    char error[HTTP_CLIENT_ERROR_MAX + 1]; /* why there is no response; printable ASCII */
+    char *body;                            /* http_client_response_deinit() frees it; NULL: none */
+    size_t length;                         /* of body, without the final NUL; body may contain other NULs */
 };
 
 /* Once, before there are threads. 0 or negative errno. */

@@ -25,7 +25,7 @@ void counters_write_answered(struct counters *c, enum lease_result answer, uint6
     c->renewing = false;
     c->renewals[outcome_of(answer)]++;
     if (answer == LEASE_RESULT_OK)
-        histogram_add(&c->renewal, now_ns - c->renewal_sent_ns);
+        histogram_add(&c->renewal_duration, now_ns - c->renewal_sent_ns);
 }
 
 void counters_write_timed_out(struct counters *c)
@@ -34,14 +34,14 @@ void counters_write_timed_out(struct counters *c)
     c->renewing = false;
 }
 
-void counters_on_note(struct counters *c, enum lease_note note, enum lease_role role, bool alarm)
+void counters_count_note(struct counters *c, enum lease_note note, enum lease_role role, bool alarm)
 {
     c->alarms[note] += alarm;
     c->write_stalls += note == LEASE_NOTE_STALLED;
     if (note == LEASE_NOTE_ACQUIRED)
         c->elections++;
     if (note == LEASE_NOTE_ROLE && role < LEASE_ROLES)
-        c->roles[role]++;
+        c->role_changes[role]++;
 }
 
 void counters_hook_started(struct counters *c, enum counters_hook hook, uint64_t now_ns)
@@ -53,11 +53,11 @@ void counters_hook_ended(struct counters *c, enum counters_hook hook, bool faile
 {
     if (c->hooks[hook].started_ns == 0)
         return;
-    counters_hook_add(c, hook, failed, now_ns - c->hooks[hook].started_ns);
+    counters_add_hook_run(c, hook, failed, now_ns - c->hooks[hook].started_ns);
     c->hooks[hook].started_ns = 0;
 }
 
-void counters_hook_add(struct counters *c, enum counters_hook hook, bool failed, uint64_t took_ns)
+void counters_add_hook_run(struct counters *c, enum counters_hook hook, bool failed, uint64_t took_ns)
 {
     c->hooks[hook].failures += failed;
     histogram_add(&c->hooks[hook].duration, took_ns);

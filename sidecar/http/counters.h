@@ -30,9 +30,9 @@ enum counters_hook {
 
 struct counters {
     uint64_t renewals[COUNTERS_OUTCOMES];
-    struct histogram renewal;             /* durations of confirmed renewals */
+    struct histogram renewal_duration;    /* durations of confirmed renewals */
     uint64_t elections;                   /* won */
-    uint64_t roles[LEASE_ROLES];          /* how often each was entered */
+    uint64_t role_changes[LEASE_ROLES];   /* how often each was entered */
     uint64_t write_stalls;                /* in which this member kept leading */
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     struct {
@@ -41,7 +41,7 @@ struct counters {
         uint64_t started_ns; /* 0: not running, or no start was counted */
     } hooks[COUNTERS_HOOKS];
     uint64_t guardian_starts;
-    uint64_t healthy, unhealthy; /* answers of the health URL */
+    uint64_t healthy_answers, unhealthy_answers; /* answers of the health URL */
 
     bool renewing; /* a renewal is under way */
     uint64_t renewal_sent_ns;
@@ -52,12 +52,12 @@ void counters_write_sent(struct counters *counters, enum lease_write kind, uint6
 void counters_write_answered(struct counters *counters, enum lease_result answer, uint64_t now_ns);
 void counters_write_timed_out(struct counters *counters); /* a timeout; ignored if no renewal is running */
 
-void counters_on_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
+void counters_count_note(struct counters *counters, enum lease_note note, enum lease_role role, bool alarm);
 
 /* An end is ignored unless a start was counted. */
 void counters_hook_started(struct counters *counters, enum counters_hook hook, uint64_t now_ns);
 void counters_hook_ended(struct counters *counters, enum counters_hook hook, bool failed, uint64_t now_ns);
-void counters_hook_add(struct counters *counters, enum counters_hook hook, bool failed, uint64_t took_ns);
+void counters_add_hook_run(struct counters *counters, enum counters_hook hook, bool failed, uint64_t took_ns);
 
 /* Reports whether the guardian is fencing. A change of @fencing counts as the start or end of a fence. */
 void counters_set_fencing(struct counters *counters, bool fencing, uint64_t now_ns);

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUERY_INTERVAL_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
-#define FRESH_NS          (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
-#define WAIT_MAX_NS       LEASE_NS_PER_S       /* for the history */
+#define HISTORY_INTERVAL_NS (2 * LEASE_NS_PER_S) /* minimum time between history reads, for all viewers */
+#define HISTORY_FRESH_NS    (5 * LEASE_NS_PER_S) /* an open dashboard keeps the history younger than this */
+#define HISTORY_WAIT_MAX_NS LEASE_NS_PER_S       /* for the history */
 
 /* ---------------------------------------------------------------- in the sidecar's loop */
 
-static bool pack_row(const struct table *t, size_t row, struct dashboard_packed *p, size_t *used)
+static bool pack_row(const struct table *t, size_t row, struct dashboard_packed_table *p, size_t *used)
 {
     for (size_t column = 0; column < t->columns; column++) {
         const struct table_cell *cell = table_cell(t, row, column);
@@ -29,16 +29,16 @@ static bool pack_row(const struct table *t, size_t row, struct dashboard_packed 
 void dashboard_post_table(struct double_buffer *b, enum double_buffer_part part, const struct table *t,
                           uint64_t now_fast_ns)
 {
-    static struct dashboard_packed packed; /* only the pages in use cost memory */
+    static struct dashboard_packed_table packed; /* only the pages in use cost memory */
     size_t used = 0;
 
     if (!b || !t)
         return;
-    packed.at_fast_ns = now_fast_ns;
+    packed.read_at_fast_ns = now_fast_ns;
     packed.columns = t->columns;
     for (packed.rows = 0; packed.rows < t->rows && pack_row(t, packed.rows, &packed, &used);)
         packed.rows++;
-    double_buffer_write(b, part, &packed, offsetof(struct dashboard_packed, cells) + used);
+    double_buffer_write(b, part, &packed, offsetof(struct dashboard_packed_table, cells) + used);
 }
 
 void dashboard_post_event(struct double_buffer *b, struct dashboard_events *events,
@@ -58,7 +58,7 @@ void dashboard_post_event(struct double_buffer *b, struct dashboard_events *even
 
 /* ---------------------------------------------------------------- in the HTTP process */
 
-static void unpack(const struct dashboard_packed *p, struct dashboard_table *t)
+static void unpack_table(const struct dashboard_packed_table *p, struct dashboard_table *t)
 {
     const char *at = p->cells;
     size_t count = p->rows * p->columns;
@@ -66,7 +66,7 @@ static void unpack(const struct dashboard_packed *p, struct dashboard_table *t)
 
     free(t->table.cells);
     t->table = (struct table){.rows = cells ? p->rows : 0, .columns = p->columns, .cells = cells};
-    t->at_fast_ns = cells ? p->at_fast_ns : 0;
+    t->read_at_fast_ns = cells ? p->read_at_fast_ns : 0;
     for (size_t i = 0; cells && i < count; i++) {
         int32_t size;
 
@@ -82,19 +82,19 @@ bool dashboard_claim_history_read(struct dashboard_reader *d)
 {
     uint64_t now = clocks_boot_ns();
 
-    if (d->queried_ns != 0 && now - d->queried_ns < QUERY_INTERVAL_NS)
+    if (d->history_requested_ns != 0 && now - d->history_requested_ns < HISTORY_INTERVAL_NS)
         return false;
-    d->queried_ns = now;
+    d->history_requested_ns = now;
     return true;
 }
 
 /* The first reply waits for a fresh history: a missing or stale one would show the wrong alarms. */
 static bool awaits_history(const struct dashboard_reader *d, const struct view *v, const struct view_now *now)
 {
-    uint64_t read_ns = d->data.history.at_fast_ns;
+    uint64_t read_ns = d->data.history.read_at_fast_ns;
 
-    return (read_ns == 0 || now->clocks.fast_ns > read_ns + FRESH_NS) &&
-           clocks_boot_ns() - d->queried_ns < WAIT_MAX_NS && !view_is_stale(v, now) &&
+    return (read_ns == 0 || now->clocks.fast_ns > read_ns + HISTORY_FRESH_NS) &&
+           clocks_boot_ns() - d->history_requested_ns < HISTORY_WAIT_MAX_NS && !view_is_stale(v, now) &&
            !view_database_is_silent(v, now);
 }
 
@@ -102,9 +102,9 @@ bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b, 
                      const struct view_now *now, struct handler_reply *r)
 {
     if (double_buffer_read(b, BUFFER_MEMBERS, &d->versions[BUFFER_MEMBERS], &d->members, sizeof d->members))
-        unpack(&d->members, &d->data.members);
+        unpack_table(&d->members, &d->data.members);
     if (double_buffer_read(b, BUFFER_HISTORY, &d->versions[BUFFER_HISTORY], &d->history, sizeof d->history))
-        unpack(&d->history, &d->data.history);
+        unpack_table(&d->history, &d->data.history);
     if (awaits_history(d, v, now))
         return false;
     double_buffer_read(b, BUFFER_EVENTS, &d->versions[BUFFER_EVENTS], &d->data.own_events,

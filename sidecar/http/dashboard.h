@@ -13,7 +13,7 @@
 #define DASHBOARD_EVENTS_MAX 16
 
 struct dashboard_table {
-    uint64_t at_fast_ns; /* when it was read; 0: never */
+    uint64_t read_at_fast_ns; /* when it was read; 0: never */
     struct table table;
 };
 
@@ -35,8 +35,8 @@ struct dashboard {
 };
 
 /* A table in the double buffer. Rows that do not fit are left out. */
-struct dashboard_packed {
-    uint64_t at_fast_ns;
+struct dashboard_packed_table {
+    uint64_t read_at_fast_ns;
     size_t rows, columns;
     char
         cells[BUFFER_PART_MAX - 3 * sizeof(uint64_t)]; /* each: its size (int32_t; -1: NULL), its text, NUL */
@@ -45,9 +45,9 @@ struct dashboard_packed {
 /* What the HTTP process has read from the double buffer. It begins as zero. */
 struct dashboard_reader {
     struct dashboard data; /* its tables point into the packed ones */
-    struct dashboard_packed members, history;
+    struct dashboard_packed_table members, history;
     uint64_t versions[BUFFER_PARTS];
-    uint64_t queried_ns;
+    uint64_t history_requested_ns;
 };
 
 /* For the sidecar's loop. These do nothing if @buffer or @table is NULL. */

@@ -17,9 +17,9 @@
 enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
 
 struct context {
-    const struct dashboard *d;
+    const struct dashboard *dashboard;
     size_t history_rows; /* 0 if that table has the wrong columns */
-    const struct view *v;
+    const struct view *view;
     const struct view_now *now;
     struct rows_member *list; /* as last read, but with this member's current state */
     size_t count;
@@ -49,21 +49,21 @@ static json_t *age_json(const struct context *s, uint64_t then_fast_ns)
 /* ---------------------------------------------------------------- members */
 
 /* Uses this member's current state, which is newer than its row in the database. */
-static void fill_self(const struct context *s, struct rows_member *m)
+static void fill_own_member(const struct context *s, struct rows_member *m)
 {
-    const struct view_details *d = &s->v->details;
+    const struct view_details *d = &s->view->details;
 
-    snprintf(m->member.name, sizeof m->member.name, "%s", s->v->site.member);
-    snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->v->role));
+    snprintf(m->member.name, sizeof m->member.name, "%s", s->view->constants.member);
+    snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->view->role));
     snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
-    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->v->site.version);
-    m->member.epoch_seen = s->v->epoch_seen;
+    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->view->constants.version);
+    m->member.epoch_seen = s->view->epoch_seen;
     m->seen_ms = 0;
 }
 
 static void decode_members(struct context *s)
 {
-    const struct table *t = &s->d->members.table;
+    const struct table *t = &s->dashboard->members.table;
     uint64_t newest_ms = UINT64_MAX;
     bool has_self = false, stale = false;
 
@@ -76,9 +76,9 @@ static void decode_members(struct context *s)
         if (!rows_member_decode(t, i, m))
             continue;
         newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
-        if (strcmp(m->member.name, s->v->site.member) == 0) {
+        if (strcmp(m->member.name, s->view->constants.member) == 0) {
             stale = m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
-            fill_self(s, m);
+            fill_own_member(s, m);
             has_self = true;
         }
         s->count++;
@@ -87,7 +87,7 @@ static void decode_members(struct context *s)
     if (stale && newest_ms > s->member_context.freshness.stale_ms)
         s->member_context.freshness.stale_ms = newest_ms;
     if (!has_self) /* the table was never read, or this member has only begun */
-        fill_self(s, &s->list[s->count++]);
+        fill_own_member(s, &s->list[s->count++]);
 }
 
 static const struct rows_member *find_member(const struct context *s, const char *name)
@@ -102,11 +102,11 @@ static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "";
     char state[2] = {member_status_state_char(&s->member_context, m)};
-    const char *url = s->v->site.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
+    const char *url = s->view->constants.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
     bool ready = state[0] == 'f' && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
     member_status_comment(&s->member_context, m, comment, sizeof comment);
-    if (redirect_url(url, m->address, m->http_port, page, sizeof page) < 0)
+    if (redirect_format_url(url, m->address, m->http_port, page, sizeof page) < 0)
         page[0] = '\0';
     return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b, s:b}", "state", state,
                      "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
@@ -129,16 +129,16 @@ static json_t *members_json(const struct context *s)
 
 static const char *holder_state(const struct context *s)
 {
-    const struct lease_row *row = &s->v->row;
+    const struct lease_row *row = &s->view->row;
     const struct rows_member *m = find_member(s, row->holder);
     /* A member does not watch a row that it renews itself. */
-    bool ours = strcmp(row->holder, s->v->site.member) == 0 && s->v->role != LEASE_FOLLOWER;
+    bool ours = strcmp(row->holder, s->view->constants.member) == 0 && s->view->role != LEASE_FOLLOWER;
 
     if (row->state == LEASE_ROW_HANDOVER)
         return "stopping";
-    if (view_other_member_leads(s->v, s->now))
+    if (view_other_member_leads(s->view, s->now))
         return "leads";
-    if (!ours && view_holder_is_silent(s->v, s->now))
+    if (!ours && view_holder_is_silent(s->view, s->now))
         return "silent";
     if (m && (strcmp(m->role, lease_role_name(LEASE_DEMOTING)) == 0 ||
               strcmp(m->role, lease_role_name(LEASE_FENCED)) == 0))
@@ -152,13 +152,13 @@ static const char *holder_state(const struct context *s)
  */
 static const char *lease_state(const struct context *s)
 {
-    if (view_is_leader(s->v, s->now))
+    if (view_is_leader(s->view, s->now))
         return "leads";
-    if (view_is_stale(s->v, s->now) || view_database_is_silent(s->v, s->now))
+    if (view_is_stale(s->view, s->now) || view_database_is_silent(s->view, s->now))
         return "unknown";
-    if (freshness_leader_unknown(&s->stall) && !view_other_member_leads(s->v, s->now))
+    if (freshness_leader_unknown(&s->stall) && !view_other_member_leads(s->view, s->now))
         return "unknown";
-    return s->v->row.state == LEASE_ROW_FREE ? "nobody" : holder_state(s);
+    return s->view->row.state == LEASE_ROW_FREE ? "nobody" : holder_state(s);
 }
 
 /* ---------------------------------------------------------------- history */
@@ -178,7 +178,7 @@ static json_t *event_json(const char *const text[], uint64_t epoch, bool alarm, 
                      "stored", stored);
 }
 
-static json_t *row_json(const struct table *t, size_t row)
+static json_t *history_row_json(const struct table *t, size_t row)
 {
     const char *text[COLUMNS];
     uint64_t epoch = 0;
@@ -191,12 +191,12 @@ static json_t *row_json(const struct table *t, size_t row)
 
 static json_t *alarms_json(const struct context *s)
 {
-    const struct table *t = &s->d->history.table;
+    const struct table *t = &s->dashboard->history.table;
     json_t *list = json_array();
 
     for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "alarm"))
-            json_array_append_new(list, row_json(t, i));
+            json_array_append_new(list, history_row_json(t, i));
     return list;
 }
 
@@ -206,7 +206,7 @@ struct event {
     json_t *json; /* owned */
 };
 
-static int newest_first(const void *a, const void *b)
+static int compare_newest_first(const void *a, const void *b)
 {
     const struct event *x = a, *y = b;
     int order = strcmp(y->at, x->at);
@@ -215,9 +215,9 @@ static int newest_first(const void *a, const void *b)
 }
 
 /* Is the event in the history? An event older than all rows that were read was cut off by the row limit. */
-static bool is_stored(const struct context *s, const char *at, const char *what)
+static bool event_is_stored(const struct context *s, const char *at, const char *what)
 {
-    const struct table *t = &s->d->history.table;
+    const struct table *t = &s->dashboard->history.table;
     bool has_older = false;
 
     for (size_t i = 0; i < s->history_rows; i++) {
@@ -226,7 +226,7 @@ static bool is_stored(const struct context *s, const char *at, const char *what)
         int order = strcmp(table_text(t, i, AT), at);
 
         if (order == 0 && strcmp(table_text(t, i, WHAT), what) == 0 &&
-            strcmp(table_text(t, i, MEMBER), s->v->site.member) == 0)
+            strcmp(table_text(t, i, MEMBER), s->view->constants.member) == 0)
             return true;
         has_older = has_older || order < 0;
     }
@@ -237,7 +237,7 @@ static bool is_stored(const struct context *s, const char *at, const char *what)
 static json_t *events_json(const struct context *s)
 {
     _cleanup_(freep) struct event *list = calloc(EVENTS_MAX, sizeof *list);
-    const struct table *t = &s->d->history.table;
+    const struct table *t = &s->dashboard->history.table;
     json_t *sorted = json_array();
     size_t count = 0;
 
@@ -246,26 +246,26 @@ static json_t *events_json(const struct context *s)
             continue;
         snprintf(list[count].at, FORMAT_TIME_SIZE, "%s", table_text(t, i, AT));
         table_u64(t, i, NUMBER, &list[count].number);
-        list[count++].json = row_json(t, i);
+        list[count++].json = history_row_json(t, i);
     }
-    for (size_t i = 0; list && i < s->d->own_events.count; i++) {
-        const struct dashboard_event *own = &s->d->own_events.list[i];
+    for (size_t i = 0; list && i < s->dashboard->own_events.count; i++) {
+        const struct dashboard_event *own = &s->dashboard->own_events.list[i];
         struct event *e = &list[count];
         const char *text[COLUMNS] = {[AT] = e->at,
-                                     [MEMBER] = s->v->site.member,
+                                     [MEMBER] = s->view->constants.member,
                                      [WHAT] = own->what,
                                      [REASON] = own->reason,
                                      [WHO] = ""};
 
         format_utc_ms(own->at_ms, ' ', e->at);
-        if (is_stored(s, e->at, own->what))
+        if (event_is_stored(s, e->at, own->what))
             continue;
         e->number = UINT64_MAX - i;
         e->json = event_json(text, own->epoch, own->alarm, false);
         count++;
     }
     if (list)
-        qsort(list, count, sizeof *list, newest_first);
+        qsort(list, count, sizeof *list, compare_newest_first);
     for (size_t i = 0; list && i < count; i++)
         json_array_append_new(sorted, list[i].json);
     return sorted;
@@ -274,28 +274,28 @@ static json_t *events_json(const struct context *s)
 /* The current hold. The leader knows about it at once; the reason comes from the database. */
 static json_t *hold_json(const struct context *s)
 {
-    const struct table *t = &s->d->history.table;
+    const struct table *t = &s->dashboard->history.table;
 
     for (size_t i = 0; i < s->history_rows; i++)
         if (is_kind(t, i, "lease") && table_text(t, i, WHO)[0])
             return json_pack("{s:o, s:o}", "until", text_json(table_text(t, i, WHO)), "reason",
                              text_json(table_text(t, i, REASON)));
-    if (s->v->hold_left_ns == 0)
+    if (s->view->hold_left_ns == 0)
         return json_null();
     char until[FORMAT_TIME_SIZE];
 
-    format_utc_ms(((uint64_t)s->now->wall_s + s->v->hold_left_ns / LEASE_NS_PER_S) * 1000, ' ', until);
+    format_utc_ms(((uint64_t)s->now->wall_s + s->view->hold_left_ns / LEASE_NS_PER_S) * 1000, ' ', until);
     return json_pack("{s:s, s:s}", "until", until, "reason", "");
 }
 
 /* When the holder took the lease. Empty unless the row that was read has the current epoch. */
-static json_t *since_json(const struct context *s)
+static json_t *held_since_json(const struct context *s)
 {
-    const struct table *t = &s->d->history.table;
+    const struct table *t = &s->dashboard->history.table;
     uint64_t epoch;
 
     for (size_t i = 0; i < s->history_rows; i++)
-        if (is_kind(t, i, "lease") && table_u64(t, i, EPOCH, &epoch) && epoch == s->v->row.version.epoch)
+        if (is_kind(t, i, "lease") && table_u64(t, i, EPOCH, &epoch) && epoch == s->view->row.version.epoch)
             return text_json(table_text(t, i, AT));
     return json_string("");
 }
@@ -314,46 +314,48 @@ static const char *role_explanation(const struct view *v)
 
 static json_t *dashboard_object(const struct context *s)
 {
-    const struct view_fault *fault = view_fault(s->v, s->now);
+    const struct view_fault *fault = view_fault(s->view, s->now);
     const char *state = lease_state(s);
-    bool held = view_is_leader(s->v, s->now) || s->v->row.state != LEASE_ROW_FREE;
+    bool held = view_is_leader(s->view, s->now) || s->view->row.state != LEASE_ROW_FREE;
     char at[FORMAT_TIME_SIZE], url[REDIRECT_URL_MAX];
     json_t *root = json_object();
 
     format_utc_ms((uint64_t)s->now->wall_s * 1000, ' ', at);
     at[strlen("2026-01-02 03:04:05")] = '\0';
-    json_object_set_new(root, "lease", json_string(s->v->site.lease));
-    json_object_set_new(root, "member", json_string(s->v->site.member));
-    json_object_set_new(root, "version", json_string(s->v->site.version));
+    json_object_set_new(root, "lease", json_string(s->view->constants.lease));
+    json_object_set_new(root, "member", json_string(s->view->constants.member));
+    json_object_set_new(root, "version", json_string(s->view->constants.version));
     json_object_set_new(root, "now", json_string(at));
     json_object_set_new(root, "state", json_string(state));
-    json_object_set_new(root, "holder", json_string(held ? s->v->row.holder : ""));
-    json_object_set_new(root, "epoch", json_integer((json_int_t)s->v->row.version.epoch));
-    json_object_set_new(root, "since", since_json(s));
-    json_object_set_new(root, "redirect",
-                        json_boolean(strcmp(state, "leads") == 0 &&
-                                     redirect_url(s->v->site.redirect_url, s->v->leader_address,
-                                                  s->v->leader_port, url, sizeof url) == 0));
+    json_object_set_new(root, "holder", json_string(held ? s->view->row.holder : ""));
+    json_object_set_new(root, "epoch", json_integer((json_int_t)s->view->row.version.epoch));
+    json_object_set_new(root, "since", held_since_json(s));
+    json_object_set_new(
+        root, "redirect",
+        json_boolean(strcmp(state, "leads") == 0 &&
+                     redirect_format_url(s->view->constants.redirect_template, s->view->leader_address,
+                                         s->view->leader_port, url, sizeof url) == 0));
     json_object_set_new(root, "unwell", json_string(fault ? fault->text : ""));
     json_object_set_new(root, "health_code", json_string(fault ? fault->code : ""));
-    json_object_set_new(root, "database_heard_s", age_json(s, s->v->answered_fast_ns));
-    json_object_set_new(root, "members_read_s", age_json(s, s->d->members.at_fast_ns));
-    json_object_set_new(root, "history_read_s", age_json(s, s->d->history.at_fast_ns));
+    json_object_set_new(root, "database_heard_s", age_json(s, s->view->db_answered_fast_ns));
+    json_object_set_new(root, "members_read_s", age_json(s, s->dashboard->members.read_at_fast_ns));
+    json_object_set_new(root, "history_read_s", age_json(s, s->dashboard->history.read_at_fast_ns));
     json_object_set_new(root, "members", members_json(s));
     json_object_set_new(root, "hold", hold_json(s));
-    json_object_set_new(root, "stopped", json_boolean(s->v->row.stopped));
-    json_object_set_new(root, "retired_by", json_pack("s?", s->v->row.retired ? s->v->row.retired_by : NULL));
-    json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->v->row));
+    json_object_set_new(root, "stopped", json_boolean(s->view->row.stopped));
+    json_object_set_new(root, "retired_by",
+                        json_pack("s?", s->view->row.retired ? s->view->row.retired_by : NULL));
+    json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->view->row));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
-    json_object_set_new(root, "role_explanation", json_string(role_explanation(s->v)));
-    json_object_set_new(root, "status", json_pack("o?", view_json_at(s->v, s->now)));
+    json_object_set_new(root, "role_explanation", json_string(role_explanation(s->view)));
+    json_object_set_new(root, "status", json_pack("o?", view_json_for_request(s->view, s->now)));
     return root;
 }
 
 json_t *dashboard_json(const struct dashboard *d, const struct view *v, const struct view_now *now)
 {
-    struct context s = {.d = d, .v = v, .now = now, .stall = view_write_stall(v, now)};
+    struct context s = {.dashboard = d, .view = v, .now = now, .stall = view_write_stall(v, now)};
 
     s.history_rows = d->history.table.columns == COLUMNS ? d->history.table.rows : 0;
     s.member_context = (struct member_context){

@@ -49,7 +49,7 @@ static void handle_health(const struct view *v, const struct view_now *now, stru
 
 static void handle_status(const struct view *v, const struct view_now *now, struct handler_reply *r)
 {
-    json_auto_t *status = view_json_at(v, now);
+    json_auto_t *status = view_json_for_request(v, now);
 
     if (status)
         handler_reply_json(r, status, JSON_INDENT(2) | JSON_ENSURE_ASCII);
@@ -62,7 +62,7 @@ static void handle_page(struct handler_reply *r)
 {
     r->status = 200;
     r->type = "text/html; charset=utf-8";
-    r->policy = PAGE_POLICY;
+    r->security_policy = PAGE_POLICY;
     strbuf_add(&r->body, "%s", (const char *)page_html);
 }
 
@@ -85,8 +85,8 @@ static void handle_redirect(const struct view *v, const struct view_now *now, st
             return;
         }
     }
-    int e = redirect_url(v->site.redirect_url, v->leader_address, v->leader_port, r->location,
-                         sizeof r->location);
+    int e = redirect_format_url(v->constants.redirect_template, v->leader_address, v->leader_port,
+                                r->location, sizeof r->location);
 
     if (e == 0) {
         reply_text(r, 307, "the leader is elsewhere");
@@ -103,7 +103,7 @@ void handler_respond(const struct view *v, const struct view_now *now, const cha
 {
     r->type = TEXT_TYPE;
     r->location[0] = '\0';
-    r->policy = NULL;
+    r->security_policy = NULL;
     if (strcmp(path, "/") == 0)
         handle_page(r);
     else if (strcmp(path, "/leader") == 0)

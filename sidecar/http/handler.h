@@ -22,7 +22,7 @@
 struct handler_reply {
     unsigned status;
     const char *type;
-    const char *policy;              /* Content-Security-Policy; NULL: none */
+    const char *security_policy;     /* Content-Security-Policy; NULL: none */
     char location[REDIRECT_URL_MAX]; /* empty: none */
     struct strbuf body;              /* initialised by the caller */
 };

@@ -13,28 +13,28 @@ struct keypair_reader {
     struct thread thread;
     bool has_posted;
     int error; /* of the last try */
-    struct keypair read, posted;
+    struct keypair last_read, last_posted;
 };
 
 static void read_and_post(struct keypair_reader *k)
 {
-    int r = fsio_read(k->config.cert, k->read.cert, sizeof k->read.cert, NULL);
+    int r = fsio_read(k->config.cert, k->last_read.cert, sizeof k->last_read.cert, NULL);
 
     if (r == 0)
-        r = fsio_read(k->config.key, k->read.key, sizeof k->read.key, NULL);
+        r = fsio_read(k->config.key, k->last_read.key, sizeof k->last_read.key, NULL);
     if (r == -ENOENT && k->has_posted) /* a renewal may be under way */
         return;
     if (r < 0 && r != k->error)
         k->config.on_error(k->config.userdata, r);
     k->error = r;
-    if (r < 0 || (k->has_posted && strcmp(k->read.cert, k->posted.cert) == 0 &&
-                  strcmp(k->read.key, k->posted.key) == 0))
+    if (r < 0 || (k->has_posted && strcmp(k->last_read.cert, k->last_posted.cert) == 0 &&
+                  strcmp(k->last_read.key, k->last_posted.key) == 0))
         return;
     /* strncpy() also wipes the rest of a longer key. */
-    strncpy(k->posted.cert, k->read.cert, sizeof k->posted.cert);
-    strncpy(k->posted.key, k->read.key, sizeof k->posted.key);
+    strncpy(k->last_posted.cert, k->last_read.cert, sizeof k->last_posted.cert);
+    strncpy(k->last_posted.key, k->last_read.key, sizeof k->last_posted.key);
     k->has_posted = true;
-    double_buffer_write(k->config.double_buffer, BUFFER_KEYPAIR, &k->posted, sizeof k->posted);
+    double_buffer_write(k->config.double_buffer, BUFFER_KEYPAIR, &k->last_posted, sizeof k->last_posted);
 }
 
 static void reader_thread(void *userdata)

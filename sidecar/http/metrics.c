@@ -63,7 +63,7 @@ static void add_metric(struct metrics *m, const char *name, const char *type, ui
     add_sample(m, NULL, NULL, value);
 }
 
-static void add_duration(struct metrics *m, const char *name, uint64_t ns, const char *help)
+static void add_duration_gauge(struct metrics *m, const char *name, uint64_t ns, const char *help)
 {
     add_family(m, name, "gauge", help);
     begin_sample(m, "", NULL, NULL, NULL, NULL);
@@ -99,8 +99,8 @@ static void render_health(struct metrics *m, const struct view *v)
     if (v->health != VIEW_HEALTH_UNKNOWN)
         add_sample(m, NULL, NULL, v->health == VIEW_HEALTHY);
     add_family(m, "health_answers_total", "counter", "Answers of health_url by result.");
-    add_sample(m, "outcome", "healthy", v->counters.healthy);
-    add_sample(m, "outcome", "unhealthy", v->counters.unhealthy);
+    add_sample(m, "outcome", "healthy", v->counters.healthy_answers);
+    add_sample(m, "outcome", "unhealthy", v->counters.unhealthy_answers);
 }
 
 static void render_crashes(struct metrics *m, const struct crash_loop *loop)
@@ -126,18 +126,18 @@ static void render_lease(struct metrics *m, const struct view *v, const struct v
                "1: the sidecar is healthy, as /health says.");
     add_metric(m, "stopped", "gauge", v->row.stopped && !view_database_is_silent(v, now),
                "1: an operator has stopped the lease, so no member may lead.");
-    add_metric(m, "unstopped", "gauge", v->unstopped,
+    add_metric(m, "unstopped", "gauge", v->stop_unconfirmed,
                "1: the controller must be stopped, but its check hook does not confirm it.");
     add_metric(m, "epoch", "gauge", v->epoch,
                "The epoch that this member leads with, or the highest it has seen.");
     add_metric(m, "epoch_seen", "gauge", v->epoch_seen, "The highest epoch that any member remembers.");
     add_metric(m, "regression", "gauge", v->regression, "Alarm: the epoch in the database went back.");
     add_metric(m, "drifted", "gauge", v->drifted, "1: the controller's files differ from the leader's.");
-    add_duration(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
-    add_duration(m, "remaining_seconds", sub_u64(v->deadline_fast_ns, fast),
-                 "Remaining time of the lease held here.");
-    add_duration(m, "hold_remaining_seconds", v->hold_left_ns,
-                 "Remaining time of a hold that an operator asked for.");
+    add_duration_gauge(m, "ttl_seconds", v->timing.ttl_ns, "How long one renewal lasts.");
+    add_duration_gauge(m, "remaining_seconds", sub_u64(v->deadline_fast_ns, fast),
+                       "Remaining time of the lease held here.");
+    add_duration_gauge(m, "hold_remaining_seconds", v->hold_left_ns,
+                       "Remaining time of a hold that an operator asked for.");
 }
 
 static void render_renewals(struct metrics *m, const struct view *v)
@@ -148,26 +148,26 @@ static void render_renewals(struct metrics *m, const struct view *v)
     for (unsigned i = 0; i < COUNTERS_OUTCOMES; i++)
         add_sample(m, "outcome", counters_outcome_name((enum counters_outcome)i), c->renewals[i]);
     add_family(m, "renewal_duration_seconds", "histogram", "Confirmed renewals: from sending to the answer.");
-    add_histogram(m, &c->renewal, NULL, NULL);
+    add_histogram(m, &c->renewal_duration, NULL, NULL);
     add_metric(m, "elections_total", "counter", c->elections, "Times that this member won the lease.");
     add_family(m, "role_changes_total", "counter", "Role changes by new role.");
     for (unsigned i = 0; i < LEASE_ROLES; i++)
-        add_sample(m, "role", lease_role_name((enum lease_role)i), c->roles[i]);
+        add_sample(m, "role", lease_role_name((enum lease_role)i), c->role_changes[i]);
 }
 
 static void render_write_stalls(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct freshness stall = view_write_stall(v, now);
 
-    add_duration(m, "write_stall_seconds", stall.stale_ms * LEASE_NS_PER_MS,
-                 "For how long writes have been stalled, or the database node has been behind.");
+    add_duration_gauge(m, "write_stall_seconds", stall.stale_ms * LEASE_NS_PER_MS,
+                       "For how long writes have been stalled, or the database node has been behind.");
     add_family(m, "write_stall_leader_info", "gauge", "Writes are stalled, and this leader keeps leading.");
     if (stall.evidence == EVIDENCE_PULSE)
         add_sample(m, "leader", v->row.holder, 1);
     add_metric(m, "write_stalls_total", "counter", v->counters.write_stalls,
                "Write stalls in which this member extended its lease by pulses.");
-    add_duration(m, "stall_timeout_seconds", v->stall_timeout_ns,
-                 "How long a leader keeps leading in a write stall.");
+    add_duration_gauge(m, "stall_timeout_seconds", v->stall_timeout_ns,
+                       "How long a leader keeps leading in a write stall.");
     add_family(m, "stall_protected", "gauge", "1: this leader would keep leading through a write stall.");
     if (view_is_leader(v, now) && v->stall_cover != LEASE_COVER_OFF)
         add_sample(m, NULL, NULL, v->stall_cover == LEASE_COVER_READY);
@@ -209,14 +209,14 @@ static void render_guardian_and_loop(struct metrics *m, const struct view *v, co
                "Times that the guardian had to be started again.");
     add_metric(m, "guardian_fences_total", "counter", counters_fence_count(c),
                "Times that the guardian stopped the controller.");
-    add_duration(m, "clock_seconds", now->clocks.fast_ns,
-                 "The clock that times leases. It must run at the same rate as other clocks.");
+    add_duration_gauge(m, "clock_seconds", now->clocks.fast_ns,
+                       "The clock that times leases. It must run at the same rate as other clocks.");
     add_metric(m, "watchdog_armed", "gauge", v->details.watchdog.armed, "1: a kernel watchdog is armed.");
     add_family(m, "watchdog_fault", "gauge", "1: the configured watchdog cannot be used.");
     if (v->details.watchdog.fault_name[0])
         add_sample(m, "fault", v->details.watchdog.fault_name, 1);
-    add_duration(m, "loop_stall_max_seconds", v->details.loop_stall_max_ns,
-                 "The longest time that one callback blocked the event loop.");
+    add_duration_gauge(m, "loop_stall_max_seconds", v->details.loop_stall_max_ns,
+                       "The longest time that one callback blocked the event loop.");
     add_family(m, "loop_lateness_seconds", "histogram", "How late the loop's timers were.");
     add_histogram(m, &v->details.lateness, NULL, NULL);
 }
@@ -228,10 +228,10 @@ static void render_database(struct metrics *m, const struct view *v, const struc
     add_family(m, "database_heard_age_seconds", "gauge",
                "Time since the database last answered about the lease.");
     begin_sample(m, "", NULL, NULL, NULL, NULL);
-    if (v->answered_fast_ns == 0)
+    if (v->db_answered_fast_ns == 0)
         strbuf_add(m->out, "+Inf\n");
     else
-        add_seconds(m->out, sub_u64(now->clocks.fast_ns, v->answered_fast_ns));
+        add_seconds(m->out, sub_u64(now->clocks.fast_ns, v->db_answered_fast_ns));
     add_family(m, "endpoint_in_use", "gauge", "1: the lease goes through this endpoint.");
     for (size_t i = 0; i < s->endpoint_count; i++)
         add_sample(m, "endpoint", s->endpoints[i].text, view_endpoint_in_use(v, i));
@@ -276,10 +276,10 @@ static void render_server(struct metrics *m, const struct view_now *now)
 
 void metrics_render(const struct view *v, const struct view_now *now, struct strbuf *out)
 {
-    struct metrics m = {.out = out, .lease = v->site.lease};
+    struct metrics m = {.out = out, .lease = v->constants.lease};
 
     add_family(&m, "build_info", "gauge", "The sidecar's version, and which member it is.");
-    begin_sample(&m, "", "version", v->site.version, "member", v->site.member);
+    begin_sample(&m, "", "version", v->constants.version, "member", v->constants.member);
     strbuf_add(out, "1\n");
     add_metric(&m, "old_build", "gauge", now->old_build,
                "1: another build was installed; the old one runs until the sidecar is restarted.");

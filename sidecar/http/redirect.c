@@ -10,7 +10,7 @@
 
 static const char address_placeholder[] = "{address}", port_placeholder[] = "{port}";
 
-int redirect_check(const char *url)
+int redirect_check_template(const char *url)
 {
     if (!starts_with(url, "http://") && !starts_with(url, "https://"))
         return -EINVAL;
@@ -26,7 +26,7 @@ int redirect_check(const char *url)
 }
 
 /* Allows only host names and addresses: no character that could end the URL's host part or a header. */
-static int address_ok(const char *address)
+static int is_safe_host(const char *address)
 {
     return strspn(address, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.:-") ==
            strlen(address);
@@ -51,7 +51,7 @@ static void split_host_port(const char *text, char *ret_host, size_t size, uint1
         *ret_port = (uint16_t)port;
 }
 
-int redirect_url(const char *url, const char *address, uint16_t port, char *buf, size_t size)
+int redirect_format_url(const char *url, const char *address, uint16_t port, char *buf, size_t size)
 {
     char host[REDIRECT_URL_MAX];
     struct strbuf out;
@@ -59,7 +59,7 @@ int redirect_url(const char *url, const char *address, uint16_t port, char *buf,
     split_host_port(address, host, sizeof host, &port);
     if (host[0] == '\0' || (port == 0 && strstr(url, port_placeholder)))
         return -ENOENT;
-    if (!address_ok(host))
+    if (!is_safe_host(host))
         return -EINVAL;
     strbuf_init(&out, buf, size);
     while (*url) {

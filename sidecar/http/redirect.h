@@ -6,10 +6,10 @@
 #define REDIRECT_URL_MAX 768
 
 /* Returns 0, or -EINVAL if the URL is not http or https, or has an unknown placeholder. */
-int redirect_check(const char *url);
+int redirect_check_template(const char *url);
 
 /*
  * Returns 0; -ENOENT if the address or a required port is missing; -EINVAL if the address (from the database)
- * is invalid. @url must have passed redirect_check(). If @port is 0, a port in the address is used.
+ * is invalid. @url must have passed redirect_check_template(). If @port is 0, a port in the address is used.
  */
-int redirect_url(const char *url, const char *address, uint16_t port, char *buf, size_t size);
+int redirect_format_url(const char *url, const char *address, uint16_t port, char *buf, size_t size);

@@ -14,30 +14,30 @@
 #include "util/parse.h"
 
 #define ACCEPT_BATCH 8 /* accepted per iteration; all are answered before newer ones can evict them */
-#define SLOTS                                                                                                \
+#define SLOT_COUNT                                                                                           \
     (HTTP_CONNECTIONS_MAX + ACCEPT_BATCH) /* a closing connection keeps its slot one more iteration */
-#define BACKLOG  128
-#define RETRY_MS 10 /* for a request without a reply */
-#define CIPHERS  "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
+#define BACKLOG            128
+#define POSTPONED_RETRY_MS 10 /* for a request without a reply */
+#define CIPHERS            "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
 /* Without this flag, newer library versions queue added connections, as if another thread added them. */
 #if MHD_VERSION >= 0x00097707
-#define ONE_THREAD MHD_USE_NO_THREAD_SAFETY
+#define SINGLE_THREAD_FLAG MHD_USE_NO_THREAD_SAFETY
 #else
-#define ONE_THREAD 0
+#define SINGLE_THREAD_FLAG 0
 #endif
 
 struct slot {
-    int fd;            /* -1: free. The library owns it; we only call shutdown() */
-    uint64_t since_ns; /* time of the accept, or of the last completed request */
+    int fd;                 /* -1: free. The library owns it; we only call shutdown() */
+    uint64_t idle_since_ns; /* time of the accept, or of the last completed request */
     bool closing;
-    struct MHD_Connection *waiting; /* suspended, because its request has no reply yet; else NULL */
+    struct MHD_Connection *postponed; /* suspended, because its request has no reply yet; else NULL */
 };
 
 struct http_server {
     struct http_config config;
     struct MHD_Daemon *daemon;
-    struct slot slots[SLOTS];
+    struct slot slots[SLOT_COUNT];
     struct http_counts counts;
     char body[HTTP_BODY_MAX];
 };
@@ -55,8 +55,9 @@ static enum MHD_Result send_reply(struct MHD_Connection *connection, const struc
     if (MHD_add_response_header(response, "Cache-Control", "no-store") == MHD_YES &&
         (!r->type || MHD_add_response_header(response, "Content-Type", r->type) == MHD_YES) &&
         (r->type || MHD_add_response_header(response, "Allow", "GET, HEAD, OPTIONS") == MHD_YES) &&
-        (!r->policy || (MHD_add_response_header(response, "Content-Security-Policy", r->policy) == MHD_YES &&
-                        MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") == MHD_YES)) &&
+        (!r->security_policy ||
+         (MHD_add_response_header(response, "Content-Security-Policy", r->security_policy) == MHD_YES &&
+          MHD_add_response_header(response, "X-Content-Type-Options", "nosniff") == MHD_YES)) &&
         (!r->location[0] || MHD_add_response_header(response, "Location", r->location) == MHD_YES))
         result = MHD_queue_response(connection, r->status, response);
     MHD_destroy_response(response);
@@ -79,21 +80,21 @@ static struct slot *slot_of(struct http_server *s, struct MHD_Connection *connec
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
 
-    for (unsigned i = 0; info && i < SLOTS; i++)
+    for (unsigned i = 0; info && i < SLOT_COUNT; i++)
         if (s->slots[i].fd == info->connect_fd)
             return &s->slots[i];
     return NULL;
 }
 
 /* Lets the request wait for the next iteration. The other connections are served meanwhile. */
-static enum MHD_Result postpone(struct http_server *s, struct MHD_Connection *connection)
+static enum MHD_Result postpone_request(struct http_server *s, struct MHD_Connection *connection)
 {
     struct slot *slot = slot_of(s, connection);
 
     s->counts.requests--;
     if (!slot || slot->closing)
         return MHD_NO;
-    slot->waiting = connection;
+    slot->postponed = connection;
     MHD_suspend_connection(connection);
     return MHD_YES;
 }
@@ -121,7 +122,7 @@ static enum MHD_Result on_request(void *userdata, struct MHD_Connection *connect
         return send_allow_header(s, connection, 204);
     strbuf_init(&r.body, s->body, sizeof s->body);
     if (!s->config.handler(s->config.userdata, url, &s->counts, &r))
-        return postpone(s, connection);
+        return postpone_request(s, connection);
     return send_reply(connection, &r);
 }
 
@@ -134,7 +135,7 @@ static void on_completed(void *userdata, struct MHD_Connection *connection, void
     (void)userdata;
     *seen = NULL;
     if (how == MHD_REQUEST_TERMINATED_COMPLETED_OK && info && info->socket_context)
-        ((struct slot *)info->socket_context)->since_ns = clocks_boot_ns();
+        ((struct slot *)info->socket_context)->idle_since_ns = clocks_boot_ns();
 }
 
 /* ---------------------------------------------------------------- connections */
@@ -162,19 +163,19 @@ static void close_slot(struct http_server *s, struct slot *slot)
 }
 
 /* NULL: all slots are taken, some by closing connections. @ret_oldest: the one to evict, or NULL. */
-static struct slot *find_slot(struct http_server *s, struct slot **ret_oldest)
+static struct slot *find_free_slot(struct http_server *s, struct slot **ret_oldest)
 {
     struct slot *oldest = NULL, *unused = NULL;
     unsigned taken = 0;
 
-    for (unsigned i = 0; i < SLOTS; i++) {
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &s->slots[i];
 
         if (slot->fd < 0) {
             unused = slot;
         } else if (!slot->closing) {
             taken++;
-            if (!oldest || slot->since_ns < oldest->since_ns)
+            if (!oldest || slot->idle_since_ns < oldest->idle_since_ns)
                 oldest = slot;
         }
     }
@@ -187,7 +188,7 @@ static void accept_connections(struct http_server *s)
     for (unsigned i = 0; i < ACCEPT_BATCH; i++) {
         struct sockaddr_storage address;
         socklen_t size = sizeof address;
-        struct slot *oldest, *slot = find_slot(s, &oldest);
+        struct slot *oldest, *slot = find_free_slot(s, &oldest);
 
         if (!slot)
             return;
@@ -200,7 +201,7 @@ static void accept_connections(struct http_server *s)
             return;
         if (oldest)
             close_slot(s, oldest);
-        *slot = (struct slot){.fd = fd, .since_ns = clocks_boot_ns()};
+        *slot = (struct slot){.fd = fd, .idle_since_ns = clocks_boot_ns()};
         if (MHD_add_connection(s->daemon, fd, (struct sockaddr *)&address, size) != MHD_YES)
             slot->fd = -1; /* closed by the library */
     }
@@ -210,8 +211,9 @@ static void close_idle(struct http_server *s)
 {
     uint64_t now = clocks_boot_ns();
 
-    for (unsigned i = 0; i < SLOTS; i++)
-        if (s->slots[i].fd >= 0 && !s->slots[i].closing && now - s->slots[i].since_ns > s->config.idle_ns)
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (s->slots[i].fd >= 0 && !s->slots[i].closing &&
+            now - s->slots[i].idle_since_ns > s->config.idle_ns)
             close_slot(s, &s->slots[i]);
 }
 
@@ -237,7 +239,7 @@ int http_server_listen(const char *text, int *ret_fd)
     return 0;
 }
 
-static struct MHD_Daemon *start_daemon(struct http_server *s, const char *cert, const char *key)
+static struct MHD_Daemon *start_mhd_daemon(struct http_server *s, const char *cert, const char *key)
 {
     struct MHD_OptionItem tls[] = {{MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)cert},
                                    {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)key},
@@ -245,35 +247,35 @@ static struct MHD_Daemon *start_daemon(struct http_server *s, const char *cert, 
                                    {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem no_tls[] = {{MHD_OPTION_END, 0, NULL}};
 
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME | ONE_THREAD |
-                                (cert ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)SLOTS,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_MEMORY, MHD_OPTION_NOTIFY_COMPLETED,
-                            on_completed, s, MHD_OPTION_NOTIFY_CONNECTION, on_connection, s, MHD_OPTION_ARRAY,
-                            cert ? tls : no_tls, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
+                                SINGLE_THREAD_FLAG | (cert ? MHD_USE_TLS : 0),
+                            0, NULL, NULL, on_request, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned)SLOT_COUNT,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_CONNECTION_MEMORY,
+                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, s, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, s, MHD_OPTION_ARRAY, cert ? tls : no_tls, MHD_OPTION_END);
 }
 
-static void resume_waiting(struct http_server *s)
+static void resume_postponed(struct http_server *s)
 {
-    for (unsigned i = 0; i < SLOTS; i++)
-        if (s->slots[i].waiting)
-            MHD_resume_connection(steal_ptr(s->slots[i].waiting));
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (s->slots[i].postponed)
+            MHD_resume_connection(steal_ptr(s->slots[i].postponed));
 }
 
-static void stop_daemon(struct http_server *s)
+static void stop_mhd_daemon(struct http_server *s)
 {
-    resume_waiting(s); /* the library aborts otherwise */
+    resume_postponed(s); /* the library aborts otherwise */
     if (s->daemon)
         MHD_stop_daemon(s->daemon);
 }
 
-int http_server_open(struct http_server *s, const char *cert, const char *key)
+int http_server_start(struct http_server *s, const char *cert, const char *key)
 {
-    struct MHD_Daemon *daemon = start_daemon(s, cert, key);
+    struct MHD_Daemon *daemon = start_mhd_daemon(s, cert, key);
 
     if (!daemon)
         return cert ? -EKEYREJECTED : -EMFILE;
-    stop_daemon(s);
+    stop_mhd_daemon(s);
     s->daemon = daemon;
     return 0;
 }
@@ -285,9 +287,9 @@ static int poll_timeout_ms(struct http_server *s, int timeout_ms)
 {
     MHD_UNSIGNED_LONG_LONG library_ms;
 
-    for (unsigned i = 0; i < SLOTS; i++)
-        if (s->slots[i].waiting && timeout_ms > RETRY_MS)
-            timeout_ms = RETRY_MS;
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (s->slots[i].postponed && timeout_ms > POSTPONED_RETRY_MS)
+            timeout_ms = POSTPONED_RETRY_MS;
     if (s->daemon && MHD_get_timeout(s->daemon, &library_ms) == MHD_YES && library_ms < (unsigned)timeout_ms)
         return (int)library_ms;
     return timeout_ms;
@@ -307,7 +309,7 @@ bool http_server_iterate(struct http_server *s, int timeout_ms)
     if (fds[1].revents)
         accept_connections(s);
     close_idle(s);
-    resume_waiting(s);
+    resume_postponed(s);
     MHD_run(s->daemon);
     return true;
 }
@@ -321,7 +323,7 @@ int http_server_new(const struct http_config *config, struct http_server **ret)
     if (!s)
         return -ENOMEM;
     s->config = *config;
-    for (unsigned i = 0; i < SLOTS; i++)
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
         s->slots[i].fd = -1;
     *ret = s;
     return 0;
@@ -330,7 +332,7 @@ int http_server_new(const struct http_config *config, struct http_server **ret)
 struct http_server *http_server_free(struct http_server *s)
 {
     if (s)
-        stop_daemon(s);
+        stop_mhd_daemon(s);
     free(s);
     return NULL;
 }

@@ -15,7 +15,7 @@
 #include "http/handler.h"
 
 #define HTTP_CONNECTIONS_MAX 32
-#define HTTP_IDLE_NS         (10 * LEASE_NS_PER_S)
+#define HTTP_IDLE_TIMEOUT_NS (10 * LEASE_NS_PER_S)
 #define HTTP_RETRY_S         5
 #define HTTP_BODY_MAX        262144
 
@@ -23,7 +23,7 @@
  * For one connection: the request's line and headers, and the reply's headers. Browsers also send the cookies
  * of other ports. A longer request gets 431 or 414.
  */
-#define HTTP_MEMORY ((size_t)16384)
+#define HTTP_CONNECTION_MEMORY ((size_t)16384)
 
 struct http_counts {
     uint64_t requests, connections, dropped;
@@ -55,7 +55,7 @@ struct http_server *http_server_free(struct http_server *server);
  * replaces them, and closes all connections. 0 or negative errno; -EKEYREJECTED: the pair is unusable. After
  * an error, the server keeps its previous pair.
  */
-int http_server_open(struct http_server *server, const char *cert, const char *key);
+int http_server_start(struct http_server *server, const char *cert, const char *key);
 
 /* Waits at most @timeout_ms for work, and does it. */
 bool http_server_iterate(struct http_server *server, int timeout_ms);

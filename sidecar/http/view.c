@@ -8,7 +8,7 @@ bool view_is_leader(const struct view *v, const struct view_now *now)
 }
 
 /* A leader must stop if the database is silent for longer than this. The host is then unhealthy. */
-static uint64_t silence_ns(const struct view *v, uint64_t ttl_ns)
+static uint64_t max_silence_ns(const struct view *v, uint64_t ttl_ns)
 {
     return sub_u64(ttl_ns, lease_timing_demote_lead_ns(&v->timing));
 }
@@ -20,8 +20,8 @@ bool view_is_stale(const struct view *v, const struct view_now *now)
 
 bool view_database_is_silent(const struct view *v, const struct view_now *now)
 {
-    return v->answered_fast_ns == 0 ||
-           sub_u64(now->clocks.fast_ns, v->answered_fast_ns) > silence_ns(v, v->timing.ttl_ns);
+    return v->db_answered_fast_ns == 0 ||
+           sub_u64(now->clocks.fast_ns, v->db_answered_fast_ns) > max_silence_ns(v, v->timing.ttl_ns);
 }
 
 const struct view_fault *view_fault(const struct view *v, const struct view_now *now)
@@ -46,7 +46,7 @@ const char *view_unhealthy_reason(const struct view *v, const struct view_now *n
 
 bool view_holder_is_silent(const struct view *v, const struct view_now *now)
 {
-    return sub_u64(now->clocks.slow_ns, v->row_since_slow_ns) >= silence_ns(v, v->row_ttl_ns);
+    return sub_u64(now->clocks.slow_ns, v->holder_seen_slow_ns) >= max_silence_ns(v, v->row_ttl_ns);
 }
 
 bool view_other_member_leads(const struct view *v, const struct view_now *now)

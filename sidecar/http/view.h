@@ -25,13 +25,13 @@
 enum view_health { VIEW_HEALTH_UNKNOWN, VIEW_HEALTHY, VIEW_UNHEALTHY };
 
 /* Never changes while the sidecar runs. */
-struct view_site {
+struct view_constants {
     pid_t pid;
     bool tls; /* this server and those of the other members use https */
     bool has_cgroups, has_health_url;
     char lease[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1], version[VIEW_TEXT_MAX];
     char listen[VIEW_TEXT_MAX];
-    char redirect_url[VIEW_TEXT_MAX]; /* has passed redirect_check() */
+    char redirect_template[VIEW_TEXT_MAX]; /* has passed redirect_check_template() */
     char units[VIEW_UNITS_MAX];
 };
 
@@ -88,14 +88,14 @@ struct view {
     uint64_t deadline_fast_ns, hold_left_ns; /* 0: none */
     uint64_t epoch, epoch_seen;
     bool guardian_up, regression, drifted;
-    bool unstopped; /* the controller must be stopped, and its check hook does not confirm it */
+    bool stop_unconfirmed; /* the controller must be stopped, and its check hook does not confirm it */
     enum view_health health;
-    uint64_t answered_fast_ns; /* when the database last answered; 0: never */
+    uint64_t db_answered_fast_ns; /* when the database last answered; 0: never */
 
     /* the lease row as last read, and where its holder is, as the member table says */
     struct lease_row row;
     uint64_t row_ttl_ns;
-    uint64_t row_since_slow_ns;         /* the holder's last sign of life */
+    uint64_t holder_seen_slow_ns;       /* the holder's last sign of life */
     bool row_known;                     /* it was read */
     bool holder_leads;                  /* the holder reports the role leader */
     char leader_address[VIEW_TEXT_MAX]; /* the holder's address; our own if we lead */
@@ -108,7 +108,7 @@ struct view {
     enum lease_stall_cover stall_cover;
 
     struct counters counters;
-    struct view_site site;
+    struct view_constants constants;
     struct view_details details;
 };
 

@@ -2,14 +2,14 @@
 
 #include "util/macro.h"
 
-static json_t *number(uint64_t value)
+static json_t *u64_json(uint64_t value)
 {
     return json_integer((json_int_t)value);
 }
 
 static json_t *ms_json(uint64_t ns)
 {
-    return number(ns / LEASE_NS_PER_MS);
+    return u64_json(ns / LEASE_NS_PER_MS);
 }
 
 json_t *view_json_write_stall(const struct freshness *f, const struct lease_row *row)
@@ -47,7 +47,7 @@ static json_t *endpoints_json(const struct view *v)
 
         json_array_append_new(list, json_pack("{s:s, s:b, s:o, s:s}", "endpoint", s->endpoints[i].text,
                                               "in_use", view_endpoint_in_use(v, i), "failures",
-                                              number(s->endpoints[i].failures), "error", error));
+                                              u64_json(s->endpoints[i].failures), "error", error));
     }
     return list;
 }
@@ -58,10 +58,10 @@ static json_t *receivers_json(const struct view_details *d)
 
     for (const struct view_receiver *r = d->receivers; r < d->receivers + d->receiver_count; r++)
         json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:s}", "name", r->name,
-                                              "put", number(r->put), "delivered", number(r->delivered),
-                                              "failed", number(r->failed), "dropped", number(r->dropped),
-                                              "retries", number(r->retries), "waiting", number(r->waiting),
-                                              "error", r->error));
+                                              "put", u64_json(r->put), "delivered", u64_json(r->delivered),
+                                              "failed", u64_json(r->failed), "dropped", u64_json(r->dropped),
+                                              "retries", u64_json(r->retries), "waiting",
+                                              u64_json(r->waiting), "error", r->error));
     return list;
 }
 
@@ -81,7 +81,7 @@ static void add_optional_fields(const struct view *v, json_t *o)
     const struct view_details *d = &v->details;
     const struct view_watchdog *w = &d->watchdog;
 
-    if (v->site.has_health_url)
+    if (v->constants.has_health_url)
         json_object_set_new(o, "health_url",
                             json_pack("{s:s, s:s}", "state", health_names[v->health], "why",
                                       v->health == VIEW_HEALTH_UNKNOWN ? "" : d->health_text));
@@ -102,14 +102,14 @@ json_t *view_json(const struct view *v)
     bool held = v->row_known && v->row.state != LEASE_ROW_FREE;
     json_t *o = json_object();
 
-    json_object_set_new(o, "lease", json_string(v->site.lease));
-    json_object_set_new(o, "member", json_string(v->site.member));
-    json_object_set_new(o, "pid", json_integer(v->site.pid));
+    json_object_set_new(o, "lease", json_string(v->constants.lease));
+    json_object_set_new(o, "member", json_string(v->constants.member));
+    json_object_set_new(o, "pid", json_integer(v->constants.pid));
     json_object_set_new(o, "written", json_integer(d->written_s));
     json_object_set_new(o, "role", json_string(lease_role_name(v->role)));
     json_object_set_new(o, "reason", json_string(lease_reason_name(v->reason)));
     json_object_set_new(o, "why_not_leader", json_string(d->why_not));
-    json_object_set_new(o, "epoch", number(v->epoch));
+    json_object_set_new(o, "epoch", u64_json(v->epoch));
     json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
     json_object_set_new(o, "hold_left_ms", ms_json(v->hold_left_ns));
     json_object_set_new(o, "holder", json_string(held ? v->row.holder : ""));
@@ -117,26 +117,26 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "regression", json_boolean(v->regression));
     json_object_set_new(o, "last_error", json_string(d->last_error));
     json_object_set_new(o, "guardian_pid", json_integer(d->guardian_pid));
-    json_object_set_new(o, "loop_stall_max_us", number(d->loop_stall_max_ns / 1000));
+    json_object_set_new(o, "loop_stall_max_us", u64_json(d->loop_stall_max_ns / 1000));
     json_object_set_new(o, "endpoints", endpoints_json(v));
-    json_object_set_new(o, "loop_stall_own_max_us", number(d->loop_stall_own_max_ns / 1000));
-    json_object_set_new(o, "containment", json_string(v->site.has_cgroups ? "cgroup" : "session"));
+    json_object_set_new(o, "loop_stall_own_max_us", u64_json(d->loop_stall_own_max_ns / 1000));
+    json_object_set_new(o, "containment", json_string(v->constants.has_cgroups ? "cgroup" : "session"));
     json_object_set_new(o, "receivers", receivers_json(d));
     json_object_set_new(o, "reload", reload_json(&d->reload));
     json_object_set_new(o, "action", json_string(d->action));
     json_object_set_new(o, "starting", json_boolean(d->starting));
     json_object_set_new(o, "name_confirmed", json_boolean(d->name_confirmed));
-    json_object_set_new(o, "rank", number(d->rank));
+    json_object_set_new(o, "rank", u64_json(d->rank));
     json_object_set_new(o, "last_error_at", json_integer(d->last_error_at_s));
     json_object_set_new(o, "drift", json_string(d->drift));
-    json_object_set_new(o, "units", json_string(v->site.units));
+    json_object_set_new(o, "units", json_string(v->constants.units));
     json_object_set_new(o, "write_stall", view_json_write_stall(&v->write_stall, &v->row));
     json_object_set_new(o, "stall_protection", json_pack("s?", protection_name(v->stall_cover)));
     add_optional_fields(v, o);
     return o;
 }
 
-json_t *view_json_at(const struct view *v, const struct view_now *now)
+json_t *view_json_for_request(const struct view *v, const struct view_now *now)
 {
     const struct freshness stall = view_write_stall(v, now);
 

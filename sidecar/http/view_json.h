@@ -8,7 +8,7 @@
 json_t *view_json(const struct view *view);
 
 /* The body of /status: adds the fields that depend on the time of the request. NULL: there is none yet. */
-json_t *view_json_at(const struct view *view, const struct view_now *now);
+json_t *view_json_for_request(const struct view *view, const struct view_now *now);
 
 /* The field write_stall, also of `list` and `status`; null if the rows are current. */
 json_t *view_json_write_stall(const struct freshness *freshness, const struct lease_row *row);

@@ -55,7 +55,8 @@ int unit_hook_refresh(struct unit_hook *h)
     r = health_save(&h->health, h->run_dir);
     if (r == 0)
         r = save_legacy_record(h);
-    return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
+    return r < 0 ? manager_set_error(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r))
+                 : 0;
 }
 
 int unit_hook_report_unknown(const struct unit_hook *h)

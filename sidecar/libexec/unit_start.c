@@ -22,7 +22,7 @@ static bool may_start(struct unit_hook *h)
     struct start_problem start_problem = {0};
 
     UNIT_SET_FOREACH (u, &h->set)
-        if (startable_refused(&h->set, u, &start_problem)) {
+        if (startable_find_refusal(&h->set, u, &start_problem)) {
             printf("the controller cannot be started: %s. Do: %s\n", start_problem.reason,
                    start_problem.remedy);
             return false;
@@ -31,7 +31,7 @@ static bool may_start(struct unit_hook *h)
         printf("%s runs already: it is not started again\n", h->names);
         return false;
     }
-    int r = dependencies_find_required(&h->manager, &h->set, h->run_dir, stopped);
+    int r = dependencies_find_stopped_required(&h->manager, &h->set, h->run_dir, stopped);
 
     if (r > 0)
         printf("the controller requires %s, which was stopped on this host. galera-lease leaves it stopped, "
@@ -62,7 +62,8 @@ static int write_files(struct unit_hook *h)
         int r = u->persistent ? drop_in_stamp_timer(u) : 0;
 
         if (r < 0)
-            return manager_fail(&h->manager, r, TIMER_STAMPS " cannot be written: %s", strerror(-r));
+            return manager_set_error(&h->manager, r, TIMER_STAMP_DIRECTORY " cannot be written: %s",
+                                     strerror(-r));
     }
     int r = fsio_printf(FSIO_PATH(h->run_dir, UNIT_ENVIRONMENT), 0600,
                         "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
@@ -72,7 +73,8 @@ static int write_files(struct unit_hook *h)
 
     if (r == 0)
         r = unit_gate_open(h->run_dir, h->epoch);
-    return r < 0 ? manager_fail(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r)) : 0;
+    return r < 0 ? manager_set_error(&h->manager, r, "%s cannot be written: %s", h->run_dir, strerror(-r))
+                 : 0;
 }
 
 static bool has_stopped_dependency(struct unit_hook *h, const char *names, enum dependencies_kind kind,
@@ -100,9 +102,9 @@ static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
             continue;
         bool skip_dependencies = member || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
 
-        manager_start(&h->manager, name.word, skip_dependencies ? "ignore-requirements" : "fail");
+        manager_start_unit(&h->manager, name.word, skip_dependencies ? "ignore-requirements" : "fail");
     }
-    return manager_start(&h->manager, u->id, "ignore-requirements");
+    return manager_start_unit(&h->manager, u->id, "ignore-requirements");
 }
 
 static bool wants_stopped_service(struct unit_hook *h)
@@ -131,10 +133,10 @@ static int start_members(struct unit_hook *h)
     bool selective = wants_stopped_service(h);
     int r = 0;
 
-    unit_set_sort(&h->set);
+    unit_set_sort_by_start_order(&h->set);
     UNIT_SET_FOREACH (u, &h->set)
         if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
-            r = selective ? queue_selectively(h, u) : manager_start(&h->manager, u->id, "fail");
+            r = selective ? queue_selectively(h, u) : manager_start_unit(&h->manager, u->id, "fail");
     UNIT_SET_FOREACH (u, &h->set)
         if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
             r = await_start(h, u);

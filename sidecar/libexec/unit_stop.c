@@ -30,13 +30,13 @@ static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*
 /* A slice stops after the others, which may stop their containers in order. */
 void unit_hook_stop_members(struct unit_hook *h)
 {
-    unit_set_sort(&h->set);
+    unit_set_sort_by_start_order(&h->set);
     for (int slices = 0; slices <= 1; slices++) {
         for (size_t i = h->set.count; i-- > 0;)
-            if (unit_name_is(h->set.units[i].id, "slice") == slices)
-                manager_stop(&h->manager, h->set.units[i].id);
+            if (unit_name_has_type(h->set.units[i].id, "slice") == slices)
+                manager_stop_unit(&h->manager, h->set.units[i].id);
         UNIT_SET_FOREACH (u, &h->set)
-            if (unit_name_is(u->id, "slice") == slices)
+            if (unit_name_has_type(u->id, "slice") == slices)
                 manager_await_job(&h->manager, u->id);
     }
 }
@@ -45,7 +45,7 @@ static bool job_runs(struct unit_hook *h, const struct unit_info *job)
 {
     char state[MANAGER_STATE_SIZE];
 
-    return manager_active_state(&h->manager, job->id, state) == 0 &&
+    return manager_get_active_state(&h->manager, job->id, state) == 0 &&
            !wordlist_has("inactive failed", state) &&
            !(job->remain_after_exit && strcmp(state, "active") == 0);
 }
@@ -57,7 +57,7 @@ static void finish_jobs(struct unit_hook *h)
         if (unit_set_role(&h->set, u) == UNIT_JOB)
             unit_gate_mark_started(h->run_dir, u->id);
     UNIT_SET_FOREACH (u, &h->set) {
-        if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_is(u->id, "service") || !job_runs(h, u))
+        if (unit_set_role(&h->set, u) != UNIT_JOB || !unit_name_has_type(u->id, "service") || !job_runs(h, u))
             continue;
         printf("waiting for the job %s\n", u->id);
         while (job_runs(h, u) && manager_await_change(&h->manager))

@@ -23,11 +23,11 @@
 struct drift {
     char *paths[DRIFT_FILES_MAX];
     size_t path_count;
-    regex_t patterns[DRIFT_PATTERNS_MAX];
+    regex_t patterns[DRIFT_IGNORE_PATTERNS_MAX];
     size_t pattern_count;
 };
 
-int drift_pattern_check(const char *pattern, char *ret_reason, size_t size)
+int drift_check_ignore_pattern(const char *pattern, char *ret_reason, size_t size)
 {
     regex_t compiled;
     int r = regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB);
@@ -52,7 +52,7 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
 
     if (!d)
         return -ENOMEM;
-    if (path_count > DRIFT_FILES_MAX || pattern_count > DRIFT_PATTERNS_MAX)
+    if (path_count > DRIFT_FILES_MAX || pattern_count > DRIFT_IGNORE_PATTERNS_MAX)
         r = -EINVAL;
     for (size_t i = 0; r == 0 && i < path_count; i++) {
         d->paths[d->path_count++] = strdup(paths[i]);
@@ -96,7 +96,7 @@ static bool is_ignored(const struct drift *d, const char *line, size_t length)
     return false;
 }
 
-static bool add_lines(const struct drift *d, const char *text, size_t size, EVP_MD_CTX *hash)
+static bool add_lines_to_hash(const struct drift *d, const char *text, size_t size, EVP_MD_CTX *hash)
 {
     const char *end = text + size;
     bool ok = true;
@@ -113,7 +113,7 @@ static bool add_lines(const struct drift *d, const char *text, size_t size, EVP_
     return ok;
 }
 
-static bool end_hash(EVP_MD_CTX *hash, char *ret_hash)
+static bool finish_hash(EVP_MD_CTX *hash, char *ret_hash)
 {
     unsigned char bytes[EVP_MAX_MD_SIZE];
 
@@ -126,8 +126,8 @@ static bool end_hash(EVP_MD_CTX *hash, char *ret_hash)
 static bool hash_text(const struct drift *d, const char *text, size_t size, char *ret_hash)
 {
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 && add_lines(d, text, size, hash) &&
-              end_hash(hash, ret_hash);
+    bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 &&
+              add_lines_to_hash(d, text, size, hash) && finish_hash(hash, ret_hash);
 
     EVP_MD_CTX_free(hash);
     return ok;
@@ -160,10 +160,10 @@ static void hash_file(const struct drift *d, const char *path, char *text, char 
     snprintf(ret_hash, HASH_TEXT_MAX + 1, "%s",
              fd < 0 && (errno == ENOENT || errno == ENOTDIR) ? "missing" : "unreadable");
     if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
-        length = read_all(fd, text, (size_t)DRIFT_SIZE_MAX + 1);
+        length = read_all(fd, text, (size_t)DRIFT_FILE_SIZE_MAX + 1);
     if (fd >= 0)
         close(fd);
-    if (length > (ssize_t)DRIFT_SIZE_MAX)
+    if (length > (ssize_t)DRIFT_FILE_SIZE_MAX)
         snprintf(ret_hash, HASH_TEXT_MAX + 1, "too-big");
     else if (length >= 0 && !hash_text(d, text, (size_t)length, ret_hash))
         snprintf(ret_hash, HASH_TEXT_MAX + 1, "unreadable");
@@ -180,8 +180,8 @@ static bool is_directory(const char *path)
 
 /* Hashes the name and hash of each file that fsio_glob() finds. Descends into directories. */
 /* NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX bounds it */
-static bool add_matches(const struct drift *d, const char *prefix, const char *pattern, char *text,
-                        unsigned depth, size_t *count, EVP_MD_CTX *hash)
+static bool add_matches_to_hash(const struct drift *d, const char *prefix, const char *pattern, char *text,
+                                unsigned depth, size_t *count, EVP_MD_CTX *hash)
 {
     glob_t found = {0};
     char file_hash[HASH_TEXT_MAX + 1];
@@ -196,7 +196,7 @@ static bool add_matches(const struct drift *d, const char *prefix, const char *p
 
         ok = ++*count <= DRIFT_MATCHES_MAX;
         if (ok && is_directory(path)) {
-            ok = depth < DEPTH_MAX && add_matches(d, path, "/*", text, depth + 1, count, hash);
+            ok = depth < DEPTH_MAX && add_matches_to_hash(d, path, "/*", text, depth + 1, count, hash);
             continue;
         }
         if (ok)
@@ -214,9 +214,9 @@ static void hash_matches(const struct drift *d, const char *prefix, const char *
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
     size_t count = 0;
     bool ok = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1 &&
-              add_matches(d, prefix, pattern, text, 0, &count, hash);
+              add_matches_to_hash(d, prefix, pattern, text, 0, &count, hash);
 
-    if (!ok || !end_hash(hash, ret_hash))
+    if (!ok || !finish_hash(hash, ret_hash))
         snprintf(ret_hash, HASH_TEXT_MAX + 1, count > DRIFT_MATCHES_MAX ? "too-big" : "unreadable");
     else if (count == 0)
         snprintf(ret_hash, HASH_TEXT_MAX + 1, "missing");
@@ -224,14 +224,14 @@ static void hash_matches(const struct drift *d, const char *prefix, const char *
 }
 
 /* A file may have a name that looks like a pattern. */
-bool drift_is_pattern(const char *path)
+bool drift_is_glob(const char *path)
 {
     return strpbrk(path, "*?[") && access(path, F_OK) < 0;
 }
 
 static void hash_path(const struct drift *d, const char *path, char *text, char ret_hash[HASH_TEXT_MAX + 1])
 {
-    if (drift_is_pattern(path))
+    if (drift_is_glob(path))
         hash_matches(d, "", path, text, ret_hash);
     else if (is_directory(path))
         hash_matches(d, path, "", text, ret_hash);
@@ -239,9 +239,9 @@ static void hash_path(const struct drift *d, const char *path, char *text, char 
         hash_file(d, path, text, ret_hash);
 }
 
-void drift_digest(const struct drift *d, char ret_digest[DRIFT_DIGEST_MAX + 1])
+void drift_compute_digest(const struct drift *d, char ret_digest[DRIFT_DIGEST_MAX + 1])
 {
-    char *text = malloc((size_t)DRIFT_SIZE_MAX + 1);
+    char *text = malloc((size_t)DRIFT_FILE_SIZE_MAX + 1);
     char file_hash[HASH_TEXT_MAX + 1] = "unreadable";
     size_t at = 0;
 

@@ -14,12 +14,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define DRIFT_FILES_MAX      8
-#define DRIFT_PATTERNS_MAX   16
-#define DRIFT_MATCHES_MAX    1000       /* files under one path that is a pattern or a directory */
-#define DRIFT_SIZE_MAX       (1u << 20) /* of a file: a bigger one is not compared */
-#define DRIFT_DIGEST_MAX     1023
-#define DRIFT_ENTRY_OVERHEAD 14 /* bytes of an entry in addition to its path */
+#define DRIFT_FILES_MAX           8
+#define DRIFT_IGNORE_PATTERNS_MAX 16
+#define DRIFT_MATCHES_MAX         1000       /* files under one path that is a pattern or a directory */
+#define DRIFT_FILE_SIZE_MAX       (1u << 20) /* of a file: a bigger one is not compared */
+#define DRIFT_DIGEST_MAX          1023
+#define DRIFT_ENTRY_OVERHEAD      14 /* bytes of an entry in addition to its path */
 
 /* The digest until the files are first read. */
 #define DRIFT_UNREAD "?"
@@ -31,10 +31,10 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
               struct drift **ret);
 struct drift *drift_free(struct drift *drift);
 
-void drift_digest(const struct drift *drift, char ret_digest[DRIFT_DIGEST_MAX + 1]);
+void drift_compute_digest(const struct drift *drift, char ret_digest[DRIFT_DIGEST_MAX + 1]);
 
 /* True if @path has wildcards and no file has exactly that name. */
-bool drift_is_pattern(const char *path);
+bool drift_is_glob(const char *path);
 
 /* Returns 0 for a valid POSIX extended regular expression. Otherwise 1, with a reason. */
-int drift_pattern_check(const char *pattern, char *ret_reason, size_t size);
+int drift_check_ignore_pattern(const char *pattern, char *ret_reason, size_t size);

@@ -65,7 +65,7 @@ int poller_fd(const struct poller *p)
     return p->fd;
 }
 
-bool poller_take(struct poller *p, struct poller_result *ret)
+bool poller_take_result(struct poller *p, struct poller_result *ret)
 {
     eventfd_t count;
 
@@ -78,7 +78,7 @@ bool poller_take(struct poller *p, struct poller_result *ret)
     return has_result;
 }
 
-bool poller_end(struct poller *p, uint64_t timeout_ns)
+bool poller_stop_and_free(struct poller *p, uint64_t timeout_ns)
 {
     if (!thread_end(&p->thread, timeout_ns))
         return false;

@@ -27,7 +27,7 @@ int poller_new(poller_check_fn check, void *userdata, uint64_t interval_ns, stru
 int poller_fd(const struct poller *poller);
 
 /* The newest answer that was not taken yet; false: none. Never waits. */
-bool poller_take(struct poller *poller, struct poller_result *ret_result);
+bool poller_take_result(struct poller *poller, struct poller_result *ret_result);
 
 /* True: ended and freed. False: the thread hangs in a check, and stays until the process exits. */
-bool poller_end(struct poller *poller, uint64_t timeout_ns);
+bool poller_stop_and_free(struct poller *poller, uint64_t timeout_ns);

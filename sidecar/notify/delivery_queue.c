@@ -116,12 +116,12 @@ bool delivery_queue_is_abandoned(struct delivery_queue *q)
     return atomic_load(&q->abandoned);
 }
 
-void delivery_queue_stop(struct delivery_queue *q)
+void delivery_queue_begin_drain(struct delivery_queue *q)
 {
     thread_stop(&q->thread);
 }
 
-bool delivery_queue_end(struct delivery_queue *q, uint64_t timeout_ns)
+bool delivery_queue_drain_and_free(struct delivery_queue *q, uint64_t timeout_ns)
 {
     thread_stop(&q->thread);
     thread_await(&q->thread, timeout_ns);

@@ -54,14 +54,14 @@ void delivery_queue_counts(struct delivery_queue *delivery_queue, struct deliver
 bool delivery_queue_is_abandoned(struct delivery_queue *delivery_queue);
 
 /*
- * From now on each notice is tried once, without a pause. Call delivery_queue_end() next. This lets several
- * queues end in parallel.
+ * From now on each notice is tried once, without a pause. Call delivery_queue_drain_and_free() next. This
+ * lets several queues end in parallel.
  */
-void delivery_queue_stop(struct delivery_queue *delivery_queue);
+void delivery_queue_begin_drain(struct delivery_queue *delivery_queue);
 
 /*
  * Tries each queued notice once. Waits at most @timeout_ns, plus a moment for a delivery to see
  * delivery_queue_is_abandoned(). True: ended and freed. False: the thread hangs in a delivery; the thread and
  * its data stay until the process exits.
  */
-bool delivery_queue_end(struct delivery_queue *delivery_queue, uint64_t timeout_ns);
+bool delivery_queue_drain_and_free(struct delivery_queue *delivery_queue, uint64_t timeout_ns);

@@ -14,7 +14,7 @@
 
 #define BODY_VERSION 1
 
-char *webhook_body(const struct webhook *w, const struct notice *n)
+char *webhook_format_body(const struct webhook *w, const struct notice *n)
 {
     char at[FORMAT_TIME_SIZE + 1];
 
@@ -52,11 +52,11 @@ static enum delivery_result classify_status(int status, char *ret_error)
     return status >= 500 || status == 429 || status == 408 ? DELIVERY_RETRY : DELIVERY_REFUSED;
 }
 
-static enum delivery_result post(const struct webhook *w, const char *const *headers, const char *body,
-                                 char *ret_error)
+static enum delivery_result post_json(const struct webhook *w, const char *const *headers, const char *body,
+                                      char *ret_error)
 {
     struct http_client_request request = {.url = w->url,
-                                          .post = body,
+                                          .post_body = body,
                                           .headers = headers,
                                           .ca_file = w->ca_file,
                                           .timeout_ns = w->timeout_ns,
@@ -83,7 +83,7 @@ enum delivery_result webhook_deliver(const struct webhook *w, const char *secret
         "X-Galera-Lease-Signature: ";
     /* The empty "Expect:" stops libcurl from waiting a second before it sends a long body. */
     const char *headers[] = {"Content-Type: application/json", "Expect:", NULL, NULL};
-    char *body = webhook_body(w, notice);
+    char *body = webhook_format_body(w, notice);
     enum delivery_result result;
 
     ret_error[0] = '\0';
@@ -94,7 +94,7 @@ enum delivery_result webhook_deliver(const struct webhook *w, const char *secret
                  body ? "signed" : "written as JSON");
         result = DELIVERY_REFUSED;
     } else {
-        result = post(w, headers, body, ret_error);
+        result = post_json(w, headers, body, ret_error);
     }
     free(body);
     return result;

@@ -38,7 +38,7 @@ struct webhook {
 };
 
 /* The caller frees the result. NULL: no memory, or a text is not UTF-8. */
-char *webhook_body(const struct webhook *webhook, const struct notice *notice);
+char *webhook_format_body(const struct webhook *webhook, const struct notice *notice);
 
 /* 0 or negative errno. */
 int webhook_sign(const char *secret, const char *body, char ret_signature[WEBHOOK_SIGNATURE_MAX + 1]);

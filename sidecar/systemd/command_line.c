@@ -12,11 +12,11 @@
 
 struct pattern {
     const char *program;
-    const char *required;  /* one of these arguments must follow; NULL: any */
-    const char *forbidden; /* this one must not */
+    const char *required_arguments; /* one of these arguments must follow; NULL: any */
+    const char *forbidden_argument; /* this one must not */
 };
 
-static const struct pattern clients[] = {
+static const struct pattern delegators[] = {
     {"docker", START_VERBS},
     {"docker-compose", START_VERBS},
     {"podman", START_VERBS, "--cgroups=split"},
@@ -31,7 +31,8 @@ static const struct pattern clients[] = {
     {0},
 };
 
-static const struct pattern logins[] = {{"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
+static const struct pattern login_programs[] = {
+    {"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
 
 /* Copies a line without the shell's punctuation, so that "$DOCKER" is docker. Returns the next line. */
 static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lower)
@@ -50,17 +51,18 @@ static const char *normalise_line(const char *text, char ret[LINE_SIZE], bool lo
     return *text ? text + 1 : text;
 }
 
-static bool matches(const struct pattern *p, const char *program, const char *arguments)
+static bool pattern_matches(const struct pattern *p, const char *program, const char *arguments)
 {
-    if (strcmp(basename(program), p->program) != 0 || (p->forbidden && wordlist_has(arguments, p->forbidden)))
+    if (strcmp(basename(program), p->program) != 0 ||
+        (p->forbidden_argument && wordlist_has(arguments, p->forbidden_argument)))
         return false;
     WORDLIST_FOREACH (argument, arguments)
-        if (!p->required || wordlist_has(p->required, argument.word))
+        if (!p->required_arguments || wordlist_has(p->required_arguments, argument.word))
             return true;
     return false;
 }
 
-static const char *search(const char *text, const struct pattern *patterns)
+static const char *search_text(const char *text, const struct pattern *patterns)
 {
     char line[LINE_SIZE];
 
@@ -68,7 +70,7 @@ static const char *search(const char *text, const struct pattern *patterns)
         text = normalise_line(text, line, true);
         for (struct wordlist_cursor c = {.rest = line}; wordlist_next(&c) && c.word[0] != '#';)
             for (const struct pattern *p = patterns; p->program; p++)
-                if (matches(p, c.word, c.rest))
+                if (pattern_matches(p, c.word, c.rest))
                     return p->program;
     }
     return NULL;
@@ -86,12 +88,12 @@ static const char *search_script(const char *path, const struct pattern *pattern
     text[SCRIPT_SIZE - 1] = '\0';
     bool shell = strncmp(text, "#!", 2) == 0 && memmem(text, strcspn(text, "\n"), "sh", 2);
 
-    return shell || (suffix && strcmp(suffix, ".sh") == 0) ? search(text, patterns) : NULL;
+    return shell || (suffix && strcmp(suffix, ".sh") == 0) ? search_text(text, patterns) : NULL;
 }
 
-static const char *search_with_scripts(const char *commands, const struct pattern *patterns)
+static const char *search_text_and_scripts(const char *commands, const struct pattern *patterns)
 {
-    const char *found = search(commands, patterns);
+    const char *found = search_text(commands, patterns);
     char line[LINE_SIZE];
 
     while (*commands && !found) {
@@ -102,12 +104,13 @@ static const char *search_with_scripts(const char *commands, const struct patter
     return found;
 }
 
-const char *command_line_find_client(const char *commands)
+const char *command_line_find_delegator(const char *commands)
 {
-    return search_with_scripts(commands, clients);
+    return search_text_and_scripts(commands, delegators);
 }
 
 bool command_line_opens_session(const char *commands, bool in_scripts)
 {
-    return (in_scripts ? search_with_scripts(commands, logins) : search(commands, logins)) != NULL;
+    return (in_scripts ? search_text_and_scripts(commands, login_programs)
+                       : search_text(commands, login_programs)) != NULL;
 }

@@ -4,7 +4,7 @@
 
 /* The name of a program that has another daemon do the work, also in a shell script that it names; or NULL.
  */
-const char *command_line_find_client(const char *commands);
+const char *command_line_find_delegator(const char *commands);
 
 /* Does it run su, or another program that opens a login session? */
 bool command_line_opens_session(const char *commands, bool in_scripts);

@@ -9,7 +9,7 @@
 #include "util/wordlist.h"
 
 /* The first sidecar writes this file, and later ones leave it as it is (daemon/directories.c). */
-static uint64_t first_use_us(const char *run_dir)
+static uint64_t run_dir_first_use_us(const char *run_dir)
 {
     struct stat st;
 
@@ -29,14 +29,14 @@ static void add_requirements(char list[UNIT_SET_NAMES_SIZE], const struct unit_i
 /* Has systemd stopped @u only because another unit stopped? */
 static bool stopped_with_another(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
-    _cleanup_(unit_info_free) struct unit_info other = {0};
+    _cleanup_(unit_info_deinit) struct unit_info other = {0};
     char required[UNIT_SET_NAMES_SIZE] = "";
 
     add_requirements(required, u);
     if (u->stop_when_unneeded || unit_set_find(set, required) || unit_set_find(set, u->part_of))
         return true;
     WORDLIST_FOREACH (name, required)
-        if (unit_name_is(name.word, "service") && unit_info_read(m, name.word, &other) == 0 &&
+        if (unit_name_has_type(name.word, "service") && unit_info_read(m, name.word, &other) == 0 &&
             other.active_exit_timestamp != 0 && other.active_exit_timestamp >= u->active_exit_timestamp)
             return true;
     return false;
@@ -58,12 +58,12 @@ static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,
                               const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE])
 {
-    _cleanup_(unit_info_free) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {0};
     char queue[UNIT_SET_NAMES_SIZE];
 
     snprintf(queue, sizeof queue, "%s", names);
     WORDLIST_FOREACH (name, queue) {
-        if (!unit_name_is(name.word, "service target") ||
+        if (!unit_name_has_type(name.word, "service target") ||
             wordlist_has("sysinit.target basic.target multi-user.target", name.word) ||
             unit_set_find(set, name.word))
             continue;
@@ -71,7 +71,7 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
 
         if (r < 0)
             return r;
-        if (was_stopped(&u, first_use_us(run_dir)) && !stopped_with_another(m, set, &u)) {
+        if (was_stopped(&u, run_dir_first_use_us(run_dir)) && !stopped_with_another(m, set, &u)) {
             snprintf(ret, UNIT_NAME_SIZE, "%s", u.id);
             return 1;
         }
@@ -82,8 +82,8 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
     return 0;
 }
 
-int dependencies_find_required(struct manager *m, const struct unit_set *set, const char *run_dir,
-                               char ret[UNIT_NAME_SIZE])
+int dependencies_find_stopped_required(struct manager *m, const struct unit_set *set, const char *run_dir,
+                                       char ret[UNIT_NAME_SIZE])
 {
     char required[UNIT_SET_NAMES_SIZE] = "";
 

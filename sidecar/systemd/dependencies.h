@@ -15,5 +15,5 @@ int dependencies_find_stopped(struct manager *manager, const struct unit_set *se
                               const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE]);
 
 /* The same, for all that the members require. */
-int dependencies_find_required(struct manager *manager, const struct unit_set *set, const char *run_dir,
-                               char ret[UNIT_NAME_SIZE]);
+int dependencies_find_stopped_required(struct manager *manager, const struct unit_set *set,
+                                       const char *run_dir, char ret[UNIT_NAME_SIZE]);

@@ -13,14 +13,14 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define DIRECTORY    "/etc/systemd/system/"
-#define GATE_HEADER  "# Written by galera-lease enable: "
-#define BLOCK_HEADER "# Written by galera-lease disable: "
-#define ACCEPT_RISK  "X-GaleraLeaseAcceptRisk=yes\n"
+#define ADMIN_UNIT_DIRECTORY "/etc/systemd/system/"
+#define GATE_HEADER          "# Written by galera-lease enable: "
+#define BLOCK_HEADER         "# Written by galera-lease disable: "
+#define ACCEPT_RISK_LINE     "X-GaleraLeaseAcceptRisk=yes\n"
 
-void drop_in_path(const char *unit, char ret[PATH_MAX])
+void drop_in_format_path(const char *unit, char ret[PATH_MAX])
 {
-    snprintf(ret, PATH_MAX, DIRECTORY "%s.d/" DROP_IN_NAME, unit);
+    snprintf(ret, PATH_MAX, ADMIN_UNIT_DIRECTORY "%s.d/" DROP_IN_NAME, unit);
 }
 
 /* Only a service is ordered after the sidecar. Sockets and timers start early, and would form a cycle. */
@@ -40,8 +40,8 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
               f);
 }
 
-void drop_in_text(const struct drop_in_settings *s, const struct unit_set *set, const struct unit_info *u,
-                  char ret[DROP_IN_SIZE])
+void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set *set,
+                         const struct unit_info *u, char ret[DROP_IN_SIZE])
 {
     ret[0] = '\0';
     _cleanup_(fclosep) FILE *f = fmemopen(ret, DROP_IN_SIZE, "w");
@@ -56,8 +56,8 @@ void drop_in_text(const struct drop_in_settings *s, const struct unit_set *set, 
                         "ConditionPathExists=!%s/" UNIT_STARTED "/%%n\n"
                         "ConditionPathExists=%s/" UNIT_GATE "\n"
                         "%s",
-            s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK : "");
-    if (unit_name_is(u->id, "service"))
+            s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK_LINE : "");
+    if (unit_name_has_type(u->id, "service"))
         print_service_settings(f, s, unit_set_role(set, u));
     if (u->timers_calendar[0])
         fputs("[Timer]\n"
@@ -70,11 +70,11 @@ static bool read_drop_in(const char *unit, char ret[DROP_IN_SIZE])
 {
     char path[PATH_MAX];
 
-    drop_in_path(unit, path);
+    drop_in_format_path(unit, path);
     return fsio_read(path, ret, DROP_IN_SIZE, NULL) == 0;
 }
 
-void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZE])
+void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE])
 {
     snprintf(ret, DROP_IN_SIZE,
              BLOCK_HEADER "another host may run this unit, where the lease %s is held.\n"
@@ -87,7 +87,7 @@ void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZ
 }
 
 /* The first line names the lease, also in the drop-in of 0.1.0. */
-enum drop_in_file drop_in_probe(const char *unit, const char *lease)
+enum drop_in_file drop_in_probe_file(const char *unit, const char *lease)
 {
     char text[DROP_IN_SIZE], phrase[128];
 
@@ -109,7 +109,7 @@ bool drop_in_up_to_date(const struct drop_in_settings *s, const struct unit_set 
 {
     char wanted[DROP_IN_SIZE], found[DROP_IN_SIZE];
 
-    drop_in_text(s, set, u, wanted);
+    drop_in_format_gate(s, set, u, wanted);
     return read_drop_in(u->id, found) && strcmp(found, wanted) == 0;
 }
 
@@ -137,11 +137,12 @@ bool drop_in_accepts_risk(const struct unit_info *u)
 {
     char text[DROP_IN_SIZE];
 
-    return drop_in_state(u) == DROP_IN_LEGACY || (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK));
+    return drop_in_state(u) == DROP_IN_LEGACY ||
+           (read_drop_in(u->id, text) && strstr(text, ACCEPT_RISK_LINE));
 }
 
 /* An empty value resets a list. */
-static const char *overriding_setting(const char *path, bool daemon)
+static const char *find_overriding_setting(const char *path, bool daemon)
 {
     _cleanup_(fclosep) FILE *f = fopen(path, "re");
     char line[1024], key[64], value[16];
@@ -165,7 +166,7 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
     WORDLIST_FOREACH (path, u->drop_in_paths) {
         if (strcmp(basename(path.word), DROP_IN_NAME) <= 0)
             continue;
-        const char *setting = overriding_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
+        const char *setting = find_overriding_setting(path.word, unit_set_role(set, u) == UNIT_DAEMON);
 
         snprintf(ret_path, size, "%s", path.word);
         if (setting)
@@ -174,17 +175,17 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
     return NULL;
 }
 
-void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE])
+void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
 {
     char unit[UNIT_NAME_SIZE];
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(DIRECTORY "*.d/" DROP_IN_NAME, 0, NULL, &found);
+    glob(ADMIN_UNIT_DIRECTORY "*.d/" DROP_IN_NAME, 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        const char *name = found.gl_pathv[i] + strlen(DIRECTORY);
+        const char *name = found.gl_pathv[i] + strlen(ADMIN_UNIT_DIRECTORY);
 
         snprintf(unit, sizeof unit, "%.*s", (int)(strlen(name) - strlen(".d/" DROP_IN_NAME)), name);
-        enum drop_in_file file = drop_in_probe(unit, lease);
+        enum drop_in_file file = drop_in_probe_file(unit, lease);
 
         if (file == DROP_IN_FILE_GATE || file == DROP_IN_FILE_BLOCK)
             wordlist_add(names, UNIT_SET_NAMES_SIZE, unit);
@@ -196,10 +197,10 @@ int drop_in_stamp_timer(const struct unit_info *timer)
     char path[PATH_MAX];
     struct timespec now[2];
 
-    snprintf(path, sizeof path, TIMER_STAMPS "/stamp-%s", timer->id);
+    snprintf(path, sizeof path, TIMER_STAMP_DIRECTORY "/stamp-%s", timer->id);
     if (!timer->timers_calendar[0])
         return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
-    mkdir(TIMER_STAMPS, 0755);
+    mkdir(TIMER_STAMP_DIRECTORY, 0755);
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
     clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own clock lags */

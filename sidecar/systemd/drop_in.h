@@ -9,9 +9,9 @@
 
 #include "systemd/unit_set.h"
 
-#define DROP_IN_NAME "zz-galera-lease.conf" /* sorts late, to override other drop-ins */
-#define DROP_IN_SIZE 4096
-#define TIMER_STAMPS "/var/lib/systemd/timers"
+#define DROP_IN_NAME          "zz-galera-lease.conf" /* sorts late, to override other drop-ins */
+#define DROP_IN_SIZE          4096
+#define TIMER_STAMP_DIRECTORY "/var/lib/systemd/timers"
 
 /* What systemd has loaded. */
 enum drop_in_state {
@@ -25,19 +25,19 @@ struct drop_in_settings {
     bool accept_risk;
 };
 
-void drop_in_path(const char *unit, char ret[PATH_MAX]);
-void drop_in_text(const struct drop_in_settings *settings, const struct unit_set *set,
-                  const struct unit_info *member, char ret[DROP_IN_SIZE]);
+void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
+void drop_in_format_gate(const struct drop_in_settings *settings, const struct unit_set *set,
+                         const struct unit_info *member, char ret[DROP_IN_SIZE]);
 
 /* A block holds while the file @key exists. That is the block of the set's first unit. */
-void drop_in_block_text(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
+void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
 
 enum drop_in_file { DROP_IN_FILE_NONE, DROP_IN_FILE_GATE, DROP_IN_FILE_BLOCK, DROP_IN_FILE_OTHER_LEASE };
 
 /* What galera-lease has written for @unit, as seen from @lease. */
-enum drop_in_file drop_in_probe(const char *unit, const char *lease);
+enum drop_in_file drop_in_probe_file(const char *unit, const char *lease);
 
-/* Does the file have the text of drop_in_text()? */
+/* Does the file have the text of drop_in_format_gate()? */
 bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
                         const struct unit_info *member);
 
@@ -55,7 +55,7 @@ const char *drop_in_find_override(const struct unit_set *set, const struct unit_
                                   size_t size);
 
 /* Adds to the list @names the units that have a gate or a block of @lease. */
-void drop_in_list(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
+void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
 
 /*
  * A timer catches up on the times since its stamp, but the previous leader may have run them. A timer without

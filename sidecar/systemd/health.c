@@ -12,7 +12,7 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define PENDING_NS UINT64_C(200000000)
+#define EXIT_PENDING_WAIT_NS UINT64_C(200000000)
 
 static bool has_failed(const struct unit_info *u)
 {
@@ -52,7 +52,7 @@ static enum health_state assess_without_main(const struct unit_set *set, const s
 }
 
 /* Did one of the unit's own conditions fail? It was not our gate, which was open at its last start. */
-static bool was_skipped(const struct unit_info *u)
+static bool condition_failed(const struct unit_info *u)
 {
     return u->condition_timestamp != 0 && !u->condition_result;
 }
@@ -65,11 +65,11 @@ static bool worker_may_idle(const struct unit_set *set, const struct unit_info *
     if (!unit_info_inactive(u) || u->job != 0)
         return true;
     if (unit_set_trigger_of(set, u, "socket"))
-        return !was_skipped(u);
+        return !condition_failed(u);
     UNIT_SET_FOREACH (other, set)
-        if (unit_name_is(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP &&
-            !was_skipped(other))
-            return was_skipped(u); /* an optional worker */
+        if (unit_name_has_type(other->id, "service") && unit_set_role(set, other) != UNIT_GROUP &&
+            !condition_failed(other))
+            return condition_failed(u); /* an optional worker */
     return false;
 }
 
@@ -80,7 +80,7 @@ static enum health_state assess_service(const struct unit_set *set, const struct
         uint64_t main = pidref_from_pid((pid_t)u->main_pid);
 
         if (!pidref_alive(main))
-            return strcmp(u->active_state, "reloading") == 0 ? HEALTH_RUNNING : HEALTH_PENDING;
+            return strcmp(u->active_state, "reloading") == 0 ? HEALTH_RUNNING : HEALTH_EXIT_PENDING;
         e->kind = RECORD_DAEMON;
         e->main = main;
         return HEALTH_RUNNING;
@@ -121,7 +121,7 @@ static enum health_state assess_slice(const struct unit_set *set, struct record_
 static bool needs_successful_stop(const struct unit_info *u)
 {
     return drop_in_state(u) != DROP_IN_LEGACY &&
-           (drop_in_accepts_risk(u) || command_line_find_client(u->exec_start) ||
+           (drop_in_accepts_risk(u) || command_line_find_delegator(u->exec_start) ||
             command_line_opens_session(u->exec_start, true));
 }
 
@@ -179,16 +179,16 @@ static void load_entries(const struct unit_set *set, const char *run_dir, struct
         h->entries[i] = (struct record_entry){.kind = RECORD_PASSIVE};
     int r = record_open(run_dir, UNIT_RECORD, &record);
 
-    h->changed = false;
+    h->record_outdated = false;
     while (r >= 0 && (r = record_next(record, &e)) > 0) {
         const struct unit_info *u = unit_set_find(set, e.name);
 
         if (u)
             h->entries[u - set->units] = e;
         else
-            h->changed = true;
+            h->record_outdated = true;
     }
-    h->changed = h->changed || r < 0;
+    h->record_outdated = h->record_outdated || r < 0;
 }
 
 int health_assess(const struct unit_set *set, const char *run_dir, struct health *h)
@@ -211,8 +211,8 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
             h->state = state;
             describe_end(u, e, h);
         }
-        h->changed = h->changed || e->kind != before.kind || e->main != before.main ||
-                     strcmp(e->name, before.name) != 0 || strcmp(e->cgroup, before.cgroup) != 0;
+        h->record_outdated = h->record_outdated || e->kind != before.kind || e->main != before.main ||
+                             strcmp(e->name, before.name) != 0 || strcmp(e->cgroup, before.cgroup) != 0;
     }
     return 0;
 }
@@ -220,7 +220,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
 int health_read(struct manager *m, const char *names, const char *run_dir, struct unit_set *set,
                 struct health *h)
 {
-    uint64_t end = clocks_boot_ns() + PENDING_NS;
+    uint64_t end = clocks_boot_ns() + EXIT_PENDING_WAIT_NS;
     unsigned reads = 0;
 
     do {
@@ -230,13 +230,13 @@ int health_read(struct manager *m, const char *names, const char *run_dir, struc
             return r;
         r = health_assess(set, run_dir, h);
         if (r < 0)
-            return manager_fail(m, r, "systemd does not use cgroup v2 here");
-    } while (h->state == HEALTH_PENDING && (++reads < 3 || clocks_boot_ns() < end) &&
+            return manager_set_error(m, r, "systemd does not use cgroup v2 here");
+    } while (h->state == HEALTH_EXIT_PENDING && (++reads < 3 || clocks_boot_ns() < end) &&
              manager_await_change(m));
     return 0;
 }
 
 int health_save(const struct health *h, const char *run_dir)
 {
-    return h->changed ? record_write(run_dir, UNIT_RECORD, h->entries, h->count) : 0;
+    return h->record_outdated ? record_write(run_dir, UNIT_RECORD, h->entries, h->count) : 0;
 }

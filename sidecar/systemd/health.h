@@ -10,7 +10,7 @@
 /* In rising order. */
 enum health_state {
     HEALTH_RUNNING,
-    HEALTH_PENDING, /* a main process has ended, and systemd has not noticed yet. It may name another one */
+    HEALTH_EXIT_PENDING, /* a main process has ended; systemd has not noticed yet, and may name another */
     HEALTH_DEAD,
 };
 
@@ -18,7 +18,7 @@ struct health {
     enum health_state state;
     char text[HEALTH_TEXT_SIZE]; /* unless it runs: "cmon.service: exit status 1" */
     bool stopped_cleanly;        /* it ended without a failure, maybe stopped by hand */
-    bool changed;                /* the entries differ from the record */
+    bool record_outdated;        /* the entries differ from the record */
     size_t count;
     struct record_entry entries[UNIT_SET_MAX];
 };
@@ -27,8 +27,8 @@ struct health {
 int health_assess(const struct unit_set *set, const char *run_dir, struct health *ret);
 
 /*
- * Reads @set for the list @names, and assesses it. Gives systemd a moment while the state is HEALTH_PENDING.
- * 0, or a negative errno with the reason in @manager.
+ * Reads @set for the list @names, and assesses it. Gives systemd a moment while the state is
+ * HEALTH_EXIT_PENDING. 0, or a negative errno with the reason in @manager.
  */
 int health_read(struct manager *manager, const char *names, const char *run_dir, struct unit_set *set,
                 struct health *ret);

@@ -44,27 +44,28 @@ static bool runs_database(const struct unit_info *u)
 
 void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
 {
-    _cleanup_(unit_info_free) struct unit_info database = {0};
+    _cleanup_(unit_info_deinit) struct unit_info database = {0};
     char database_cgroup[CGROUP_PATH_MAX] = "", cgroup[CGROUP_PATH_MAX], main_cgroup[CGROUP_PATH_MAX];
 
     if (unit_set_has_role(s->set, UNIT_SLICE) && unit_info_read(m, "mariadb.service", &database) == 0)
         unit_info_cgroup(&database, database_cgroup);
-    s->systemd_version = manager_version(m);
+    s->systemd_version = manager_get_version(m);
     s->run_dir_on_disk = is_on_disk(run_dir);
     for (size_t i = 0; i < s->set->count; i++) {
         const struct unit_info *u = &s->set->units[i];
         struct shape_facts *f = &s->facts[i];
 
         s->no_cgroups = unit_info_cgroup(u, cgroup) < 0 || s->no_cgroups;
-        f->populated = cgroup[0] && cgroup_populated(cgroup);
-        f->main_elsewhere = u->main_pid != 0 && cgroup_of_pid((pid_t)u->main_pid, main_cgroup) == 0 &&
-                            !is_inside(main_cgroup, cgroup);
+        f->cgroup_populated = cgroup[0] && cgroup_populated(cgroup);
+        f->main_outside_cgroup = u->main_pid != 0 && cgroup_of_pid((pid_t)u->main_pid, main_cgroup) == 0 &&
+                                 !is_inside(main_cgroup, cgroup);
         f->holds_database = runs_database(u) || is_inside(database_cgroup, cgroup);
         /* A job's script waits for its su, which is then followed. A start script may leave it behind. */
         f->opens_session = command_line_opens_session(u->exec_start, unit_set_role(s->set, u) != UNIT_JOB);
-        f->client = command_line_find_client(u->exec_start);
-        if (!f->client)
-            f->client = command_line_find_client(u->exec_start_post);
-        f->overridden = drop_in_find_override(s->set, u, f->overriding_path, sizeof f->overriding_path);
+        f->delegator = command_line_find_delegator(u->exec_start);
+        if (!f->delegator)
+            f->delegator = command_line_find_delegator(u->exec_start_post);
+        f->overridden_setting =
+            drop_in_find_override(s->set, u, f->overriding_path, sizeof f->overriding_path);
     }
 }

@@ -9,15 +9,15 @@
 #include "util/cleanup.h"
 #include "util/clocks.h"
 
-#define LAUNCH_S 30 /* a younger process may still be the daemon's launcher */
+#define LAUNCHER_AGE_MAX_S 30 /* a younger process may still be the daemon's launcher */
 
 static bool may_be_launcher(uint64_t process)
 {
-    return pidref_start_time(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCH_S >
+    return pidref_start_time(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCHER_AGE_MAX_S >
            clocks_boot_ns() / NS_PER_S;
 }
 
-static void add_roots(struct pids *roots, const char *cgroup)
+static void add_root_processes(struct pids *roots, const char *cgroup)
 {
     _cleanup_(pids_free) struct pids all = {0};
     _cleanup_(pids_free) struct pids children = {0};
@@ -30,7 +30,7 @@ static void add_roots(struct pids *roots, const char *cgroup)
             pids_add(roots, all.list[i]);
 }
 
-static void add_pid_files(struct pids *named, time_t written_since)
+static void add_pids_from_files(struct pids *named, time_t written_since)
 {
     _cleanup_(globfree) glob_t files = {0};
     struct stat st;
@@ -47,8 +47,8 @@ uint64_t main_process_guess(const char *cgroup)
     _cleanup_(pids_free) struct pids named = {0};
     uint64_t oldest = 0;
 
-    add_roots(&roots, cgroup);
-    add_pid_files(&named, 0);
+    add_root_processes(&roots, cgroup);
+    add_pids_from_files(&named, 0);
     for (size_t i = 0; i < roots.count; i++) {
         uint64_t process = pidref_from_pid(roots.list[i]);
         bool fits = pids_contain(&named, roots.list[i]) || (roots.count == 1 && !may_be_launcher(process));
@@ -64,12 +64,12 @@ bool main_process_replaced(const char *cgroup, uint64_t ended)
     _cleanup_(pids_free) struct pids roots = {0};
     _cleanup_(pids_free) struct pids named = {0};
 
-    add_pid_files(&named, 0);
+    add_pids_from_files(&named, 0);
     if (pids_contain(&named, pidref_pid(ended))) /* a crash leaves the file */
         return false;
     pids_free(&named);
-    add_pid_files(&named, time(NULL) - LAUNCH_S);
-    add_roots(&roots, cgroup);
+    add_pids_from_files(&named, time(NULL) - LAUNCHER_AGE_MAX_S);
+    add_root_processes(&roots, cgroup);
     for (size_t i = 0; i < roots.count; i++)
         if (pids_contain(&named, roots.list[i]))
             return true;

@@ -18,10 +18,10 @@
 
 /* A method with one or two strings as its arguments. */
 struct call {
-    const char *object, *interface, *method, *first, *second;
+    const char *object, *interface, *method, *first_argument, *second_argument;
 };
 
-static uint64_t left_us(const struct manager *m)
+static uint64_t time_left_us(const struct manager *m)
 {
     return clocks_until_ns(m->deadline_ns) / 1000;
 }
@@ -31,7 +31,7 @@ void manager_close(struct manager *m)
     m->bus = sd_bus_close_unref(m->bus); /* without a flush, which has no time limit */
 }
 
-int manager_fail(struct manager *m, int r, const char *format, ...)
+int manager_set_error(struct manager *m, int r, const char *format, ...)
 {
     va_list args;
 
@@ -41,7 +41,7 @@ int manager_fail(struct manager *m, int r, const char *format, ...)
     return r;
 }
 
-static int open_private(sd_bus **ret)
+static int open_private_bus(sd_bus **ret)
 {
     int r = sd_bus_new(ret);
 
@@ -53,12 +53,12 @@ static int open_private(sd_bus **ret)
 /* sd_bus_call() would wait 90 s for the handshake, whatever its own time limit. */
 static int connect_bus(struct manager *m)
 {
-    int r = geteuid() == 0 ? open_private(&m->bus) : sd_bus_open_system(&m->bus);
+    int r = geteuid() == 0 ? open_private_bus(&m->bus) : sd_bus_open_system(&m->bus);
 
     while (r >= 0 && sd_bus_is_ready(m->bus) <= 0) {
-        r = left_us(m) > 0 ? sd_bus_process(m->bus, NULL) : -ETIMEDOUT;
+        r = time_left_us(m) > 0 ? sd_bus_process(m->bus, NULL) : -ETIMEDOUT;
         if (r == 0)
-            r = sd_bus_wait(m->bus, left_us(m));
+            r = sd_bus_wait(m->bus, time_left_us(m));
     }
     if (r < 0)
         manager_close(m);
@@ -74,21 +74,22 @@ static int call_once(struct manager *m, const struct call *c, sd_bus_message **r
     if (r >= 0)
         r = sd_bus_message_new_method_call(m->bus, &request, SERVICE, c->object, c->interface, c->method);
     if (r >= 0)
-        r = sd_bus_message_append(request, c->second ? "ss" : "s", c->first, c->second);
+        r = sd_bus_message_append(request, c->second_argument ? "ss" : "s", c->first_argument,
+                                  c->second_argument);
     if (r >= 0)
-        r = sd_bus_call(m->bus, request, left_us(m) + 1, &error, ret); /* 0 would mean 25 s */
-    return r < 0 ? manager_fail(m, r, "%s", error.message ? error.message : strerror(-r)) : 0;
+        r = sd_bus_call(m->bus, request, time_left_us(m) + 1, &error, ret); /* 0 would mean 25 s */
+    return r < 0 ? manager_set_error(m, r, "%s", error.message ? error.message : strerror(-r)) : 0;
 }
 
 /* systemd drops its connections when it executes itself anew. All our calls can be repeated. */
 static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
 {
     if (access("/run/systemd/system", F_OK) < 0)
-        return manager_fail(m, -EHOSTDOWN, "this host was not booted with systemd");
+        return manager_set_error(m, -EHOSTDOWN, "this host was not booted with systemd");
     for (;;) {
         int r = call_once(m, c, ret);
 
-        if ((r != -ECONNRESET && r != -ECONNREFUSED && r != -ENOTCONN && r != -EPIPE) || left_us(m) == 0)
+        if ((r != -ECONNRESET && r != -ECONNREFUSED && r != -ENOTCONN && r != -EPIPE) || time_left_us(m) == 0)
             return r;
         manager_close(m);
         poll(NULL, 0, RETRY_MS);
@@ -106,12 +107,12 @@ static int get_property(struct manager *m, const char *unit, const char *propert
     return r < 0 ? r : call(m, property ? &one : &all, ret);
 }
 
-int manager_properties(struct manager *m, const char *unit, sd_bus_message **ret)
+int manager_get_properties(struct manager *m, const char *unit, sd_bus_message **ret)
 {
     return get_property(m, unit, NULL, ret);
 }
 
-unsigned manager_version(struct manager *m)
+unsigned manager_get_version(struct manager *m)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
     const struct call c = {OBJECT, PROPERTIES, "Get", SERVICE ".Manager", "Version"};
@@ -122,7 +123,7 @@ unsigned manager_version(struct manager *m)
     return (unsigned)strtoul(text + (text[0] == 'v'), NULL, 10);
 }
 
-int manager_active_state(struct manager *m, const char *unit, char ret[MANAGER_STATE_SIZE])
+int manager_get_active_state(struct manager *m, const char *unit, char ret[MANAGER_STATE_SIZE])
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
     const char *state = "";
@@ -145,12 +146,12 @@ int manager_has_job(struct manager *m, const char *unit)
     return r < 0 ? r : job != 0;
 }
 
-int manager_start(struct manager *m, const char *unit, const char *mode)
+int manager_start_unit(struct manager *m, const char *unit, const char *mode)
 {
     return call(m, &(struct call){OBJECT, SERVICE ".Manager", "StartUnit", unit, mode}, NULL);
 }
 
-int manager_stop(struct manager *m, const char *unit)
+int manager_stop_unit(struct manager *m, const char *unit)
 {
     return call(m, &(struct call){OBJECT, SERVICE ".Manager", "StopUnit", unit, "replace"}, NULL);
 }
@@ -163,11 +164,11 @@ int manager_reset_failed(struct manager *m, const char *unit)
 /* The private socket gets all of systemd's signals. They only wake us: the caller reads the state again. */
 bool manager_await_change(struct manager *m)
 {
-    uint64_t left = left_us(m);
+    uint64_t left = time_left_us(m);
 
     if (m->bus && sd_bus_wait(m->bus, left < POLL_US ? left : POLL_US) > 0)
         sd_bus_process(m->bus, NULL);
-    while (m->bus && left_us(m) > 0 && sd_bus_process(m->bus, NULL) > 0)
+    while (m->bus && time_left_us(m) > 0 && sd_bus_process(m->bus, NULL) > 0)
         ;
     return left > 0;
 }
@@ -178,6 +179,6 @@ int manager_await_job(struct manager *m, const char *unit)
 
     while ((r = manager_has_job(m, unit)) > 0)
         if (!manager_await_change(m))
-            return manager_fail(m, -ETIMEDOUT, "the job of %s has not ended in time", unit);
+            return manager_set_error(m, -ETIMEDOUT, "the job of %s has not ended in time", unit);
     return r;
 }

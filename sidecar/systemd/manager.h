@@ -21,23 +21,23 @@ struct manager {
 void manager_close(struct manager *manager);
 
 /* Sets manager->error. Returns @r. */
-__attribute__((format(printf, 3, 4))) int manager_fail(struct manager *manager, int r, const char *format,
-                                                       ...);
+__attribute__((format(printf, 3, 4))) int manager_set_error(struct manager *manager, int r,
+                                                            const char *format, ...);
 
 /* All properties of @unit, as a{sv}. */
-int manager_properties(struct manager *manager, const char *unit, sd_bus_message **ret);
+int manager_get_properties(struct manager *manager, const char *unit, sd_bus_message **ret);
 
 /* The major version of the running systemd; 0 if it does not answer. */
-unsigned manager_version(struct manager *manager);
+unsigned manager_get_version(struct manager *manager);
 
-int manager_active_state(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
+int manager_get_active_state(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
 
 /* 1: a job of @unit is queued or runs. */
 int manager_has_job(struct manager *manager, const char *unit);
 
 /* These only queue the job. @mode is one of systemctl's --job-mode. */
-int manager_start(struct manager *manager, const char *unit, const char *mode);
-int manager_stop(struct manager *manager, const char *unit);
+int manager_start_unit(struct manager *manager, const char *unit, const char *mode);
+int manager_stop_unit(struct manager *manager, const char *unit);
 int manager_reset_failed(struct manager *manager, const char *unit);
 
 /* Waits until @unit has no job. */

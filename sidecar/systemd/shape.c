@@ -9,10 +9,10 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define DATABASES                                                                                            \
+#define DATABASE_UNITS                                                                                       \
     "mariadb.s* mariadb@* mariadb-extra* mysql.service mysql@* mysqld.service mysqld@* garb.service "        \
     "garbd.service"
-#define SIDECARS "galera-lease@* -.slice system.slice user.slice system-galera?x2dlease.slice"
+#define SIDECAR_UNITS "galera-lease@* -.slice system.slice user.slice system-galera?x2dlease.slice"
 #define SYSTEM_TARGETS                                                                                       \
     "network*.target nss-*.target time-*.target *-fs.target sysinit.target basic.target multi-user.target"
 
@@ -27,8 +27,8 @@ struct member {
 };
 
 /* @format has two lines: the reason and the recipe. */
-__attribute__((format(printf, 3, 4))) static void report(const struct member *m, enum severity severity,
-                                                         const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void add_problem(const struct member *m, enum severity severity,
+                                                              const char *format, ...)
 {
     char text[2 * SHAPE_TEXT_SIZE];
     va_list args;
@@ -44,7 +44,7 @@ __attribute__((format(printf, 3, 4))) static void report(const struct member *m,
     va_end(args);
     size_t length = strcspn(text, "\n");
 
-    p->acceptable = severity == RISK;
+    p->is_acceptable_risk = severity == RISK;
     snprintf(p->unit, sizeof p->unit, "%s", m->unit->id);
     snprintf(p->reason, sizeof p->reason, "%.*s", (int)length, text);
     snprintf(p->remedy, sizeof p->remedy, "%s", text[length] ? text + length + 1 : "");
@@ -61,37 +61,38 @@ static bool any_matches(const char *patterns, const char *names)
 
 static const char *how_to_add(const struct member *m)
 {
-    return m->shape->named ? "with --unit" : "to controller_unit on every host";
+    return m->shape->unit_arguments ? "with --unit" : "to controller_unit on every host";
 }
 
 static const char *how_to_exclude(const struct member *m)
 {
-    return m->shape->named ? "with --exclude-unit" : "in controller_exclude";
+    return m->shape->unit_arguments ? "with --exclude-unit" : "in controller_exclude";
 }
 
 /* False: the other rules would add nothing. */
-static bool check_identity(const struct member *m)
+static bool check_unit_is_eligible(const struct member *m)
 {
     const struct unit_info *u = m->unit;
 
-    if (any_matches(DATABASES " " SIDECARS, u->names) ||
-        any_matches(DATABASES " " SIDECARS, u->required_by) || m->facts->holds_database)
-        report(m, REFUSED,
-               "cannot stop without the database or the sidecar, and these must run on every host\n"
-               "name only the controller's own units, and remove each PartOf=, BindsTo= or Requires= that "
-               "ties the database or the sidecar to them");
-    else if (!unit_name_is(u->id, "service socket timer target path slice") || u->transient)
-        report(m, REFUSED,
-               "is not a service, socket, timer, target or slice with a unit file\n"
-               "name the service that does the work, and leave this unit out %s; or write hooks",
-               how_to_exclude(m));
+    if (any_matches(DATABASE_UNITS " " SIDECAR_UNITS, u->names) ||
+        any_matches(DATABASE_UNITS " " SIDECAR_UNITS, u->required_by) || m->facts->holds_database)
+        add_problem(
+            m, REFUSED,
+            "cannot stop without the database or the sidecar, and these must run on every host\n"
+            "name only the controller's own units, and remove each PartOf=, BindsTo= or Requires= that "
+            "ties the database or the sidecar to them");
+    else if (!unit_name_has_type(u->id, "service socket timer target path slice") || u->transient)
+        add_problem(m, REFUSED,
+                    "is not a service, socket, timer, target or slice with a unit file\n"
+                    "name the service that does the work, and leave this unit out %s; or write hooks",
+                    how_to_exclude(m));
     else if (unit_info_loaded(u))
         return true;
-    else if (m->shape->named)
-        report(m, RISK,
-               "cannot be examined: systemd says %s\n"
-               "check the name, and install or unmask the unit first",
-               u->load_state);
+    else if (m->shape->unit_arguments)
+        add_problem(m, RISK,
+                    "cannot be examined: systemd says %s\n"
+                    "check the name, and install or unmask the unit first",
+                    u->load_state);
     return false;
 }
 
@@ -103,18 +104,18 @@ static void add_possible_members(const struct member *m, char missing[UNIT_SET_N
 
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
         WORDLIST_FOREACH (name, lists[i])
-            if (unit_name_is(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
+            if (unit_name_has_type(name.word, "service") && !unit_set_find(m->shape->set, name.word) &&
                 !unit_name_is_listed(m->shape->excluded, name.word))
                 wordlist_add(missing, UNIT_SET_NAMES_SIZE, name.word);
 }
 
-static void check_relatives(const struct member *m)
+static void check_related_units(const struct member *m)
 {
     const struct unit_info *u = m->unit;
     const char *const wanted[] = {u->wants, u->requires_, u->binds_to, u->upholds};
     char missing[UNIT_SET_NAMES_SIZE];
 
-    unit_set_missing(m->shape->set, u, m->shape->excluded, missing);
+    unit_set_list_missing(m->shape->set, u, m->shape->excluded, missing);
     if (!u->accept)
         add_possible_members(m, missing);
     for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
@@ -122,21 +123,21 @@ static void check_relatives(const struct member *m)
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
 
             if (other && m->role != UNIT_JOB && unit_set_trigger_of(m->shape->set, other, "timer"))
-                report(m, RISK,
-                       "starts the timer's job %s at once, so the job runs again on each new leader\n"
-                       "remove %s from Wants= and Requires= of %s",
-                       name.word, name.word, u->id);
-            if (!other && (m->role == UNIT_GROUP || unit_name_is(u->id, "target")) &&
-                unit_name_is(name.word, "service socket timer path target") &&
+                add_problem(m, RISK,
+                            "starts the timer's job %s at once, so the job runs again on each new leader\n"
+                            "remove %s from Wants= and Requires= of %s",
+                            name.word, name.word, u->id);
+            if (!other && (m->role == UNIT_GROUP || unit_name_has_type(u->id, "target")) &&
+                unit_name_has_type(name.word, "service socket timer path target") &&
                 !any_matches(SYSTEM_TARGETS, name.word) &&
                 !unit_name_is_listed(m->shape->excluded, name.word))
                 wordlist_add(missing, sizeof missing, name.word);
         }
     if (missing[0])
-        report(m, REFUSED,
-               "works with units that the lease would not control: %.500s\n"
-               "add each one that does the controller's work %s, and name the others %s",
-               missing, how_to_add(m), how_to_exclude(m));
+        add_problem(m, REFUSED,
+                    "works with units that the lease would not control: %.500s\n"
+                    "add each one that does the controller's work %s, and name the others %s",
+                    missing, how_to_add(m), how_to_exclude(m));
 }
 
 static bool timer_repeats(const struct unit_info *timer)
@@ -148,7 +149,7 @@ static void check_job(const struct member *m)
 {
     const struct unit_set *set = m->shape->set;
     const struct unit_info *u = m->unit, *timer = unit_set_trigger_of(set, u, "timer");
-    const char *named = m->shape->named;
+    const char *named = m->shape->unit_arguments;
     bool started = unit_set_trigger_of(set, u, "timer socket path") || unit_set_find(set, u->part_of) ||
                    unit_set_find(set, u->binds_to);
 
@@ -156,17 +157,17 @@ static void check_job(const struct member *m)
         started = started || wordlist_has(other->wants, u->id) || wordlist_has(other->requires_, u->id);
     if (timer && strcmp(u->type, "oneshot") != 0 &&
         (strcmp(u->restart, "always") == 0 || !timer_repeats(timer)))
-        report(m, RISK,
-               "looks like a daemon that a timer only delays, and its death would not be seen\n"
-               "name the service, and leave out %s %s",
-               timer->id, how_to_exclude(m));
+        add_problem(m, RISK,
+                    "looks like a daemon that a timer only delays, and its death would not be seen\n"
+                    "name the service, and leave out %s %s",
+                    timer->id, how_to_exclude(m));
     else if (timer && named && unit_name_is_listed(named, u->id) && !unit_name_is_listed(named, timer->id))
-        report(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
+        add_problem(m, REFUSED, "is the job of a timer\nname the timer: --unit %s", timer->id);
     else if (!started)
-        report(m, REFUSED,
-               "exits after each run (Type=oneshot), and no unit of the controller starts it\n"
-               "add its timer, such as %.*s.timer, %s",
-               (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
+        add_problem(m, REFUSED,
+                    "exits after each run (Type=oneshot), and no unit of the controller starts it\n"
+                    "add its timer, such as %.*s.timer, %s",
+                    (int)(strrchr(u->id, '.') - u->id), u->id, how_to_add(m));
 }
 
 /* A unit that does not run here has no processes to check. The first host and each start check them. */
@@ -174,29 +175,31 @@ static void check_processes(const struct member *m)
 {
     const struct unit_info *u = m->unit;
 
-    if (m->facts->client)
-        report(
+    if (m->facts->delegator)
+        add_problem(
             m, RISK,
             "runs its work through %s, outside the unit's cgroup: killing the unit leaves the work running\n"
             "run the work in a slice of its own (docker run --cgroup-parent=NAME.slice, cgroup_parent: in a "
             "compose file, systemd-run --slice), without a restart policy. Add NAME.slice %s, and accept the "
             "remaining risk",
-            m->facts->client, how_to_add(m));
-    else if (m->facts->opens_session || u->pam_name[0] || m->facts->main_elsewhere)
-        report(m, RISK,
-               "leaves its cgroup through a login session (su, runuser -l or PAMName=)\n"
-               "run the program directly, and set User= in the unit");
-    else if (!u->remain_after_exit || m->role == UNIT_GROUP || m->facts->populated)
+            m->facts->delegator, how_to_add(m));
+    else if (m->facts->opens_session || u->pam_name[0] || m->facts->main_outside_cgroup)
+        add_problem(m, RISK,
+                    "leaves its cgroup through a login session (su, runuser -l or PAMName=)\n"
+                    "run the program directly, and set User= in the unit");
+    else if (!u->remain_after_exit || m->role == UNIT_GROUP || m->facts->cgroup_populated)
         return;
     else if (unit_info_active(u))
-        report(m, RISK,
-               "is active without a process (RemainAfterExit=yes), so its stop cannot be enforced\n"
-               "run the daemon inside the unit, with User= in place of su; if the daemon has died, restart "
-               "the unit");
-    else if (m->shape->named && strcmp(u->type, "oneshot") == 0)
-        report(m, RISK,
-               "may be active without a process (RemainAfterExit=yes); its stop cannot be enforced then\n"
-               "start the unit first, so that its processes can be seen");
+        add_problem(
+            m, RISK,
+            "is active without a process (RemainAfterExit=yes), so its stop cannot be enforced\n"
+            "run the daemon inside the unit, with User= in place of su; if the daemon has died, restart "
+            "the unit");
+    else if (m->shape->unit_arguments && strcmp(u->type, "oneshot") == 0)
+        add_problem(
+            m, RISK,
+            "may be active without a process (RemainAfterExit=yes); its stop cannot be enforced then\n"
+            "start the unit first, so that its processes can be seen");
 }
 
 static void check_gate(const struct member *m)
@@ -204,21 +207,22 @@ static void check_gate(const struct member *m)
     const struct unit_info *u = m->unit;
     const struct shape_facts *f = m->facts;
 
-    if (f->overridden)
-        report(m, strcmp(f->overridden, "ConditionPathExists") == 0 ? REFUSED : RISK,
-               "has the drop-in %s, which overrides our %s=: the unit could start without the lease\n"
-               "save that file without this setting as /etc/systemd/system/%s.d/%s, and run systemctl "
-               "daemon-reload",
-               f->overriding_path, f->overridden, u->id, basename(f->overriding_path));
-    else if (unit_name_is(u->id, "service") && drop_in_state(u) != DROP_IN_NONE && !drop_in_has_credential(u))
-        report(m, RISK,
-               "has lost our LoadCredential=: a pending start could survive a fence\n"
-               "use systemd 247 or later, and find the setting with systemctl cat %s",
-               u->id);
+    if (f->overridden_setting)
+        add_problem(m, strcmp(f->overridden_setting, "ConditionPathExists") == 0 ? REFUSED : RISK,
+                    "has the drop-in %s, which overrides our %s=: the unit could start without the lease\n"
+                    "save that file without this setting as /etc/systemd/system/%s.d/%s, and run systemctl "
+                    "daemon-reload",
+                    f->overriding_path, f->overridden_setting, u->id, basename(f->overriding_path));
+    else if (unit_name_has_type(u->id, "service") && drop_in_state(u) != DROP_IN_NONE &&
+             !drop_in_has_credential(u))
+        add_problem(m, RISK,
+                    "has lost our LoadCredential=: a pending start could survive a fence\n"
+                    "use systemd 247 or later, and find the setting with systemctl cat %s",
+                    u->id);
 }
 
 /* Older versions of systemd apply LoadCredential= only to the first ExecStart=. */
-static void check_systemd(const struct member *m)
+static void check_old_systemd(const struct member *m)
 {
     const struct unit_info *u = m->unit;
     unsigned version = m->shape->systemd_version;
@@ -226,44 +230,45 @@ static void check_systemd(const struct member *m)
     if (version == 0 || version >= 252)
         return;
     if (version == 247 && u->mount_sandbox && (u->pre_program[0] || u->condition_program[0]))
-        report(
+        add_problem(
             m, REFUSED,
             "could not start with our LoadCredential=: systemd 247 fails on ExecStartPre= or ExecCondition= "
             "in a mount sandbox, such as PrivateTmp=\n"
             "move those commands into one ExecStart=, with sh -c 'FIRST && exec DAEMON'; or upgrade systemd");
     else if (u->pre_program[0] || strchr(u->exec_start, '\n'))
-        report(m, RISK,
-               "has %s, which systemd %u starts without reading the gate: it could run once after a fence\n"
-               "join the commands in one ExecStart=, with sh -c 'FIRST && exec DAEMON'. A command that only "
-               "changes this host, such as mkdir, is harmless",
-               u->pre_program[0] ? "ExecStartPre=" : "a second ExecStart=", version);
+        add_problem(
+            m, RISK,
+            "has %s, which systemd %u starts without reading the gate: it could run once after a fence\n"
+            "join the commands in one ExecStart=, with sh -c 'FIRST && exec DAEMON'. A command that only "
+            "changes this host, such as mkdir, is harmless",
+            u->pre_program[0] ? "ExecStartPre=" : "a second ExecStart=", version);
 }
 
 static void check_member(const struct member *m)
 {
-    if (!check_identity(m))
+    if (!check_unit_is_eligible(m))
         return;
-    check_relatives(m);
+    check_related_units(m);
     if (m->role == UNIT_JOB)
         check_job(m);
-    if (unit_name_is(m->unit->id, "service")) {
+    if (unit_name_has_type(m->unit->id, "service")) {
         check_processes(m);
-        check_systemd(m);
+        check_old_systemd(m);
     }
     if (m->role == UNIT_SLICE)
-        report(m, RISK,
-               "has no gate: a container that its engine is just starting can appear after a fence\n"
-               "run the work directly in a service");
+        add_problem(m, RISK,
+                    "has no gate: a container that its engine is just starting can appear after a fence\n"
+                    "run the work directly in a service");
     else
         check_gate(m);
     if (m->unit->accept)
-        report(m, RISK,
-               "starts a service for each connection (Accept=yes), and these are not stopped\n"
-               "use Accept=no with one service");
-    if (unit_name_is(m->unit->id, "path"))
-        report(m, RISK,
-               "watches this host's files, so each new leader may run the same job again\n"
-               "use a timer or a daemon");
+        add_problem(m, RISK,
+                    "starts a service for each connection (Accept=yes), and these are not stopped\n"
+                    "use Accept=no with one service");
+    if (unit_name_has_type(m->unit->id, "path"))
+        add_problem(m, RISK,
+                    "watches this host's files, so each new leader may run the same job again\n"
+                    "use a timer or a daemon");
 }
 
 void shape_check(const struct shape *s, struct shape_problems *ret)
@@ -276,16 +281,16 @@ void shape_check(const struct shape *s, struct shape_problems *ret)
         const struct unit_info *u = &s->set->units[i];
 
         check_member(&(struct member){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
-        has_work = has_work || !unit_name_is(u->id, "target slice") || !unit_info_loaded(u);
+        has_work = has_work || !unit_name_has_type(u->id, "target slice") || !unit_info_loaded(u);
     }
-    if (!has_work && (ret->count == 0 || ret->list[0].acceptable))
-        report(&first, REFUSED, "runs nothing by itself\nname the services that do the work, too");
+    if (!has_work && (ret->count == 0 || ret->list[0].is_acceptable_risk))
+        add_problem(&first, REFUSED, "runs nothing by itself\nname the services that do the work, too");
     if (s->no_cgroups)
-        report(&first, REFUSED,
-               "cannot be fenced: systemd does not use cgroup v2 here\n"
-               "boot with systemd.unified_cgroup_hierarchy=1, or use controller_command");
+        add_problem(&first, REFUSED,
+                    "cannot be fenced: systemd does not use cgroup v2 here\n"
+                    "boot with systemd.unified_cgroup_hierarchy=1, or use controller_command");
     if (s->run_dir_on_disk)
-        report(
+        add_problem(
             &first, RISK,
             "could start without the lease after a power cut: run_dir, which holds its gate, is on a disk\n"
             "set run_dir to a directory in /run");

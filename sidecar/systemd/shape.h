@@ -7,26 +7,27 @@
 
 /* What systemd's properties do not say about a member (inspect.h). */
 struct shape_facts {
-    bool populated;         /* its cgroup has a process */
-    bool main_elsewhere;    /* its main process is in another cgroup */
-    bool holds_database;    /* the database server runs in its cgroup */
-    bool opens_session;     /* command_line.h */
-    const char *client;     /* command_line.h */
-    const char *overridden; /* drop_in_find_override() */
+    bool cgroup_populated;          /* its cgroup has a process */
+    bool main_outside_cgroup;       /* its main process is in another cgroup */
+    bool holds_database;            /* the database server runs in its cgroup */
+    bool opens_session;             /* command_line.h */
+    const char *delegator;          /* command_line.h */
+    const char *overridden_setting; /* drop_in_find_override() */
     char overriding_path[256];
 };
 
 struct shape {
     const struct unit_set *set;
-    const char *excluded;     /* a list */
-    const char *named;        /* the list of --unit on the first host; NULL: the configuration has the set */
+    const char *excluded; /* a list */
+    const char
+        *unit_arguments;      /* the list of --unit on the first host; NULL: the configuration has the set */
     unsigned systemd_version; /* 0: unknown */
     bool no_cgroups, run_dir_on_disk;
     struct shape_facts facts[UNIT_SET_MAX];
 };
 
 struct shape_problem {
-    bool acceptable; /* with controller_accept_risk */
+    bool is_acceptable_risk; /* with controller_accept_risk */
     char unit[UNIT_NAME_SIZE];
     char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
     char remedy[SHAPE_TEXT_SIZE];

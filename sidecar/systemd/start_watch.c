@@ -7,10 +7,11 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define TIMEOUT_NS      (5 * NS_PER_S)
-#define CHECK_NS        (10 * NS_PER_S)  /* a required service may have been stopped or started */
-#define READ_BLOCKED_NS (30 * NS_PER_S)  /* a unit may have been edited in place, without a daemon-reload */
-#define READ_NS         (600 * NS_PER_S) /* the same, while the units can start */
+#define TIMEOUT_NS        (5 * NS_PER_S)
+#define CHECK_INTERVAL_NS (10 * NS_PER_S) /* a required service may have been stopped or started */
+#define BLOCKED_READ_INTERVAL_NS                                                                             \
+    (30 * NS_PER_S)                       /* a unit may have been edited in place, without a daemon-reload */
+#define READ_INTERVAL_NS (600 * NS_PER_S) /* the same, while the units can start */
 
 /* Changes when a unit is installed, removed or masked. Each daemon-reload changes /run/systemd. */
 static uint64_t fingerprint_files(void)
@@ -36,40 +37,40 @@ static uint64_t fingerprint_programs(const struct unit_set *set)
     return bits;
 }
 
-static void refresh(struct start_watch *w, const char *names, const char *run_dir)
+static void refresh_if_due(struct start_watch *w, const char *names, const char *run_dir)
 {
     uint64_t now = clocks_boot_ns(), files = fingerprint_files();
     _cleanup_(manager_close) struct manager m = {.deadline_ns = now + TIMEOUT_NS};
     struct start_problem found = {0};
 
-    if (files != w->files_fingerprint || now >= w->read_ns) {
-        w->read_ns = w->check_ns = 0;
+    if (files != w->files_fingerprint || now >= w->next_read_ns) {
+        w->next_read_ns = w->next_check_ns = 0;
         if (unit_set_read(&w->set, &m, names) < 0)
             return;
         w->files_fingerprint = files;
-        w->read_ns = now + READ_NS;
+        w->next_read_ns = now + READ_INTERVAL_NS;
     }
     uint64_t programs = fingerprint_programs(&w->set);
 
-    if (programs == w->programs_fingerprint && now < w->check_ns)
+    if (programs == w->programs_fingerprint && now < w->next_check_ns)
         return;
     w->programs_fingerprint = programs;
-    w->check_ns = now + CHECK_NS;
+    w->next_check_ns = now + CHECK_INTERVAL_NS;
     if (startable_find_problem(&m, &w->set, run_dir, &found) >= 0)
         w->start_problem = found;
-    if (w->start_problem.reason[0] && w->read_ns > now + READ_BLOCKED_NS)
-        w->read_ns = now + READ_BLOCKED_NS;
+    if (w->start_problem.reason[0] && w->next_read_ns > now + BLOCKED_READ_INTERVAL_NS)
+        w->next_read_ns = now + BLOCKED_READ_INTERVAL_NS;
 }
 
-bool start_watch_check(struct start_watch *w, const char *names, const char *run_dir,
-                       struct start_problem *ret)
+bool start_watch_find_problem(struct start_watch *w, const char *names, const char *run_dir,
+                              struct start_problem *ret)
 {
-    refresh(w, names, run_dir);
+    refresh_if_due(w, names, run_dir);
     *ret = w->start_problem;
     return ret->reason[0] != '\0';
 }
 
-void start_watch_free(struct start_watch *w)
+void start_watch_deinit(struct start_watch *w)
 {
-    unit_set_free(&w->set);
+    unit_set_deinit(&w->set);
 }

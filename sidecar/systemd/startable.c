@@ -11,7 +11,7 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-bool startable_unloaded(const struct unit_info *u, struct start_problem *ret)
+bool startable_find_load_problem(const struct unit_info *u, struct start_problem *ret)
 {
     if (unit_info_loaded(u))
         return false;
@@ -29,9 +29,9 @@ bool startable_unloaded(const struct unit_info *u, struct start_problem *ret)
                              u->id, u->load_state, u->id);
 }
 
-bool startable_refused(const struct unit_set *set, const struct unit_info *u, struct start_problem *ret)
+bool startable_find_refusal(const struct unit_set *set, const struct unit_info *u, struct start_problem *ret)
 {
-    if (startable_unloaded(u, ret))
+    if (startable_find_load_problem(u, ret))
         return true;
     if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
         return start_problem_set(
@@ -44,7 +44,7 @@ bool startable_refused(const struct unit_set *set, const struct unit_info *u, st
             "our drop-in for %s is missing or not loaded, so the unit could also start on a "
             "follower\ngalera-lease enable",
             u->id);
-    if (unit_name_is(u->id, "service") && !drop_in_has_credential(u) &&
+    if (unit_name_has_type(u->id, "service") && !drop_in_has_credential(u) &&
         (drop_in_state(u) == DROP_IN_LEGACY || !drop_in_accepts_risk(u)))
         return start_problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
     return false;
@@ -53,7 +53,7 @@ bool startable_refused(const struct unit_set *set, const struct unit_info *u, st
 /* Would a start run the unit @name? Without an answer from systemd, it might. */
 static bool would_start(struct manager *m, const char *name)
 {
-    _cleanup_(unit_info_free) struct unit_info u = {0};
+    _cleanup_(unit_info_deinit) struct unit_info u = {0};
 
     return unit_info_read(m, name, &u) < 0 || (unit_info_loaded(&u) && !unit_info_active(&u));
 }
@@ -68,7 +68,7 @@ static bool waits_for_inactive_unit(struct manager *m, const struct unit_set *se
             pulled_in = pulled_in || wordlist_has(member->requires_, name.word) ||
                         wordlist_has(member->wants, name.word) || wordlist_has(member->binds_to, name.word) ||
                         wordlist_has(member->upholds, name.word);
-        if (pulled_in && unit_name_is(name.word, "service target mount automount") &&
+        if (pulled_in && unit_name_has_type(name.word, "service target mount automount") &&
             would_start(m, name.word))
             return true;
     }
@@ -76,7 +76,7 @@ static bool waits_for_inactive_unit(struct manager *m, const struct unit_set *se
 }
 
 /* Is @path below a mount unit that is not active? A start may pull that in through other units. */
-static bool is_unmounted(struct manager *m, const char *path)
+static bool is_below_inactive_mount(struct manager *m, const char *path)
 {
     char stem[UNIT_NAME_SIZE] = "", name[UNIT_NAME_SIZE + sizeof ".mount"];
     size_t used = 0;
@@ -131,7 +131,7 @@ enum startable startable_check_programs(struct manager *m, const struct unit_set
                       program, error, program);
     /* An earlier command may provide the program. A promote does not run a job. */
     if (program != first || unit_set_role(set, u) == UNIT_JOB || waits_for_inactive_unit(m, set, u) ||
-        is_unmounted(m, program))
+        is_below_inactive_mount(m, program))
         return STARTABLE_UNCERTAIN;
     return STARTABLE_NO;
 }
@@ -142,9 +142,9 @@ int startable_find_problem(struct manager *m, const struct unit_set *set, const 
     char stopped[UNIT_NAME_SIZE];
 
     UNIT_SET_FOREACH (u, set)
-        if (startable_refused(set, u, ret) || startable_check_programs(m, set, u, ret) == STARTABLE_NO)
+        if (startable_find_refusal(set, u, ret) || startable_check_programs(m, set, u, ret) == STARTABLE_NO)
             return 1;
-    int r = dependencies_find_required(m, set, run_dir, stopped);
+    int r = dependencies_find_stopped_required(m, set, run_dir, stopped);
 
     *ret = (struct start_problem){0};
     if (r > 0)

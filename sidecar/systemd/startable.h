@@ -11,10 +11,11 @@ enum startable {
 };
 
 /* True if systemd has not loaded @unit: it is masked, not installed or has a bad setting. Pure. */
-bool startable_unloaded(const struct unit_info *unit, struct start_problem *ret);
+bool startable_find_load_problem(const struct unit_info *unit, struct start_problem *ret);
 
 /* True if the promote hook refuses @member. Includes the above. */
-bool startable_refused(const struct unit_set *set, const struct unit_info *member, struct start_problem *ret);
+bool startable_find_refusal(const struct unit_set *set, const struct unit_info *member,
+                            struct start_problem *ret);
 
 /* Like executable_error(), for the first program of @unit that cannot be run. */
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);

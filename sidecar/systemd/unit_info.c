@@ -14,10 +14,10 @@
 
 struct property {
     const char *name;
-    size_t field;
+    size_t offset;
 };
 
-static const struct property texts[] = {
+static const struct property text_properties[] = {
     {"Id", FIELD(id)},
     {"Names", FIELD(names)},
     {"LoadState", FIELD(load_state)},
@@ -65,7 +65,7 @@ static const struct property texts[] = {
     {"TimersCalendar", FIELD(timers_calendar)},
 };
 
-static const struct property numbers[] = {
+static const struct property number_properties[] = {
     {"RemainAfterExit", FIELD(remain_after_exit)},
     {"Accept", FIELD(accept)},
     {"Persistent", FIELD(persistent)},
@@ -84,21 +84,21 @@ static const struct property numbers[] = {
 
 static void set_text(struct unit_info *u, const struct property *p, const char *text)
 {
-    memcpy((char *)u + p->field, &text, sizeof text);
+    memcpy((char *)u + p->offset, &text, sizeof text);
 }
 
 void unit_info_init(struct unit_info *u, const char *id)
 {
     *u = (struct unit_info){0};
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-        set_text(u, &texts[i], "");
+    for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
+        set_text(u, &text_properties[i], "");
     u->id = u->names = id;
 }
 
-void unit_info_free(struct unit_info *u)
+void unit_info_deinit(struct unit_info *u)
 {
-    free(u->texts);
-    u->texts = NULL;
+    free(u->text_storage);
+    u->text_storage = NULL;
 }
 
 /* Reads a value of any type: its strings go to @out as words, and its last number to @ret_number. */
@@ -163,13 +163,13 @@ static int read_first_program(sd_bus_message *m, FILE *out)
     return r;
 }
 
-static bool is_program(const struct property *p)
+static bool is_program_property(const struct property *p)
 {
-    return p->field == FIELD(condition_program) || p->field == FIELD(pre_program) ||
-           p->field == FIELD(start_program);
+    return p->offset == FIELD(condition_program) || p->offset == FIELD(pre_program) ||
+           p->offset == FIELD(start_program);
 }
 
-#define MOUNT_SANDBOX                                                                                        \
+#define MOUNT_SANDBOX_PROPERTIES                                                                             \
     "PrivateTmp PrivateDevices PrivateMounts ProtectSystem ProtectHome ProtectKernelTunables "               \
     "ProtectKernelModules ProtectKernelLogs ProtectControlGroups ProtectProc ProcSubset ReadWritePaths "     \
     "ReadOnlyPaths InaccessiblePaths TemporaryFileSystem MountFlags LogNamespace"
@@ -180,15 +180,15 @@ static int read_mount_sandbox(sd_bus_message *m, FILE *out, struct unit_info *u)
     uint64_t number = 0;
     int r = read_flattened(m, out, &number);
 
-    if (fflush(out) != 0) /* updates u->texts */
+    if (fflush(out) != 0) /* updates u->text_storage */
         return -ENOMEM;
-    const char *text = u->texts + begin;
+    const char *text = u->text_storage + begin;
 
     u->mount_sandbox = u->mount_sandbox || number != 0 || (text[0] && !wordlist_has("no default all", text));
     return r;
 }
 
-/* @offsets: where each of texts[] begins in @out. */
+/* @offsets: where each of text_properties[] begins in @out. */
 static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct unit_info *u)
 {
     const char *name;
@@ -197,25 +197,27 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
 
     if (r < 0)
         return r;
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-        if (strcmp(name, texts[i].name) == 0) {
+    for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
+        if (strcmp(name, text_properties[i].name) == 0) {
             offsets[i] = ftell(out);
-            return is_program(&texts[i]) ? read_first_program(m, out) : read_flattened(m, out, &number);
+            return is_program_property(&text_properties[i]) ? read_first_program(m, out)
+                                                            : read_flattened(m, out, &number);
         }
-    for (size_t i = 0; i < ARRAY_SIZE(numbers); i++)
-        if (strcmp(name, numbers[i].name) == 0) {
+    for (size_t i = 0; i < ARRAY_SIZE(number_properties); i++)
+        if (strcmp(name, number_properties[i].name) == 0) {
             r = read_flattened(m, out, &number);
-            memcpy((char *)u + numbers[i].field, &number, sizeof number);
+            memcpy((char *)u + number_properties[i].offset, &number, sizeof number);
             return r;
         }
-    return wordlist_has(MOUNT_SANDBOX, name) ? read_mount_sandbox(m, out, u) : sd_bus_message_skip(m, "v");
+    return wordlist_has(MOUNT_SANDBOX_PROPERTIES, name) ? read_mount_sandbox(m, out, u)
+                                                        : sd_bus_message_skip(m, "v");
 }
 
 static int read_properties(sd_bus_message *m, struct unit_info *u)
 {
-    long offsets[ARRAY_SIZE(texts)] = {0};
+    long offsets[ARRAY_SIZE(text_properties)] = {0};
     size_t size;
-    FILE *out = open_memstream(&u->texts, &size);
+    FILE *out = open_memstream(&u->text_storage, &size);
 
     if (!out)
         return -ENOMEM;
@@ -229,8 +231,8 @@ static int read_properties(sd_bus_message *m, struct unit_info *u)
     }
     if (fclose(out) != 0)
         return -ENOMEM;
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-        set_text(u, &texts[i], u->texts + offsets[i]);
+    for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
+        set_text(u, &text_properties[i], u->text_storage + offsets[i]);
     u->mount_sandbox = u->mount_sandbox || u->root_image[0] || u->bind_paths[0] ||
                        u->bind_read_only_paths[0] || u->mount_images[0];
     return r;
@@ -240,16 +242,16 @@ int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
     struct unit_info fresh = {0};
-    int r = manager_properties(m, name, &reply);
+    int r = manager_get_properties(m, name, &reply);
 
     if (r < 0)
         return r;
     r = read_properties(reply, &fresh);
     if (r < 0) {
-        unit_info_free(&fresh);
-        return manager_fail(m, r, "its answer cannot be read: %s", strerror(-r));
+        unit_info_deinit(&fresh);
+        return manager_set_error(m, r, "its answer cannot be read: %s", strerror(-r));
     }
-    unit_info_free(u);
+    unit_info_deinit(u);
     *u = fresh;
     return 0;
 }
@@ -288,7 +290,7 @@ int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])
     char mount[CGROUP_PATH_MAX];
 
     ret[0] = '\0';
-    if (!unit_name_is(u->id, "service socket slice scope"))
+    if (!unit_name_has_type(u->id, "service socket slice scope"))
         return 0;
     int r = u->control_group[0] ? cgroup_mount_point(mount) : cgroup_of_pid(1, ret);
 

@@ -27,7 +27,7 @@ struct unit_info {
     uint64_t condition_result, condition_timestamp, active_exit_timestamp;
     bool mount_sandbox; /* one of the settings that give it a mount namespace, such as PrivateTmp= */
 
-    char *texts; /* the memory of the texts */
+    char *text_storage; /* the memory of the texts */
 };
 
 /* A unit about which nothing is known. @id must outlive it. */
@@ -35,7 +35,7 @@ void unit_info_init(struct unit_info *unit, const char *id);
 
 /* Replaces @unit, which must be zero or filled in. 0, or a negative errno and @unit is unchanged. */
 int unit_info_read(struct manager *manager, const char *name, struct unit_info *unit);
-void unit_info_free(struct unit_info *unit);
+void unit_info_deinit(struct unit_info *unit);
 
 bool unit_info_loaded(const struct unit_info *unit);
 bool unit_info_active(const struct unit_info *unit);   /* also while it reloads */

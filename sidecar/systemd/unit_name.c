@@ -6,7 +6,7 @@
 
 #include "util/wordlist.h"
 
-bool unit_name_is(const char *name, const char *types)
+bool unit_name_has_type(const char *name, const char *types)
 {
     const char *dot = strrchr(name, '.');
 
@@ -16,7 +16,7 @@ bool unit_name_is(const char *name, const char *types)
 bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE])
 {
     bool typed =
-        unit_name_is(given, "service socket target device mount automount swap timer path slice scope");
+        unit_name_has_type(given, "service socket target device mount automount swap timer path slice scope");
 
     if (snprintf(ret, UNIT_NAME_SIZE, "%s%s", given, typed ? "" : ".service") >= UNIT_NAME_SIZE)
         return false;

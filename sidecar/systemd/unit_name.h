@@ -14,7 +14,7 @@
 bool unit_name_complete(const char *given, char ret[UNIT_NAME_SIZE]);
 
 /* Is the unit's type one of the words in @types, like "timer socket"? */
-bool unit_name_is(const char *name, const char *types);
+bool unit_name_has_type(const char *name, const char *types);
 
 /* Does the list @names, which may lack suffixes, have @unit? */
 bool unit_name_is_listed(const char *names, const char *unit);

@@ -6,10 +6,10 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-void unit_set_free(struct unit_set *set)
+void unit_set_deinit(struct unit_set *set)
 {
     while (set->count > 0)
-        unit_info_free(&set->units[--set->count]);
+        unit_info_deinit(&set->units[--set->count]);
 }
 
 static int add_units(struct unit_set *set, struct manager *m, const char *names)
@@ -18,16 +18,16 @@ static int add_units(struct unit_set *set, struct manager *m, const char *names)
 
     WORDLIST_FOREACH (given, names) {
         if (!unit_name_complete(given.word, name))
-            return manager_fail(m, -EINVAL, "\"%s\" is not a valid unit name", given.word);
+            return manager_set_error(m, -EINVAL, "\"%s\" is not a valid unit name", given.word);
         if (set->count == UNIT_SET_MAX)
-            return manager_fail(m, -E2BIG, "a controller can have %d units at most", UNIT_SET_MAX);
+            return manager_set_error(m, -E2BIG, "a controller can have %d units at most", UNIT_SET_MAX);
         struct unit_info *u = &set->units[set->count];
         int r = unit_info_read(m, name, u);
 
         if (r < 0)
             return r;
         if (unit_set_find(set, u->id))
-            unit_info_free(u);
+            unit_info_deinit(u);
         else
             set->count++;
     }
@@ -36,21 +36,21 @@ static int add_units(struct unit_set *set, struct manager *m, const char *names)
 
 int unit_set_read(struct unit_set *set, struct manager *m, const char *names)
 {
-    unit_set_free(set);
+    unit_set_deinit(set);
     if (wordlist_count(names) > 0)
         return add_units(set, m, names);
-    return manager_fail(m, -EINVAL, "no unit is named");
+    return manager_set_error(m, -EINVAL, "no unit is named");
 }
 
 void unit_set_from_names(struct unit_set *set, const char *names)
 {
     char name[UNIT_NAME_SIZE], *id;
 
-    unit_set_free(set);
+    unit_set_deinit(set);
     WORDLIST_FOREACH (given, names)
         if (set->count < UNIT_SET_MAX && unit_name_complete(given.word, name) && (id = strdup(name))) {
             unit_info_init(&set->units[set->count], id);
-            set->units[set->count++].texts = id;
+            set->units[set->count++].text_storage = id;
         }
 }
 
@@ -60,7 +60,7 @@ int unit_set_expand(struct unit_set *set, struct manager *m, const char *exclude
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < set->count; i++) {
-        unit_set_missing(set, &set->units[i], excluded, missing);
+        unit_set_list_missing(set, &set->units[i], excluded, missing);
         r = add_units(set, m, missing);
     }
     return r;
@@ -75,8 +75,8 @@ const struct unit_info *unit_set_find(const struct unit_set *set, const char *na
     return NULL;
 }
 
-void unit_set_missing(const struct unit_set *set, const struct unit_info *u, const char *excluded,
-                      char ret[UNIT_SET_NAMES_SIZE])
+void unit_set_list_missing(const struct unit_set *set, const struct unit_info *u, const char *excluded,
+                           char ret[UNIT_SET_NAMES_SIZE])
 {
     const char *const relatives[] = {u->triggered_by, u->consists_of, u->bound_by};
 
@@ -91,7 +91,7 @@ void unit_set_missing(const struct unit_set *set, const struct unit_info *u, con
                 wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
 }
 
-bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
+bool unit_set_list_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE])
 {
     ret[0] = '\0';
     UNIT_SET_FOREACH (u, set)
@@ -105,7 +105,7 @@ const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const st
                                             const char *types)
 {
     UNIT_SET_FOREACH (u, set)
-        if (unit_name_is(u->id, types) && wordlist_has(u->triggers, member->id))
+        if (unit_name_has_type(u->id, types) && wordlist_has(u->triggers, member->id))
             return u;
     return NULL;
 }
@@ -124,14 +124,14 @@ static bool is_grouping_service(const struct unit_set *set, const struct unit_in
 
 enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *u)
 {
-    if (unit_name_is(u->id, "timer socket path"))
+    if (unit_name_has_type(u->id, "timer socket path"))
         return UNIT_TRIGGER;
-    if (unit_name_is(u->id, "slice"))
+    if (unit_name_has_type(u->id, "slice"))
         return UNIT_SLICE;
     if (unit_set_trigger_of(set, u, "timer path") ||
         (strcmp(u->type, "oneshot") == 0 && !u->remain_after_exit))
         return UNIT_JOB;
-    if (!unit_name_is(u->id, "service") || is_grouping_service(set, u))
+    if (!unit_name_has_type(u->id, "service") || is_grouping_service(set, u))
         return UNIT_GROUP;
     if (unit_set_trigger_of(set, u, "socket") || unit_set_find(set, u->part_of) ||
         unit_set_find(set, u->binds_to))
@@ -148,7 +148,7 @@ bool unit_set_has_role(const struct unit_set *set, enum unit_role role)
 }
 
 /* Must @u wait for one of the members from index @first on? */
-static bool must_wait(const struct unit_set *set, const struct unit_info *u, size_t first)
+static bool is_ordered_after_any(const struct unit_set *set, const struct unit_info *u, size_t first)
 {
     for (size_t i = first; i < set->count; i++)
         if (wordlist_has(u->after, set->units[i].id) || wordlist_has(set->units[i].before, u->id))
@@ -156,12 +156,12 @@ static bool must_wait(const struct unit_set *set, const struct unit_info *u, siz
     return false;
 }
 
-void unit_set_sort(struct unit_set *set)
+void unit_set_sort_by_start_order(struct unit_set *set)
 {
     for (size_t first = 0; first < set->count; first++) {
         size_t next = first;
 
-        while (next + 1 < set->count && must_wait(set, &set->units[next], first))
+        while (next + 1 < set->count && is_ordered_after_any(set, &set->units[next], first))
             next++;
         struct unit_info u = set->units[next];
 

@@ -37,7 +37,7 @@ int unit_set_expand(struct unit_set *set, struct manager *manager, const char *e
 /* Replaces the set by units of which only the names are known. */
 void unit_set_from_names(struct unit_set *set, const char *names);
 
-void unit_set_free(struct unit_set *set);
+void unit_set_deinit(struct unit_set *set);
 
 /* The rest is pure. */
 
@@ -45,11 +45,11 @@ void unit_set_free(struct unit_set *set);
 const struct unit_info *unit_set_find(const struct unit_set *set, const char *names);
 
 /* Writes the list of the units that belong to @member, but are neither members nor excluded. */
-void unit_set_missing(const struct unit_set *set, const struct unit_info *member, const char *excluded,
-                      char ret[UNIT_SET_NAMES_SIZE]);
+void unit_set_list_missing(const struct unit_set *set, const struct unit_info *member, const char *excluded,
+                           char ret[UNIT_SET_NAMES_SIZE]);
 
 /* Writes the list of the members. False: it does not fit. */
-bool unit_set_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
+bool unit_set_list_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
 
 enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *member);
 bool unit_set_has_role(const struct unit_set *set, enum unit_role role);
@@ -59,4 +59,4 @@ const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const st
                                             const char *types);
 
 /* Sorts by After=. systemd orders only the jobs that are queued together, and we queue one by one. */
-void unit_set_sort(struct unit_set *set);
+void unit_set_sort_by_start_order(struct unit_set *set);

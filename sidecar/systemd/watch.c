@@ -10,12 +10,12 @@
 #include "util/clocks.h"
 #include "util/wordlist.h"
 
-#define TICK_MS       500
-#define TIMEOUT_NS    UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
-#define REFRESH_TICKS 120
-#define TRACK_TICKS   20
-#define GUESS_TICKS   6 /* a daemon may write its pid file after its start */
-#define SESSIONS      "/run/systemd/sessions"
+#define TICK_MS             500
+#define TIMEOUT_NS          UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
+#define REFRESH_TICKS       120
+#define TRACK_ESCAPED_TICKS 20
+#define GUESS_MAIN_TICKS    6 /* a daemon may write its pid file after its start */
+#define SESSIONS_DIRECTORY  "/run/systemd/sessions"
 
 struct watch {
     const char *names, *run_dir;
@@ -29,11 +29,11 @@ struct watch {
     unsigned idle_ticks;          /* ticks since the record changed */
 };
 
-static void watch_free(struct watch *w)
+static void watch_deinit(struct watch *w)
 {
     closep(&w->sessions_fd);
     manager_close(&w->manager);
-    unit_set_free(&w->set);
+    unit_set_deinit(&w->set);
 }
 
 static bool await_cancel(int cancel_fd, int wait_ms)
@@ -56,17 +56,17 @@ static bool may_have_changed(struct watch *w, const struct unit_info *u, const s
     if (e->main != 0)
         return false;
     if (e->kind == RECORD_DAEMON && strcmp(u->active_state, "active") == 0)
-        return w->idle_ticks < GUESS_TICKS;
-    if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->idle_ticks < GUESS_TICKS)
+        return w->idle_ticks < GUESS_MAIN_TICKS;
+    if (e->cgroup[0] && cgroup_populated(e->cgroup) && w->idle_ticks < GUESS_MAIN_TICKS)
         return true;
     if (unit_set_role(&w->set, u) == UNIT_JOB)
         return false;
-    return u->job != 0 || manager_active_state(&w->manager, u->id, state) < 0 ||
+    return u->job != 0 || manager_get_active_state(&w->manager, u->id, state) < 0 ||
            strcmp(state, u->active_state) != 0;
 }
 
 /* Used while systemd does not answer. If a daemon has ended, writes the reason to w->health. */
-static bool detect_daemon_exit(struct watch *w)
+static bool detect_death_without_systemd(struct watch *w)
 {
     struct health *h = w->health;
 
@@ -95,12 +95,13 @@ static bool detect_death(struct watch *w)
         return false;
     w->read_ok = health_read(&w->manager, w->names, w->run_dir, &w->set, w->health) == 0;
     if (!w->read_ok)
-        return detect_daemon_exit(w);
+        return detect_death_without_systemd(w);
     if (w->health->state != HEALTH_RUNNING)
         return true;
     for (size_t i = 0; i < w->set.count; i++)
         w->is_daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
-    if (w->health->changed && !await_cancel(w->cancel_fd, 0) && health_save(w->health, w->run_dir) == 0)
+    if (w->health->record_outdated && !await_cancel(w->cancel_fd, 0) &&
+        health_save(w->health, w->run_dir) == 0)
         w->idle_ticks = 0;
     return false;
 }
@@ -128,9 +129,9 @@ static void track_escaped_if_due(struct watch *w)
 
     if (!new_session && w->ticks_until_track-- > 0)
         return;
-    inotify_add_watch(w->sessions_fd, SESSIONS, IN_MOVED_TO);
+    inotify_add_watch(w->sessions_fd, SESSIONS_DIRECTORY, IN_MOVED_TO);
     unit_track_escaped(w->run_dir);
-    w->ticks_until_track = new_session ? 0 : TRACK_TICKS;
+    w->ticks_until_track = new_session ? 0 : TRACK_ESCAPED_TICKS;
 }
 
 static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
@@ -139,7 +140,7 @@ static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
         return WATCH_CANCELLED;
     while (!await_cancel(cancel_fd, TICK_MS))
         if (unit_probe_processes(run_dir) == CONTROLLER_STOPPED)
-            return WATCH_EMPTY;
+            return WATCH_LEGACY_CGROUP_EMPTY;
     return WATCH_CANCELLED;
 }
 
@@ -147,11 +148,11 @@ enum watch_result watch_units(const char *names, const char *run_dir, int cancel
 {
     if (!unit_has_record(run_dir))
         return watch_legacy_record(run_dir, cancel_fd);
-    _cleanup_(watch_free) struct watch w = {.names = names,
-                                            .run_dir = run_dir,
-                                            .cancel_fd = cancel_fd,
-                                            .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
-                                            .health = ret};
+    _cleanup_(watch_deinit) struct watch w = {.names = names,
+                                              .run_dir = run_dir,
+                                              .cancel_fd = cancel_fd,
+                                              .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
+                                              .health = ret};
 
     ret->count = 0;
     while (!await_cancel(cancel_fd, 0)) {

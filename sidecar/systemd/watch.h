@@ -9,8 +9,9 @@
 
 enum watch_result {
     WATCH_CANCELLED,
-    WATCH_DEAD,  /* the health says why */
-    WATCH_EMPTY, /* a copied hook of 0.1.0 runs the unit, and its cgroup has emptied: that hook decides */
+    WATCH_DEAD,                /* the health says why */
+    WATCH_LEGACY_CGROUP_EMPTY, /* a copied hook of 0.1.0 runs the unit, and its cgroup has emptied: that hook
+                                  decides */
 };
 
 /* Blocks until the units in the list @names end, or @cancel_fd is readable or hung up. */

@@ -79,8 +79,8 @@ static int open_server(void **state)
     postponed = 0;
     assert_int_equal(http_server_listen(listen_text, &config.listen_fd), 0);
     assert_int_equal(http_server_new(&config, &server), 0);
-    assert_int_equal(http_server_open(server, "no certificate", "no key"), -EKEYREJECTED);
-    assert_int_equal(http_server_open(server, NULL, NULL), 0);
+    assert_int_equal(http_server_start(server, "no certificate", "no key"), -EKEYREJECTED);
+    assert_int_equal(http_server_start(server, NULL, NULL), 0);
     return pthread_create(&thread, NULL, serve, NULL);
 }
 
@@ -203,15 +203,15 @@ static void test_connection_serves_many_requests(void **state)
 
 static void test_oversized_request_is_rejected(void **state)
 {
-    char request[3 * HTTP_MEMORY] = "GET /x HTTP/1.1\r\nHost: h\r\nX-Long: ";
+    char request[3 * HTTP_CONNECTION_MEMORY] = "GET /x HTTP/1.1\r\nHost: h\r\nX-Long: ";
 
     (void)state;
-    memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
+    memset(request + strlen(request), 'a', 2 * HTTP_CONNECTION_MEMORY);
     strcat(request, "\r\n\r\n");
     assert_contains(send_request(request), "HTTP/1.1 431 ");
     strcpy(request, "GET /");
-    memset(request + strlen(request), 'a', 2 * HTTP_MEMORY);
-    strcpy(request + 5 + 2 * HTTP_MEMORY, " HTTP/1.1\r\nHost: h\r\n\r\n");
+    memset(request + strlen(request), 'a', 2 * HTTP_CONNECTION_MEMORY);
+    strcpy(request + 5 + 2 * HTTP_CONNECTION_MEMORY, " HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_contains(send_request(request), " 414 URI Too Long");
     assert_contains(send_request("no request at all\r\n\r\n"),
                     "HTTP/1.1 40"); /* 400, or 405 in older versions */

@@ -70,7 +70,7 @@ static void test_body_has_all_fields(void **state)
 {
     struct webhook w = {.lease = "cmon", .member = "node1"};
     struct notice alarm = notice;
-    char *body = webhook_body(&w, &notice);
+    char *body = webhook_format_body(&w, &notice);
 
     (void)state;
     assert_string_equal(body,
@@ -79,7 +79,7 @@ static void test_body_has_all_fields(void **state)
                         "\"epoch\":42,\"alarm\":false,\"number\":7,\"at\":\"2025-12-31T23:59:59.123Z\"}");
     free(body);
     alarm.alarm = true;
-    body = webhook_body(&w, &alarm);
+    body = webhook_format_body(&w, &alarm);
     assert_non_null(strstr(body, "\"alarm\":true"));
     free(body);
 }

@@ -21,8 +21,8 @@ static struct view_now now;
 static struct dashboard dashboard;
 static struct table_cell member_cells[3 * 16], history_cells[60 * 9];
 static json_t *rendered;
-static const struct view_site site = {
-    .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_url = "http://{address}:{port}/"};
+static const struct view_constants site = {
+    .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_template = "http://{address}:{port}/"};
 
 static void add_row(struct table *t, const char *const *texts)
 {
@@ -67,13 +67,13 @@ static int setup(void **state)
     (void)state;
     memset(&view, 0, sizeof view);
     memset(&dashboard, 0, sizeof dashboard);
-    view.site = site;
+    view.constants = site;
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_FOLLOWER;
     view.guardian_up = view.row_known = view.holder_leads = true;
-    view.answered_fast_ns = 1000 * S;
-    view.row_since_slow_ns = 1000 * S;
+    view.db_answered_fast_ns = 1000 * S;
+    view.holder_seen_slow_ns = 1000 * S;
     view.row_ttl_ns = 20 * S;
     view.row = (struct lease_row){
         .version = {.epoch = 42}, .ttl_ms = 20000, .state = LEASE_ROW_HELD, .holder = "m1"};
@@ -82,8 +82,8 @@ static int setup(void **state)
     now = (struct view_now){.clocks = view.at, .wall_s = 1767323045};
     dashboard.members.table = (struct table){.columns = 16, .cells = member_cells};
     dashboard.history.table = (struct table){.columns = 9, .cells = history_cells};
-    dashboard.members.at_fast_ns = 998 * S;
-    dashboard.history.at_fast_ns = 997 * S;
+    dashboard.members.read_at_fast_ns = 998 * S;
+    dashboard.history.read_at_fast_ns = 997 * S;
     add_member("m1", "leader", "", "100");
     add_member("m2", "boot", "It is old.", "900");
     return 0;
@@ -140,7 +140,7 @@ static void test_state_follows_the_holder(void **state)
     now.clocks.fast_ns += 15 * S;
     now.clocks.slow_ns += 15 * S;
     view.at = now.clocks;
-    view.answered_fast_ns = now.clocks.fast_ns;
+    view.db_answered_fast_ns = now.clocks.fast_ns;
     assert_state("silent");
     view.row.state = LEASE_ROW_FREE;
     assert_state("nobody");
@@ -157,7 +157,7 @@ static void test_state_follows_the_holder(void **state)
     assert_state("unknown");
     view.at = now.clocks;
     assert_state("nobody");
-    view.answered_fast_ns = 0;
+    view.db_answered_fast_ns = 0;
     assert_state("unknown");
     assert_true(json_is_null(json_object_get(rendered, "database_heard_s")));
 }
@@ -167,7 +167,7 @@ static void test_health_code_names_the_fault(void **state)
     (void)state;
     render();
     assert_string_equal(text_of(rendered, "health_code"), "");
-    view.answered_fast_ns = 0;
+    view.db_answered_fast_ns = 0;
     render();
     assert_string_equal(text_of(rendered, "health_code"), "database");
     view.guardian_up = false;
@@ -322,7 +322,7 @@ static void test_holder_leads_in_stall_only_with_pulses(void **state)
 
     now.clocks = view.at;
     view.write_stall.evidence = EVIDENCE_NONE;
-    view.row_since_slow_ns -= 60 * S;
+    view.holder_seen_slow_ns -= 60 * S;
     assert_state("unknown");
     assert_string_equal(text_of(entry("members", 0), "state"), "?");
 }

@@ -118,7 +118,7 @@ static void test_notices_arrive_in_order(void **state)
     assert_int_equal(counts.put, 20);
     assert_int_equal(counts.delivered, 20);
     assert_int_equal(counts.failed + counts.dropped + counts.retries, 0);
-    assert_true(delivery_queue_end(queue, 1000 * MS));
+    assert_true(delivery_queue_drain_and_free(queue, 1000 * MS));
 }
 
 static void test_failed_delivery_is_retried(void **state)
@@ -141,7 +141,7 @@ static void test_failed_delivery_is_retried(void **state)
     while (counts.waiting > 0);
     assert_int_equal(counts.delivered, 2);
     assert_int_equal(counts.retries, 3);
-    assert_true(delivery_queue_end(queue, 1000 * MS));
+    assert_true(delivery_queue_drain_and_free(queue, 1000 * MS));
 }
 
 static void expect_failure(enum delivery_result failure_result, unsigned tries)
@@ -164,7 +164,7 @@ static void expect_failure(enum delivery_result failure_result, unsigned tries)
     assert_int_equal(receiver.failed_tries, tries);
     assert_int_equal(counts.failed, 1);
     assert_int_equal(counts.delivered, 1);
-    assert_true(delivery_queue_end(queue, 1000 * MS));
+    assert_true(delivery_queue_drain_and_free(queue, 1000 * MS));
 }
 
 static void test_notice_fails_after_its_last_try(void **state)
@@ -200,7 +200,7 @@ static void test_hanging_receiver_does_not_block_the_sender(void **state)
     wait_tries(DELIVERY_QUEUE_MAX + 1);
     assert_int_equal(receiver.seen[1], 5);
     assert_int_equal(receiver.seen[DELIVERY_QUEUE_MAX], DELIVERY_QUEUE_MAX + 4);
-    assert_true(delivery_queue_end(queue, 5000 * MS));
+    assert_true(delivery_queue_drain_and_free(queue, 5000 * MS));
 }
 
 static void test_end_delivers_queued_notices(void **state)
@@ -214,7 +214,7 @@ static void test_end_delivers_queued_notices(void **state)
     put_notice(queue, 1, &dropped);
     wait_tries(1); /* now it pauses for an hour */
     put_notice(queue, 2, &dropped);
-    assert_true(delivery_queue_end(queue, 5000 * MS));
+    assert_true(delivery_queue_drain_and_free(queue, 5000 * MS));
     assert_true(clocks_boot_ns() - start < 4000 * MS);
     assert_int_equal(receiver.seen[receiver.tries - 1], 2);
 }
@@ -230,7 +230,7 @@ static void test_end_does_not_wait_for_a_hanging_receiver(void **state)
     put_notice(queue, 2, &dropped);
     wait_tries(1);
     start = clocks_boot_ns();
-    assert_false(delivery_queue_end(queue, 50 * MS));
+    assert_false(delivery_queue_drain_and_free(queue, 50 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
     unblock_receiver(); /* its thread ends by itself, and delivers no more */
     nanosleep(&(struct timespec){.tv_nsec = 50 * (long)MS}, NULL);

@@ -51,7 +51,7 @@ static const char *file_hash(const char *const *patterns, size_t count)
     struct drift *d = NULL;
 
     assert_int_equal(drift_new(paths, 1, patterns, count, &d), 0);
-    drift_digest(d, digest);
+    drift_compute_digest(d, digest);
     drift_free(d);
     assert_memory_equal(digest, path, strlen(path));
     assert_int_equal(digest[strlen(path)], ':');
@@ -113,7 +113,7 @@ static void test_nul_bytes_are_hashed(void **state)
 
 static void test_unusable_file_gives_reason_instead_of_hash(void **state)
 {
-    char *big = calloc(1, DRIFT_SIZE_MAX + 1);
+    char *big = calloc(1, DRIFT_FILE_SIZE_MAX + 1);
 
     (void)state;
     unlink(path);
@@ -121,9 +121,9 @@ static void test_unusable_file_gives_reason_instead_of_hash(void **state)
     assert_int_equal(mkfifo(path, 0644), 0); /* it has no writer, and must not block */
     assert_string_equal(file_hash(NULL, 0), "unreadable");
     unlink(path);
-    write_file(big, DRIFT_SIZE_MAX);
+    write_file(big, DRIFT_FILE_SIZE_MAX);
     assert_int_equal(strlen(file_hash(NULL, 0)), 12);
-    write_file(big, DRIFT_SIZE_MAX + 1);
+    write_file(big, DRIFT_FILE_SIZE_MAX + 1);
     assert_string_equal(file_hash(NULL, 0), "too-big");
     free(big);
 }
@@ -146,7 +146,7 @@ static const char *pattern_hash(const char *pattern)
 
     snprintf(full_path, sizeof full_path, "%s/%s", directory, pattern);
     assert_int_equal(drift_new(paths, 1, NULL, 0, &d), 0);
-    drift_digest(d, digest);
+    drift_compute_digest(d, digest);
     drift_free(d);
     return digest + strlen(full_path) + 1;
 }
@@ -198,7 +198,7 @@ static void test_digest_is_sorted_by_path(void **state)
 
     (void)state;
     assert_int_equal(drift_new(paths, 3, NULL, 0, &d), 0);
-    drift_digest(d, digest);
+    drift_compute_digest(d, digest);
     drift_free(d);
     assert_string_equal(digest, "/nowhere/a:missing,/nowhere/b:missing,/nowhere/c:missing");
 }
@@ -210,8 +210,8 @@ static void test_invalid_pattern_is_rejected(void **state)
     struct drift *d = NULL;
 
     (void)state;
-    assert_int_equal(drift_pattern_check("^(a|b)+$", reason, sizeof reason), 0);
-    assert_int_equal(drift_pattern_check("a(", reason, sizeof reason), 1);
+    assert_int_equal(drift_check_ignore_pattern("^(a|b)+$", reason, sizeof reason), 0);
+    assert_int_equal(drift_check_ignore_pattern("a(", reason, sizeof reason), 1);
     assert_true(reason[0] != '\0');
     assert_true(drift_new(NULL, 0, bad, 1, &d) < 0);
 }

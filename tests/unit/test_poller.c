@@ -57,14 +57,14 @@ static void test_check_runs_at_once_and_repeats(void **state)
         char text[32];
 
         wait_result(poller);
-        assert_true(poller_take(poller, &result));
+        assert_true(poller_take_result(poller, &result));
         snprintf(text, sizeof text, "answer %u", i);
         assert_string_equal(result.text, text);
         assert_int_equal(result.ok, i % 2 == 0);
-        assert_false(poller_take(poller, &result)); /* each once */
+        assert_false(poller_take_result(poller, &result)); /* each once */
     }
     assert_true(clocks_boot_ns() - start >= 500 * MS);
-    assert_true(poller_end(poller, 5000 * MS));
+    assert_true(poller_stop_and_free(poller, 5000 * MS));
 }
 
 static void test_only_the_newest_result_is_taken(void **state)
@@ -77,10 +77,10 @@ static void test_only_the_newest_result_is_taken(void **state)
         poll(NULL, 0, 1);
     unsigned least = atomic_load(&check_count) - 1, number;
 
-    assert_true(poller_take(poller, &result));
+    assert_true(poller_take_result(poller, &result));
     assert_int_equal(sscanf(result.text, "answer %u", &number), 1);
     assert_true(number >= least);
-    assert_true(poller_end(poller, 5000 * MS));
+    assert_true(poller_stop_and_free(poller, 5000 * MS));
 }
 
 static void test_hanging_check_does_not_block_the_caller(void **state)
@@ -96,11 +96,11 @@ static void test_hanging_check_does_not_block_the_caller(void **state)
 
     while (atomic_load(&check_count) == before) /* it hangs in this one */
         poll(NULL, 0, 1);
-    poller_take(poller, &result);
+    poller_take_result(poller, &result);
     uint64_t start = clocks_boot_ns();
 
-    assert_false(poller_take(poller, &result));
-    assert_false(poller_end(poller, 50 * MS));
+    assert_false(poller_take_result(poller, &result));
+    assert_false(poller_stop_and_free(poller, 50 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
     atomic_store(&hang, false);
     poll(NULL, 0, 50);
@@ -114,7 +114,7 @@ static void test_end_interrupts_the_pause(void **state)
     (void)state;
     wait_result(poller);
     start = clocks_boot_ns();
-    assert_true(poller_end(poller, 5000 * MS));
+    assert_true(poller_stop_and_free(poller, 5000 * MS));
     assert_true(clocks_boot_ns() - start < 2000 * MS);
 }
 

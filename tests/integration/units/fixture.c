@@ -24,7 +24,7 @@ int fixture_setup(void **state)
 int fixture_teardown(void **state)
 {
     (void)state;
-    unit_set_free(&set);
+    unit_set_deinit(&set);
     wait_exit(spawn("cleanup", "rm -r \"$PWD\"; echo $$"));
     while (cgroup_populated(base)) {
         cgroup_kill(base);
@@ -51,11 +51,11 @@ struct unit_info *add_unit(const char *id)
 
     assert_int_equal(cgroup_mount_point(mount), 0);
     unit_info_init(u, id);
-    u->control_group = u->texts = strdup(cgroup_path(id) + strlen(mount));
+    u->control_group = u->text_storage = strdup(cgroup_path(id) + strlen(mount));
     u->load_state = "loaded";
     u->active_state = "active";
     u->result = "success";
-    u->exec_start = unit_name_is(id, "service") ? "/usr/sbin/vendor" : "";
+    u->exec_start = unit_name_has_type(id, "service") ? "/usr/sbin/vendor" : "";
     return u;
 }
 

@@ -35,7 +35,7 @@ static void test_children_do_not_hide_a_dead_daemon(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
     crash(main);
     assert_false(unit_known_running(run_dir));
-    assert_int_equal(assess(), HEALTH_PENDING);
+    assert_int_equal(assess(), HEALTH_EXIT_PENDING);
     u->main_pid = 0;
     u->active_state = "failed";
     u->exec_main_code = CLD_KILLED;

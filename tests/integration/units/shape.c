@@ -12,7 +12,7 @@ static unsigned systemd_version;
 
 static enum verdict verdict_with(const char *named, const char *excluded, const char *directory)
 {
-    struct shape shape = {.set = &set, .named = named, .excluded = excluded};
+    struct shape shape = {.set = &set, .unit_arguments = named, .excluded = excluded};
     struct manager expired = {0};
 
     inspect_shape(&shape, &expired, directory);
@@ -21,7 +21,7 @@ static enum verdict verdict_with(const char *named, const char *excluded, const 
     shape_check(&shape, &problems);
     for (size_t i = 0; i < problems.count; i++) {
         assert_true(problems.list[i].remedy[0]);
-        if (!problems.list[i].acceptable)
+        if (!problems.list[i].is_acceptable_risk)
             return REFUSED;
     }
     return problems.count > 0 ? RISK : ACCEPTED;
@@ -186,8 +186,8 @@ static void test_members_start_in_their_order(void **state)
     add_unit("c.service")->after = "basic.target b.service";
     add_unit("b.service");
     add_unit("a.socket")->before = "b.service";
-    unit_set_sort(&set);
-    assert_true(unit_set_names(&set, names));
+    unit_set_sort_by_start_order(&set);
+    assert_true(unit_set_list_names(&set, names));
     assert_string_equal(names, "a.socket b.service c.service");
 }
 

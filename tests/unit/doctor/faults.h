@@ -24,14 +24,14 @@ static void revoke_grants(const char *text)
 static void replace_provider_option(int i, const char *from, const char *to)
 {
     for (size_t n = 0; n < facts.node_count; n++) {
-        char rest[DOCTOR_PROVIDER_MAX], *at = strstr(facts.nodes[n].provider, from);
+        char rest[DOCTOR_PROVIDER_OPTIONS_MAX], *at = strstr(facts.nodes[n].provider_options, from);
 
         if (i >= 0 && n != (size_t)i)
             continue;
         assert_non_null(at);
         snprintf(rest, sizeof rest, "%s", at + strlen(from));
-        snprintf(at, sizeof facts.nodes[n].provider - (size_t)(at - facts.nodes[n].provider), "%s%s", to,
-                 rest);
+        snprintf(at, sizeof facts.nodes[n].provider_options - (size_t)(at - facts.nodes[n].provider_options),
+                 "%s%s", to, rest);
     }
 }
 
@@ -159,7 +159,7 @@ FAULT(times_differ, replace_provider_option(2, "suspect_timeout = PT5S", "suspec
 FAULT(long_peer_timeout, replace_provider_option(-1, "peer_timeout = PT3S", "peer_timeout = PT11S"))
 FAULT(short_causal_timeout,
       replace_provider_option(-1, "causal_read_timeout = PT30S", "causal_read_timeout = PT0.1S"))
-FAULT(no_provider, facts.nodes[1].provider[0] = '\0')
+FAULT(no_provider, facts.nodes[1].provider_options[0] = '\0')
 FAULT(clock_offset, facts.nodes[1].samples[0].server_us += 2000900;
       facts.nodes[1].samples[1].server_us += 2000900)
 FAULT(clock_offset_within_error, facts.nodes[1].samples[0].server_us += 2000000;
@@ -223,9 +223,9 @@ FAULT(check_hook_error, no_live_member(); strcpy(facts.host.role, "boot");
       strcpy(facts.host.reason, "It stops its controller: exit code 9");
       strcpy(facts.host.action, "run the check hook by hand"))
 FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon: no such table");
-      strcpy(facts.host.log, "/var/log/cmon.log"))
+      strcpy(facts.host.log_path, "/var/log/cmon.log"))
 FAULT(unhealthy, strcpy(facts.host.health_error, "it answered 404"))
-FAULT(not_healthy_yet, unhealthy(); facts.host.starting = true)
+FAULT(not_healthy_yet, unhealthy(); facts.host.controller_starting = true)
 FAULT(other_member_in_boot, no_leader(); strcpy(members[1].role, "boot");
       strcpy(members[1].why_not, "exit code 9"))
 static void make_node_refuse(size_t i, unsigned error)
@@ -245,11 +245,11 @@ FAULT(own_node_unreachable, make_node_unreachable(0, 2002, "refused"))
 FAULT(only_other_member_eligible, members[0].member.priority = 0; members[2].member.priority = 0)
 FAULT(no_other_eligible_member, members[1].member.priority = 0; members[2].member.priority = 0)
 FAULT(no_sidecar, facts.host.sidecar_running = false)
-FAULT(sidecar_frozen, facts.host.responsive = false; facts.host.age_s = 60)
-FAULT(state_full, facts.host.state_full = true)
-FAULT(state_read_only, facts.host.state_read_only = true)
-FAULT(run_dir_full, facts.host.responsive = false; facts.host.run_dir_full = true; facts.host.age_s = 60;
-      strcpy(config.run_dir, "/run/x"))
+FAULT(sidecar_frozen, facts.host.status_fresh = false; facts.host.status_age_s = 60)
+FAULT(state_full, facts.host.state_dir_full = true)
+FAULT(state_read_only, facts.host.state_dir_read_only = true)
+FAULT(run_dir_full, facts.host.status_fresh = false; facts.host.run_dir_full = true;
+      facts.host.status_age_s = 60; strcpy(config.run_dir, "/run/x"))
 FAULT(old_build, facts.host.old_build = true)
 FAULT(no_guardian, facts.host.guardian_up = false)
 FAULT(no_guardian_file, facts.host.guardian_executable = false)
@@ -260,7 +260,7 @@ static void set_unit_state(const char *state)
     strcpy(config.controller_unit, "cmon.service");
     strcpy(facts.host.units[0].name, "cmon.service");
     facts.host.unit_count = 1;
-    strcpy(facts.host.units[0].state, state);
+    strcpy(facts.host.units[0].file_state, state);
 }
 FAULT(unit_enabled, set_unit_state("enabled"))
 FAULT(unit_runtime, set_unit_state("enabled-runtime"))
@@ -276,7 +276,7 @@ static void set_role_and_unit_activity(const char *role, const char *state)
 {
     set_unit_state("disabled");
     strcpy(facts.host.role, role);
-    strcpy(facts.host.units[0].active, state);
+    strcpy(facts.host.units[0].active_state, state);
 }
 FAULT(unit_runs_on_follower, set_role_and_unit_activity("follower", "active"))
 FAULT(unit_activating_on_follower, set_role_and_unit_activity("follower", "activating"))
@@ -294,10 +294,11 @@ FAULT(stopped_on_follower, set_check_result("follower", DOCTOR_HOOK_STOPPED))
 FAULT(runs_on_follower, set_check_result("follower", DOCTOR_HOOK_RUNNING))
 FAULT(stopped_on_leader, set_check_result("leader", DOCTOR_HOOK_STOPPED))
 FAULT(hook_unhealthy, set_check_result("leader", DOCTOR_HOOK_UNHEALTHY);
-      strcpy(facts.host.check_text, "no answer within check_budget"))
+      strcpy(facts.host.check_error, "no answer within check_budget"))
 FAULT(hook_while_promoting, set_check_result("promoting", DOCTOR_HOOK_STOPPED))
 FAULT(runs_without_sidecar, set_check_result("", DOCTOR_HOOK_RUNNING); facts.host.sidecar_running = false)
-FAULT(runs_with_unknown_role, set_check_result("leader", DOCTOR_HOOK_RUNNING); facts.host.responsive = false)
+FAULT(runs_with_unknown_role, set_check_result("leader", DOCTOR_HOOK_RUNNING);
+      facts.host.status_fresh = false)
 FAULT(hook_slow, set_check_result("leader", DOCTOR_HOOK_RUNNING);
       facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
 

@@ -253,16 +253,16 @@ static void test_healthy_lease_has_no_warning(void **state)
     (void)state;
     fixture_reset();
     doctor_check_all(&facts, &findings);
-    if (findings_worst(&findings) != FINDING_OK)
+    if (findings_worst_level(&findings) != FINDING_OK)
         print_findings();
-    assert_int_equal(findings_worst(&findings), FINDING_OK);
+    assert_int_equal(findings_worst_level(&findings), FINDING_OK);
     assert_null(findings_first_worst(&findings));
-    assert_int_equal(findings.counts[FINDING_SKIP], 1); /* no controller_unit */
+    assert_int_equal(findings.level_counts[FINDING_SKIP], 1); /* no controller_unit */
     for (size_t i = 0; i < sizeof harmless_changes / sizeof harmless_changes[0]; i++) {
         fixture_reset();
         harmless_changes[i].change();
         doctor_check_all(&facts, &findings);
-        if (findings_worst(&findings) != FINDING_OK) {
+        if (findings_worst_level(&findings) != FINDING_OK) {
             print_findings();
             fail_msg("%s is no reason to warn", harmless_changes[i].name);
         }
@@ -297,7 +297,7 @@ static void test_older_schema_is_only_a_notice(void **state)
     fixture_reset();
     old_schema();
     doctor_check_all(&facts, &findings);
-    assert_int_equal(findings_worst(&findings), FINDING_NOTICE);
+    assert_int_equal(findings_worst_level(&findings), FINDING_NOTICE);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");
     assert_string_equal(finding_level_name(FINDING_NOTICE), "WARN");
 }
@@ -310,7 +310,7 @@ static void test_findings_are_sanitised_and_bounded(void **state)
     for (size_t i = 0; i < FINDINGS_MAX + 5; i++)
         findings_add(&findings, FINDING_FAIL, "x", "a\033[31m", "b\n", "c\007%s", "d\x80");
     assert_int_equal(findings.count, FINDINGS_MAX);
-    assert_int_equal(findings.counts[FINDING_FAIL], FINDINGS_MAX + 5);
+    assert_int_equal(findings.level_counts[FINDING_FAIL], FINDINGS_MAX + 5);
     assert_string_equal(findings.list[0].where, "a?[31m");
     assert_string_equal(findings.list[0].text, "c?d?");
     assert_string_equal(findings.list[0].fix, "b?");

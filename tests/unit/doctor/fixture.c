@@ -58,7 +58,7 @@ static void healthy_node(size_t i)
                    .schema = SCHEMA_VERSION,
                    .cluster_status = "Primary",
                    .version = "10.11.14-MariaDB"},
-        .provider = PROVIDER,
+        .provider_options = PROVIDER,
         .view = {true, 5, 3, 1000000000, 2000000000},
         .sample_count = 2,
         .samples = {{1000000000, 1001000000, 5000000, 5000400}, {2000000000, 2001000000, 6000000, 6000300}}};
@@ -106,7 +106,7 @@ static const char *const grants[] = {
 
 void add_grant(const char *text)
 {
-    snprintf(facts.database.grants[facts.database.grant_count++], DOCTOR_GRANT_MAX, "%s", text);
+    snprintf(facts.database.grants[facts.database.grant_count++], DOCTOR_GRANT_TEXT_MAX, "%s", text);
 }
 
 static void healthy_database(void)
@@ -166,7 +166,7 @@ void fixture_reset(void)
     }
     healthy_database();
     facts.host = (struct doctor_host){.sidecar_running = true,
-                                      .responsive = true,
+                                      .status_fresh = true,
                                       .role = "leader",
                                       .pid = 77,
                                       .guardian_up = true,

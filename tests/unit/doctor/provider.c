@@ -20,19 +20,19 @@ static void test_recommended_times_pass_the_check(void **state)
             assert_true(s < 4);
             continue;
         }
-        snprintf(facts.nodes[0].provider, sizeof facts.nodes[0].provider,
+        snprintf(facts.nodes[0].provider_options, sizeof facts.nodes[0].provider_options,
                  "%s;gmcast.peer_timeout = PT1S; pc.ignore_quorum = false; pc.ignore_sb = false; "
                  "repl.causal_read_timeout = PT30S; repl.commit_order = 3; ",
                  options);
-        strcpy(facts.nodes[1].provider, facts.nodes[0].provider);
-        strcpy(facts.nodes[2].provider, facts.nodes[0].provider);
+        strcpy(facts.nodes[1].provider_options, facts.nodes[0].provider_options);
+        strcpy(facts.nodes[2].provider_options, facts.nodes[0].provider_options);
         doctor_check_times(&facts, &findings);
-        if (findings_worst(&findings) != FINDING_OK)
+        if (findings_worst_level(&findings) != FINDING_OK)
             print_findings();
-        assert_int_equal(findings_worst(&findings), FINDING_OK);
-        assert_true(doctor_stall_ns(facts.nodes[0].provider, &stall));
+        assert_int_equal(findings_worst_level(&findings), FINDING_OK);
+        assert_true(doctor_node_death_stall_ns(facts.nodes[0].provider_options, &stall));
         assert_in_range(doctor_ttl_needed_s(&config, stall), 1, s);
-        assert_true(provider_value(options, "evs.suspect_timeout", value, sizeof value));
+        assert_true(provider_get_value(options, "evs.suspect_timeout", value, sizeof value));
     }
 }
 
@@ -87,17 +87,17 @@ static void test_provider_values_are_found_by_key(void **state)
     char v[16];
 
     (void)state;
-    assert_true(provider_value("a = 1; ab = 2 ;b=3;c = ; d = PT5S", "ab", v, sizeof v));
+    assert_true(provider_get_value("a = 1; ab = 2 ;b=3;c = ; d = PT5S", "ab", v, sizeof v));
     assert_string_equal(v, "2");
-    assert_true(provider_value("a = 1; ab = 2 ;b=3", "b", v, sizeof v));
+    assert_true(provider_get_value("a = 1; ab = 2 ;b=3", "b", v, sizeof v));
     assert_string_equal(v, "3");
-    assert_true(provider_value("a = 1; c = ; d = 4", "c", v, sizeof v));
+    assert_true(provider_get_value("a = 1; c = ; d = 4", "c", v, sizeof v));
     assert_string_equal(v, "");
-    assert_true(provider_value("a = 1; d = PT5S", "d", v, sizeof v));
+    assert_true(provider_get_value("a = 1; d = PT5S", "d", v, sizeof v));
     assert_string_equal(v, "PT5S");
-    assert_false(provider_value("ab = 1", "a", v, sizeof v));
-    assert_false(provider_value("", "a", v, sizeof v));
-    assert_false(provider_value("a = 0123456789012345678901234567890", "a", v, sizeof v));
+    assert_false(provider_get_value("ab = 1", "a", v, sizeof v));
+    assert_false(provider_get_value("", "a", v, sizeof v));
+    assert_false(provider_get_value("a = 0123456789012345678901234567890", "a", v, sizeof v));
 }
 
 int doctor_provider_tests(void)

@@ -31,7 +31,7 @@ static void test_stall_with_pulses_is_one_warning(void **state)
     facts.nodes[0].unusable_error = CR_SERVER_LOST;
     strcpy(facts.host.health_error, "no answer");
     assert_int_equal(finding_level_for("writes are stalled; node1 keeps leading"), FINDING_WARN);
-    assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
+    assert_int_equal(findings.level_counts[FINDING_WARN] + findings.level_counts[FINDING_FAIL], 1);
 }
 
 static void test_stall_without_pulses_fails(void **state)
@@ -41,7 +41,7 @@ static void test_stall_without_pulses_fails(void **state)
     assert_int_equal(finding_level_for("node1 leads until its lease runs out"), FINDING_FAIL);
     strcpy(facts.host.role, "follower");
     assert_int_equal(finding_level_for("unknown whether node1 still leads"), FINDING_FAIL);
-    assert_int_equal(findings.counts[FINDING_WARN] + findings.counts[FINDING_FAIL], 1);
+    assert_int_equal(findings.level_counts[FINDING_WARN] + findings.level_counts[FINDING_FAIL], 1);
 }
 
 static void test_forget_is_advised_only_after_long_silence(void **state)
@@ -98,7 +98,7 @@ static void test_missing_stall_protection_is_only_a_notice(void **state)
     facts.node_count = 2;
     config.stall_timeout_ns = 0;
     assert_int_equal(finding_level_for("stall_timeout is 0"), FINDING_SKIP);
-    assert_int_equal(findings_worst(&findings), FINDING_OK);
+    assert_int_equal(findings_worst_level(&findings), FINDING_OK);
 }
 
 static void test_mark_that_prevents_a_takeover_fails(void **state)

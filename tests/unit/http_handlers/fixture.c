@@ -6,21 +6,21 @@ struct view view;
 struct view_now now;
 struct handler_reply reply;
 char body[BODY_MAX];
-static const struct view_site site = {
-    .lease = "cmon", .member = "m1", .version = "1.2.3", .redirect_url = "https://{address}:{port}/ui"};
+static const struct view_constants site = {
+    .lease = "cmon", .member = "m1", .version = "1.2.3", .redirect_template = "https://{address}:{port}/ui"};
 
 int make_leader(void **state)
 {
     (void)state;
     memset(&view, 0, sizeof view);
-    view.site = site;
+    view.constants = site;
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_LEADER;
     view.leads = view.guardian_up = true;
     view.deadline_fast_ns = 1020 * S;
     view.lead_until_fast_ns = view.deadline_fast_ns - lease_timing_demote_lead_ns(&view.timing);
-    view.answered_fast_ns = 1000 * S;
+    view.db_answered_fast_ns = 1000 * S;
     view.epoch = view.epoch_seen = 42;
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
@@ -36,7 +36,7 @@ int make_follower(void **state)
     view.deadline_fast_ns = view.lead_until_fast_ns = 0;
     view.row_known = view.holder_leads = true;
     view.row.state = LEASE_ROW_HELD;
-    view.row_since_slow_ns = 1000 * S;
+    view.holder_seen_slow_ns = 1000 * S;
     view.row_ttl_ns = 20 * S;
     strcpy(view.leader_address, "10.0.0.2");
     return 0;

@@ -61,9 +61,9 @@ static void test_health_fails_on_a_hung_loop_or_silent_database(void **state)
     assert_int_equal(get("/health"), 200);
     run_loop_ns(1);
     assert_response("/health", 503, "the database does not answer\n");
-    view.answered_fast_ns = now.clocks.fast_ns;
+    view.db_answered_fast_ns = now.clocks.fast_ns;
     assert_int_equal(get("/health"), 200);
-    view.answered_fast_ns = 0;
+    view.db_answered_fast_ns = 0;
     assert_response("/health", 503, "the database does not answer\n");
 }
 
@@ -86,11 +86,11 @@ static void test_dashboard_has_strict_content_security_policy(void **state)
     (void)state;
     assert_int_equal(get("/"), 200);
     assert_string_equal(reply.type, "text/html; charset=utf-8");
-    assert_memory_equal(reply.policy, "default-src 'none'; ", 20);
-    assert_null(strstr(reply.policy, "unsafe"));
+    assert_memory_equal(reply.security_policy, "default-src 'none'; ", 20);
+    assert_null(strstr(reply.security_policy, "unsafe"));
     assert_non_null(strstr(body, "</html>"));
     assert_int_equal(get("/health"), 200);
-    assert_null(reply.policy);
+    assert_null(reply.security_policy);
 }
 
 int health_tests(void)

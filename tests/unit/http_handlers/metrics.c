@@ -25,10 +25,10 @@ static void test_metrics_show_the_counters(void **state)
     counters_write_sent(c, LEASE_WRITE_RENEW, 4 * S);
     counters_write_timed_out(c);
     counters_write_answered(c, LEASE_RESULT_OK, 9 * S); /* after its timeout */
-    counters_on_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
-    counters_on_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
-    counters_on_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
-    counters_on_note(c, LEASE_NOTE_LOST, LEASE_FOLLOWER, false); /* for a reason that is no alarm */
+    counters_count_note(c, LEASE_NOTE_ACQUIRED, LEASE_ACQUIRING, false);
+    counters_count_note(c, LEASE_NOTE_ROLE, LEASE_LEADER, false);
+    counters_count_note(c, LEASE_NOTE_REGRESSION, LEASE_FOLLOWER, true);
+    counters_count_note(c, LEASE_NOTE_LOST, LEASE_FOLLOWER, false); /* for a reason that is no alarm */
     counters_hook_started(c, COUNTERS_PROMOTE, S);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, S + 30 * LEASE_NS_PER_MS);
     counters_hook_ended(c, COUNTERS_PROMOTE, true, 9 * S); /* it had ended */
@@ -42,9 +42,9 @@ static void test_metrics_show_the_counters(void **state)
     view.details.receiver_count = 1;
     strcpy(view.details.receivers[0].name, "notify");
     view.details.receivers[0].failed = 7;
-    c->unhealthy = 5;
+    c->unhealthy_answers = 5;
     view.health = VIEW_UNHEALTHY;
-    view.unstopped = now.old_build = true;
+    view.stop_unconfirmed = now.old_build = true;
     pass_ns(S / 2);
     assert_int_equal(get("/metrics"), 200);
     assert_string_equal(reply.type, "text/plain; version=0.0.4; charset=utf-8");

@@ -16,7 +16,7 @@ static void test_follower_redirects_to_a_live_leader(void **state)
     assert_int_equal(get("/redirect"), 503);
     view.row.state = LEASE_ROW_HELD;
     /* If the row is unchanged for this long, its holder is about to be stopped. */
-    view.answered_fast_ns += 100 * S;
+    view.db_answered_fast_ns += 100 * S;
     run_loop_ns(12 * S - 1);
     assert_int_equal(get("/redirect"), 307);
     run_loop_ns(1);
@@ -65,19 +65,19 @@ static void test_redirect_templates_are_checked_and_filled(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        assert_int_equal(redirect_check(good[i]), 0);
+        assert_int_equal(redirect_check_template(good[i]), 0);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_int_equal(redirect_check(bad[i]), -EINVAL);
-    assert_int_equal(redirect_url("http://{address}/", "host.example", 0, url, sizeof url), 0);
+        assert_int_equal(redirect_check_template(bad[i]), -EINVAL);
+    assert_int_equal(redirect_format_url("http://{address}/", "host.example", 0, url, sizeof url), 0);
     assert_string_equal(url, "http://host.example/");
-    assert_int_equal(redirect_url("http://{address}/", "host.example", 0, url, 20), -EINVAL);
+    assert_int_equal(redirect_format_url("http://{address}/", "host.example", 0, url, 20), -EINVAL);
     for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
-        assert_int_equal(
-            redirect_url("http://{address}:{port}/", addresses[i].given, addresses[i].port, url, sizeof url),
-            0);
+        assert_int_equal(redirect_format_url("http://{address}:{port}/", addresses[i].given,
+                                             addresses[i].port, url, sizeof url),
+                         0);
         assert_string_equal(url, addresses[i].url);
     }
-    assert_int_equal(redirect_url("http://{address}:{port}/", "db:x", 0, url, sizeof url), -ENOENT);
+    assert_int_equal(redirect_format_url("http://{address}:{port}/", "db:x", 0, url, sizeof url), -ENOENT);
 }
 
 int redirect_tests(void)

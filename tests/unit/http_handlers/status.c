@@ -28,7 +28,7 @@ static void test_status_file_has_all_released_fields(void **state)
 
     (void)state;
     view.stall_cover = LEASE_COVER_READY;
-    view.site.has_health_url = d->watchdog.configured = true;
+    view.constants.has_health_url = d->watchdog.configured = true;
     d->adoption.state = LEASE_ADOPTION_DONE;
     d->database.endpoint_count = d->receiver_count = 1;
     strcpy(d->reload.waits_for_restart, "ttl user ");
