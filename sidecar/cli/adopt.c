@@ -87,7 +87,7 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
 {
     if (sidecar_runs(c))
         return enable_service(service);
-    int r = adoption_request(c->run_dir);
+    int r = adoption_write_request(c->run_dir);
 
     if (r < 0)
         return output_fail(CLI_FAILED,
@@ -101,6 +101,6 @@ int adopt_and_start(const struct config *c, const char *service, const char *con
         output_error("the sidecar did not start, so %s is stopped or runs without a lease. Enable this host "
                      "again before any other: journalctl -u %s says what failed",
                      controller_name, service);
-    adoption_take(c->run_dir); /* withdraws a request that no sidecar took */
+    adoption_take_request(c->run_dir); /* withdraws a request that no sidecar took */
     return r;
 }

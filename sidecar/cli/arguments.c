@@ -156,7 +156,7 @@ static int store_time(const struct cli_verb *v, const struct flag *f, const char
     char spelling[64], problem[96];
     int r = parse_duration_ns(text, ret_ns);
 
-    if (r < 0 && parse_duration_advice(text, spelling, sizeof spelling)) {
+    if (r < 0 && parse_suggest_duration(text, spelling, sizeof spelling)) {
         snprintf(problem, sizeof problem, "is not a valid time: write %s", spelling);
         return refuse_argument(v, f, text, problem);
     }

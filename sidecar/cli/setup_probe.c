@@ -156,7 +156,7 @@ static void find_network(struct setup *s)
     for (size_t i = 0; i < s->endpoint_count && !s->network[0]; i++) {
         access_endpoint_parse(s->endpoints[i], &e);
         if (!e.socket[0])
-            address_network_of(e.host, s->network, sizeof s->network);
+            address_format_network(e.host, s->network, sizeof s->network);
     }
     if (!address_parse_network(s->network, &network, &bits))
         return;

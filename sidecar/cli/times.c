@@ -105,6 +105,6 @@ void times_substitute_values(const char *formula, const struct lease_timing *t, 
             format_duration(ns, value, sizeof value);
         else
             strcpy(value, length < sizeof value ? word : "?");
-        strbuf_append(buf, size, "%s", value);
+        strbuf_append_or_cut(buf, size, "%s", value);
     }
 }

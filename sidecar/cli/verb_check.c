@@ -47,8 +47,8 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
              f->level_counts[FINDING_WARN] + f->level_counts[FINDING_NOTICE], f->level_counts[FINDING_OK],
              json ? "well" : "passed", f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (worst)
-        strbuf_append(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "", worst->where,
-                      worst->text);
+        strbuf_append_or_cut(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "",
+                             worst->where, worst->text);
 }
 
 static void print_text(const char *lease, const struct findings *f, int code)

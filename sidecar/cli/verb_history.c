@@ -83,7 +83,7 @@ static int print_table(const struct table *t)
         for (size_t c = 0; r == 0 && c < COLUMNS; c++) {
             copy_cell(t, i, c, text, sizeof text);
             if (c == REASON && explain_row(t, i)[0])
-                strbuf_append(text, sizeof text, " (%s)", explain_row(t, i));
+                strbuf_append_or_cut(text, sizeof text, " (%s)", explain_row(t, i));
             r = scols_line_set_data(line, c, text);
         }
     }

@@ -39,11 +39,11 @@ static void check_hook(struct config_reader *r, const struct option_row *o, cons
     char reason[400];
     int result = r->verify_hook(config_field(r->base, o), reason, sizeof reason);
 
-    if (result == HOOK_HAS_BACKUP)
+    if (result == HOOK_VERDICT_HAS_BACKUP)
         config_error_nonfatal(r, given, o->name, "%s", reason);
-    else if (result == HOOK_SUSPICIOUS)
+    else if (result == HOOK_VERDICT_SUSPICIOUS)
         config_warn(r, given, o->name, "%s", reason);
-    else if (result == HOOK_NO_PROGRAM && strcmp(o->name, "notify") == 0) /* nothing waits for it */
+    else if (result == HOOK_VERDICT_NO_PROGRAM && strcmp(o->name, "notify") == 0) /* nothing waits for it */
         config_error_nonfatal(r, given, o->name, "hook refused: %s", reason);
     else if (result != 0)
         config_error(r, given, o->name, "hook refused: %s", reason);

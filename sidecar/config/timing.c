@@ -109,7 +109,7 @@ static void check_watchdog_ttl(struct config_reader *r)
     if (valid_ns <= t->renew_ns || feed_min_timeout_limit_s(&lease, 1) > 0)
         return;
     format_duration(valid_ns - t->renew_ns, left, sizeof left);
-    format_duration(FEED_EARLY_NS, early, sizeof early);
+    format_duration(FEED_RESET_LEAD_NS, early, sizeof early);
     config_reject_option(
         r, "ttl",
         "too short for a watchdog: ttl - ttl/100 - renew is %s, and it needs twice its shortest "
@@ -130,7 +130,7 @@ static void check_watchdog_times(struct config_reader *r)
     }
     format_duration(c->timing.margin_ns, margin, sizeof margin);
     format_duration(needed_ns, needed, sizeof needed);
-    format_duration(FEED_EARLY_NS, early, sizeof early);
+    format_duration(FEED_RESET_LEAD_NS, early, sizeof early);
     config_reject_option(
         r, "margin",
         "%s is too short for a watchdog: its shortest timeout (%ds) and %s before the deadline add up to %s",

@@ -13,7 +13,7 @@ struct feed_lease config_watchdog_lease_times(const struct lease_timing *t)
 {
     uint64_t valid_ns = lease_timing_valid_ns(t->ttl_ns);
 
-    return (struct feed_lease){.margin_ns = t->margin_ns, .healthy_ns = sub_u64(valid_ns, t->renew_ns)};
+    return (struct feed_lease){.margin_ns = t->margin_ns, .healthy_left_ns = sub_u64(valid_ns, t->renew_ns)};
 }
 
 /*

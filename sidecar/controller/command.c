@@ -33,13 +33,13 @@ struct command_start command_read_start(const char *run_dir)
     uint64_t ticks = 0;
     const char *rest;
 
-    if (fsio_read(FSIO_PATH(run_dir, COMMAND_STARTED), text, sizeof text, NULL) < 0 ||
+    if (fsio_read(FSIO_PATH(run_dir, COMMAND_STARTED_FILE), text, sizeof text, NULL) < 0 ||
         !(rest = clocks_skip_boot_id(text)))
         return start;
     if (strcmp(rest, " - - none\n") == 0)
         return (struct command_start){.supervised = true, .state = TREE_STOPPED};
     start.supervised = sscanf(rest, " %u %" SCNu64 " %u", &pid, &ticks, &part) == 3;
-    start.first = pidref_make((pid_t)pid, ticks);
+    start.first_pidref = pidref_make((pid_t)pid, ticks);
     if (start.supervised)
         start.state = tree_probe(run_dir, part, &start.tree);
     return start;
@@ -62,7 +62,7 @@ static int write_started(const char *run_dir, const char *fields)
     if (r < 0)
         return r;
     snprintf(line, sizeof line, "%s %s", boot, fields);
-    return write_line(run_dir, COMMAND_STARTED, line);
+    return write_line(run_dir, COMMAND_STARTED_FILE, line);
 }
 
 int command_record_start(const char *run_dir, uint64_t first, int part, const char *log)
@@ -71,12 +71,12 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
 
     if (part >= 0)
         snprintf(number, sizeof number, " %d", part);
-    snprintf(fields, sizeof fields, "%d %" PRIu64 "%s", (int)pidref_pid(first), pidref_start_time(first),
+    snprintf(fields, sizeof fields, "%d %" PRIu64 "%s", (int)pidref_pid(first), pidref_start_ticks(first),
              number);
     int r = write_started(run_dir, fields);
 
-    write_line(run_dir, COMMAND_LOG, log);
-    write_line(run_dir, COMMAND_UNREPORTED_LOG, log);
+    write_line(run_dir, COMMAND_LOG_PATH_FILE, log);
+    write_line(run_dir, COMMAND_UNREPORTED_LOG_FILE, log);
     return r;
 }
 
@@ -85,9 +85,9 @@ void command_record_stop(const char *run_dir)
     write_started(run_dir, "- - none");
 }
 
-bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
+bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX])
 {
-    const char *path = FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG);
+    const char *path = FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG_FILE);
 
     if (fsio_read(path, ret_log, PATH_MAX, NULL) < 0 || unlink(path) < 0)
         return false;
@@ -98,9 +98,9 @@ bool command_take_log(const char *run_dir, char ret_log[PATH_MAX])
 /* The kernel does not reuse a pid that is a session's id. So another start time means an empty session. */
 pid_t command_session(const struct command_start *start)
 {
-    uint64_t current = pidref_from_pid(pidref_pid(start->first));
+    uint64_t current = pidref_from_pid(pidref_pid(start->first_pidref));
 
-    return current == start->first || !pidref_alive(current) ? pidref_pid(start->first) : 0;
+    return current == start->first_pidref || !pidref_alive(current) ? pidref_pid(start->first_pidref) : 0;
 }
 
 static bool equals(const char *text, const char *wanted)
@@ -134,7 +134,7 @@ static bool exit_is_reported(const char *run_dir)
 {
     struct stat st;
 
-    return stat(FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG), &st) < 0 ? errno == ENOENT : st.st_size == 0;
+    return stat(FSIO_PATH(run_dir, COMMAND_UNREPORTED_LOG_FILE), &st) < 0 ? errno == ENOENT : st.st_size == 0;
 }
 
 bool command_known_stopped(const struct command *c)
@@ -143,7 +143,7 @@ bool command_known_stopped(const struct command *c)
     struct command_marks marks;
     struct scan rogue = command_make_scan(c, &marks);
 
-    if (start.state != TREE_STOPPED || pidref_alive(start.first) || !exit_is_reported(c->run_dir))
+    if (start.state != TREE_STOPPED || pidref_alive(start.first_pidref) || !exit_is_reported(c->run_dir))
         return false;
     return !c->scan_rogue || scan_each(&rogue, NULL, NULL) == 0;
 }

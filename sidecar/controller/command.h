@@ -11,11 +11,11 @@
 #include "proc/tree.h"
 
 /* "BOOT PID START PART". PART is the tree's number, empty without a supervisor, or "none" after the stop. */
-#define COMMAND_STARTED "process.started"
+#define COMMAND_STARTED_FILE "process.started"
 /* Names the command's log, until a hook stops the command or reports its end. */
-#define COMMAND_UNREPORTED_LOG "process.output"
+#define COMMAND_UNREPORTED_LOG_FILE "process.output"
 /* Names the log for as long as run_dir lasts, for the doctor. */
-#define COMMAND_LOG "process.log"
+#define COMMAND_LOG_PATH_FILE "process.log"
 
 struct command {
     const char *run_dir, *state_dir, *lease, *member;
@@ -27,7 +27,7 @@ struct command {
 struct command command_from_environment(void);
 
 struct command_start {
-    uint64_t first;        /* pidref of the process that promote started; 0: none */
+    uint64_t first_pidref; /* pidref of the process that promote started; 0: none */
     bool supervised;       /* also true after the stop */
     enum tree_state state; /* TREE_NONE, TREE_LOST: only a search can tell what is left */
     struct tree tree;
@@ -42,7 +42,7 @@ int command_record_start(const char *run_dir, uint64_t first, int part, const ch
 void command_record_stop(const char *run_dir);
 
 /* Gives the path of the log, once for each start. */
-bool command_take_log(const char *run_dir, char ret_log[PATH_MAX]);
+bool command_take_log_path(const char *run_dir, char ret_log[PATH_MAX]);
 
 /* The session that promote began; 0 if it is known to be empty. */
 pid_t command_session(const struct command_start *start);

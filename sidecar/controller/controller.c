@@ -40,7 +40,7 @@ enum controller_state controller_probe(const struct controller_ref *ref)
 {
     enum controller_state state = probe_tracked(ref);
 
-    return state == CONTROLLER_STOPPED && process_lost(ref) ? CONTROLLER_UNKNOWN : state;
+    return state == CONTROLLER_STOPPED && process_any_tree_lost(ref) ? CONTROLLER_UNKNOWN : state;
 }
 
 void controller_kill(const struct controller_ref *ref)
@@ -61,7 +61,7 @@ enum controller_state controller_kill_wait(const struct controller_ref *ref, uin
             break;
         poll(NULL, 0, ms);
     }
-    if (!process_lost(ref))
+    if (!process_any_tree_lost(ref))
         return state;
     state = process_kill_lost(ref);
     controller_kill(ref); /* a lost promote may have opened a gate meanwhile */
@@ -72,7 +72,7 @@ bool controller_confirm_stop(const struct controller_ref *ref)
 {
     if (probe_tracked(ref) != CONTROLLER_STOPPED)
         return false;
-    if (process_lost(ref))
+    if (process_any_tree_lost(ref))
         tree_remove_records(ref->run_dir);
     return true;
 }
@@ -80,5 +80,5 @@ bool controller_confirm_stop(const struct controller_ref *ref)
 void controller_record_exit(const char *run_dir, uint64_t epoch, const char *text)
 {
     /* If this fails, a warning lacks this detail. */
-    fsio_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
+    fsio_replace_printf(FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE), 0644, "%" PRIu64 " %.200s\n", epoch, text);
 }

@@ -26,7 +26,7 @@ struct controller_ref {
     const char *lease;           /* narrows a search */
     const char *cgroup;          /* of the promote hook */
     struct tree trees[TREE_MAX]; /* the supervisors that the caller knows */
-    bool promoted;               /* a promote has begun: without a record, its processes count as lost */
+    bool promote_begun;          /* a promote has begun: without a record, its processes count as lost */
 };
 
 /* The driver whose shipped hook, in @libexec_dir/hooks, is the file @hook. A copy is a custom hook. */

@@ -48,7 +48,7 @@ bool process_main_died(const char *run_dir)
     return start.state == TREE_RUNNING && start.tree.exit == TREE_EXIT_MAIN;
 }
 
-bool process_exit_text(const char *run_dir, char *ret, size_t size)
+bool process_format_exit(const char *run_dir, char *ret, size_t size)
 {
     struct tree tree = command_read_start(run_dir).tree;
 
@@ -95,9 +95,9 @@ void process_kill(const struct controller_ref *ref)
     pidref_kill(recorded.main, SIGKILL);
 }
 
-bool process_lost(const struct controller_ref *ref)
+bool process_any_tree_lost(const struct controller_ref *ref)
 {
-    return tree_any_lost(ref->run_dir) || (ref->promoted && tree_probe_all(ref->run_dir) == TREE_NONE);
+    return tree_any_lost(ref->run_dir) || (ref->promote_begun && tree_probe_all(ref->run_dir) == TREE_NONE);
 }
 
 static enum controller_state kill_matches(const struct scan *scan)

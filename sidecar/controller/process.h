@@ -25,14 +25,14 @@ void process_set_main(const char *run_dir, uint64_t main_process);
 bool process_main_died(const char *run_dir);
 
 /* How the main process ended, or else the last process of a tree: "exit status 1". False: not known. */
-bool process_exit_text(const char *run_dir, char *ret, size_t size);
+bool process_format_exit(const char *run_dir, char *ret, size_t size);
 
 /* Does a tree or a cgroup have a process? */
 bool process_running(const struct controller_ref *ref);
 void process_kill(const struct controller_ref *ref);
 
 /* Were both supervisors of a tree killed? Its processes may then run anywhere. */
-bool process_lost(const struct controller_ref *ref);
+bool process_any_tree_lost(const struct controller_ref *ref);
 
 /*
  * Kills what a search by session and environment finds. A process can change both, so without a cgroup the

@@ -64,7 +64,7 @@ static int write_entries(const char *path, const struct record_entry *entries, s
         return -errno;
     for (const struct record_entry *e = entries; e < entries + count; e++)
         if (dprintf(fd, "%s %s %d %" PRIu64 " %s\n", kind_names[e->kind], e->name, (int)pidref_pid(e->main),
-                    pidref_start_time(e->main), e->cgroup[0] ? e->cgroup : "-") < 0)
+                    pidref_start_ticks(e->main), e->cgroup[0] ? e->cgroup : "-") < 0)
             return -errno;
     return 0;
 }

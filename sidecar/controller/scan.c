@@ -83,13 +83,13 @@ static int match_marks(struct pass *p, pid_t pid)
 
 static int match_session(pid_t session, pid_t pid)
 {
-    struct process_stat stat;
+    struct pidref_stat stat;
 
     if (session <= 1 || getsid(pid) != session)
         return 0;
     int r = pidref_read_stat(pid, &stat);
 
-    return r < 0 ? r : !stat.dead;
+    return r < 0 ? r : !stat.is_zombie;
 }
 
 /* Keeps errors about our own resources. Other errors mean that the process is gone or inaccessible. */
@@ -136,7 +136,7 @@ static void append_pid(pid_t pid, void *userdata)
     strbuf_add(list, "%s%d", list->length > 0 ? " " : "", (int)pid);
 }
 
-int scan_list(const struct scan *scan, char *ret, size_t size)
+int scan_format_pids(const struct scan *scan, char *ret, size_t size)
 {
     struct strbuf list;
 

@@ -20,7 +20,7 @@ typedef void (*scan_fn)(pid_t pid, void *userdata);
 int scan_each(const struct scan *scan, scan_fn found, void *userdata);
 
 /* Writes the pids into @ret, separated by spaces. 0, or a negative errno: @ret is then meaningless. */
-int scan_list(const struct scan *scan, char *ret, size_t size);
+int scan_format_pids(const struct scan *scan, char *ret, size_t size);
 
 /* SIGKILLs the matches, in a bounded number of passes. */
 void scan_kill(const struct scan *scan);

@@ -18,7 +18,7 @@
 #include "util/fsio.h"
 
 #define SUSPENDED_GATE "unit.suspended-gate"
-#define DETACHED       "unit.detached"
+#define DETACHED_FILE  "unit.detached"
 #define TRACK_MAX_NS   UINT64_C(100000000) /* the most that following escaped processes delays a kill */
 
 /* Iterates over the record's entries, then over the legacy record's cgroup unless it was among them. */
@@ -122,7 +122,7 @@ bool unit_known_stopped(const char *run_dir)
 
 static void signal_cgroup(const char *cgroup, int signal)
 {
-    _cleanup_(pids_free) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {0};
 
     if (signal == SIGKILL) {
         cgroup_kill(cgroup);
@@ -136,7 +136,7 @@ static void signal_cgroup(const char *cgroup, int signal)
 static void signal_all(const char *run_dir, int signal)
 {
     _cleanup_(cursor_close) struct cursor c = cursor_open(run_dir);
-    _cleanup_(pids_free) struct pids escaped = {0};
+    _cleanup_(pids_deinit) struct pids escaped = {0};
     uint64_t deadline_ns = clocks_boot_ns() + TRACK_MAX_NS;
 
     while (cursor_next(&c)) {
@@ -182,23 +182,23 @@ int unit_detach(const char *run_dir)
 {
     int r = fsio_mkdir_p(run_dir, 0755);
 
-    return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, DETACHED), "", 0, 0644, false);
+    return r < 0 ? r : fsio_replace(FSIO_PATH(run_dir, DETACHED_FILE), "", 0, 0644, false);
 }
 
 bool unit_is_detached(const char *run_dir)
 {
-    return fsio_exists(FSIO_PATH(run_dir, DETACHED));
+    return fsio_exists(FSIO_PATH(run_dir, DETACHED_FILE));
 }
 
 void unit_attach(const char *run_dir)
 {
-    unlink(FSIO_PATH(run_dir, DETACHED));
+    unlink(FSIO_PATH(run_dir, DETACHED_FILE));
 }
 
 int unit_gate_open(const char *run_dir, uint64_t epoch)
 {
-    fsio_empty_dir(FSIO_PATH(run_dir, UNIT_STARTED));
-    return fsio_printf(FSIO_PATH(run_dir, UNIT_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
+    fsio_empty_dir(FSIO_PATH(run_dir, UNIT_STARTED_DIR));
+    return fsio_replace_printf(FSIO_PATH(run_dir, UNIT_GATE), 0600, "epoch %" PRIu64 "\n", epoch);
 }
 
 bool unit_gate_is_open(const char *run_dir)
@@ -215,7 +215,7 @@ void unit_gate_close(const char *run_dir)
 
 int unit_gate_mark_started(const char *run_dir, const char *unit)
 {
-    const char *started = FSIO_PATH(run_dir, UNIT_STARTED);
+    const char *started = FSIO_PATH(run_dir, UNIT_STARTED_DIR);
 
     mkdir(started, 0755);
     _cleanup_(closep) int fd = open(FSIO_PATH(started, unit), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);

@@ -18,9 +18,9 @@
 
 /* In run_dir. */
 #define UNIT_RECORD        "unit.record"                 /* record.h */
-#define UNIT_ENVIRONMENT   "controller.env"              /* the lease variables for the units */
+#define UNIT_ENV_FILE      "controller.env"              /* the lease variables for the units */
 #define UNIT_GATE          "only-galera-lease-starts-it" /* systemd shows this name if it refuses a start */
-#define UNIT_STARTED       "started-by-galera-lease"     /* a file for each daemon that may not start again */
+#define UNIT_STARTED_DIR   "started-by-galera-lease"     /* a file for each daemon that may not start again */
 #define UNIT_LEGACY_RECORD "unit.cgroup" /* "CGROUP\nUNIT\n", for guardians and copied hooks of 0.1.0 */
 
 /* Is anything left, or can anything start? CONTROLLER_STOPPED also if the controller is not a unit. */
@@ -65,7 +65,7 @@ void unit_gate_close(const char *run_dir);
 int unit_gate_mark_started(const char *run_dir, const char *unit);
 
 /*
- * The drop-in of 0.1.0 does not know UNIT_STARTED, so its gate is moved aside after the start. It can be
+ * The drop-in of 0.1.0 does not know UNIT_STARTED_DIR, so its gate is moved aside after the start. It can be
  * moved back once that drop-in is replaced, but not after unit_gate_close().
  */
 void unit_gate_suspend(const char *run_dir);

@@ -49,7 +49,7 @@ static void close_tree(struct watched_tree *t)
     if (t->child.out_fd >= 0) {
         loop_unwatch(n->loop, t->child.out_fd);
         hook_output_read(&t->output, &t->child.out_fd);
-        hook_output_end(&t->output);
+        hook_output_flush(&t->output);
     }
     if (t->child.pidfd >= 0)
         loop_unwatch(n->loop, t->child.pidfd);
@@ -67,8 +67,8 @@ void controller_watch_record_exit(const struct node *n)
 {
     char text[64];
 
-    if (n->lease.role == LEASE_LEADER && !page_fencing(n->guardian.page) &&
-        process_exit_text(n->config->run_dir, text, sizeof text))
+    if (n->lease.role == LEASE_LEADER && !page_is_fencing(n->guardian.page) &&
+        process_format_exit(n->config->run_dir, text, sizeof text))
         controller_record_exit(n->config->run_dir, atomic_load(&n->guardian.page->epoch), text);
 }
 

@@ -59,7 +59,7 @@ bool crash_cleanup_kill_promote(const struct node *n)
     const struct controller_ref ref = {.run_dir = n->config->run_dir,
                                        .lease = n->config->name,
                                        .cgroup = n->cgroups.controller,
-                                       .promoted = true};
+                                       .promote_begun = true};
 
     controller_kill_wait(&ref, KILL_WAIT_NS); /* the first check confirms the stop */
     crash_cleanup_unmark_promote(n);

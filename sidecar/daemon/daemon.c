@@ -166,7 +166,7 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     n->machine = machine_read_mark(MACHINE_SYS, c->state_dir);
     load_state(c, saved, &n->state_read_at);
     swap_incarnation(n, saved);
-    saved->adopt = adoption_take(c->run_dir);
+    saved->adopt = adoption_take_request(c->run_dir);
     cgroups_init(&n->cgroups, c);
     saved->mid_promote = crash_cleanup_kill_promote(n);
     r = guardian_init(n);
@@ -255,7 +255,7 @@ int daemon_run(struct config *c, const char *trace)
     if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
         (ssize_t)sizeof n->incarnation.bytes)
         return directories_log_start_error(c, "-", "no random numbers", -errno);
-    clocks_salt(clocks_boot_ns(), n->incarnation.bytes);
+    clocks_mix_into_random(clocks_boot_ns(), n->incarnation.bytes);
     fill_lease_config(c, &lease_config);
     lease_config.incarnation = n->incarnation;
     lease_init(&n->lease, &lease_config);

@@ -54,7 +54,7 @@ static int wait_for_lock(const struct config *c, int *ret_fd)
                         "SIGTERM and no process of the controller is left",
                         "lease=%s folder=%s", c->name, c->state_dir);
         logged = true;
-        service_retry();
+        service_send_pending();
         if (sigtimedwait(&stop, NULL, &pause_20ms) > 0)
             return STATE_LOCKED;
     }

@@ -146,7 +146,7 @@ void guardian_queue_if_stopped(struct node *n)
 {
     uint64_t epoch;
 
-    if (page_stopped(n->guardian.page, &epoch))
+    if (page_is_stopped(n->guardian.page, &epoch))
         queue_event(n, LEASE_GUARDIAN_STOPPED, epoch);
 }
 
@@ -177,10 +177,10 @@ static uint64_t idle_tick_limit(const struct lease_timing *t)
  */
 void guardian_supervise(struct node *n)
 {
-    uint64_t attempts = atomic_load(&n->guardian.page->attempts), epoch;
+    uint64_t attempts = atomic_load(&n->guardian.page->fence_attempts), epoch;
 
     step_down_if_no_watchdog(n);
-    if (!page_fencing(n->guardian.page) || page_stopped(n->guardian.page, &epoch) ||
+    if (!page_is_fencing(n->guardian.page) || page_is_stopped(n->guardian.page, &epoch) ||
         n->guardian.process.pid == 0 || attempts != n->guardian.attempts) {
         n->guardian.attempts = attempts;
         n->guardian.idle_ticks = 0;

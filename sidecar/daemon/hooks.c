@@ -29,7 +29,7 @@ static void on_hook_line(void *userdata, const char *line)
 
     log_emit(check_has_failed_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
              "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s", n->config->name,
-             hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run), LOG_QUOTE(line));
+             hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run), LOG_QUOTE(line));
 }
 
 static const struct {
@@ -67,7 +67,7 @@ static void unwatch_hook(struct node *n)
 /* A hook of several parts has new descriptors for every part. */
 static void watch_hook(struct node *n)
 {
-    n->hooks.end_fd = hook_end_fd(&n->hooks.run);
+    n->hooks.end_fd = hook_exit_fd(&n->hooks.run);
     n->hooks.out_fd = n->hooks.run.child.out_fd;
     if (n->hooks.end_fd >= 0)
         loop_watch(n->loop, n->hooks.end_fd, on_hook_ready, n);
@@ -85,9 +85,10 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
              : outcome == HOOK_OK ? LOG_LEVEL_INFO
                                   : LOG_LEVEL_WARNING,
              "hook-end", "The hook ended", NULL, "lease=%s hook=%s step=%s outcome=%s code=%d epoch=%llu%s%s",
-             n->config->name, hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
+             n->config->name, hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run),
              hook_outcome_name(outcome), n->hooks.run.code, (unsigned long long)n->hooks.run.epoch,
-             n->hooks.run.mixed ? " why=\"one part of the directory says running, another stopped\"" : "",
+             n->hooks.run.parts_disagree ? " why=\"one part of the directory says running, another stopped\""
+                                         : "",
              is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXIT_CODES_TEXT "\"" : "");
     if (is_check)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
@@ -148,7 +149,7 @@ static void on_hook_ready(void *userdata)
     unwatch_hook(n); /* before dispatch closes the fds: their numbers may be reused at once */
     enum hook_outcome outcome = hook_dispatch(&n->hooks.run);
 
-    if (outcome == HOOK_RUNNING) {
+    if (outcome == HOOK_PENDING) {
         watch_hook(n);
     } else if (outcome == HOOK_STOPPED) {
         controller_watch_record_exit(n);
@@ -161,13 +162,13 @@ static void on_hook_ready(void *userdata)
 
 static const char *start_error_text(const struct hook_run *run, int r, char buf[HOOK_LINE_MAX])
 {
-    if (!run->backup[0])
+    if (!run->backup_name[0])
         return strerror(-r);
     snprintf(
         buf, HOOK_LINE_MAX,
         "the directory holds %s, which is named like a backup, without its original: rename it if it is the "
         "hook, else move it out of the directory",
-        run->backup);
+        run->backup_name);
     return buf;
 }
 
@@ -305,7 +306,7 @@ void hooks_kill(struct node *n, uint32_t id)
     if (n->hooks.kind != LEASE_HOOK_CHECK)
         log_warning("hook-kill", "The hook was killed", NULL,
                     "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
-                    hook_kind_name(n->hooks.run.kind), hook_step_name(&n->hooks.run),
+                    hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,
                     timed_out ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */

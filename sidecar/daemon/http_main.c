@@ -60,7 +60,7 @@ static bool on_request(void *userdata, const char *path, const struct http_count
                            .dropped = counts->dropped};
 
     clocks_sample(&now.clocks);
-    now.fencing = page_fencing(p->page);
+    now.fencing = page_is_fencing(p->page);
     if (strcmp(path, "/status.json") != 0) {
         handler_respond(&p->view, &now, path, reply);
         return true;

@@ -35,8 +35,8 @@ static void step_core(struct node *n, struct lease_event *event)
     event->now = (struct lease_now){.fast_ns = n->clocks.fast_ns, .slow_ns = n->clocks.slow_ns};
     if (getrandom(event->entropy, sizeof event->entropy, 0) != (ssize_t)sizeof event->entropy)
         lease_assert_failed("getrandom", __FILE__, __LINE__);
-    clocks_salt(n->clocks.boot_ns, event->entropy);
-    machine_sign(&n->machine, event->entropy);
+    clocks_mix_into_random(n->clocks.boot_ns, event->entropy);
+    machine_mark_nonce(&n->machine, event->entropy);
     if (event->type == LEASE_EVENT_START)
         subtract_elapsed(n, &event->start); /* after the clock sample that the deadline counts from */
     n->tracing.current_event = event;
@@ -134,7 +134,7 @@ static void on_saved(void *userdata)
     uint32_t id;
     int error;
 
-    while (saver_take(n->saver, &id, &error)) {
+    while (saver_take_result(n->saver, &id, &error)) {
         if (error < 0) {
             fitness_mark_save_failed(n);
             errors_set_last(n, "state file: %s", strerror(-error));
@@ -308,7 +308,7 @@ static void on_tick(void *userdata)
     guardian_supervise(n);
     tracing_log_problems(&n->tracing, n->config->name);
     history_prune_if_due(n);
-    service_retry();
+    service_send_pending();
     crashes_query_if_due(n);
     loop_set_inexact_timer(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
@@ -347,7 +347,7 @@ static void on_guardian_report(void *userdata)
         return;
     fitness_update_watchdog(n);
     run_steps(n);
-    if (!page_fencing(n->guardian.page))
+    if (!page_is_fencing(n->guardian.page))
         return;
     if (!n->lease.guardian.fencing)
         guardian_queue_fencing(n);
@@ -376,7 +376,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
         r = loop_watch(n->loop, n->guardian.process.notify_fd, on_guardian_report, n);
     if (r < 0)
         return r;
-    loop_after_callback(n->loop, run_steps, n);
+    loop_set_after_callback(n->loop, run_steps, n);
     controller_watch_init(n);
     notifications_start(n);
     fitness_start(n);

@@ -54,7 +54,7 @@ static void on_line(void *userdata, const char *line)
     const struct receiver *r = userdata;
 
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=notify step=%s line=%s",
-             r->facts.lease, hook_step_name(&r->run), LOG_QUOTE(line));
+             r->facts.lease, hook_part_name(&r->run), LOG_QUOTE(line));
 }
 
 static enum delivery_result run_hook(void *userdata, const struct notice *notice)
@@ -71,7 +71,7 @@ static enum delivery_result run_hook(void *userdata, const struct notice *notice
     facts.alarm = notice->alarm;
     hook.budget_ns = r->budget_ns;
     /* No retry: the hook may have failed after it did its work, and would then alert people twice. */
-    bool ok = hook_run_to_end(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
+    bool ok = hook_run_blocking_into(&r->run, &hook, &facts, on_line, r) == HOOK_OK;
 
     set_error(r, ok ? "" : "the hook failed, or was out of time");
     return ok ? DELIVERY_DONE : DELIVERY_REFUSED;

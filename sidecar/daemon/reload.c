@@ -136,8 +136,8 @@ static void apply_config(struct reload *r)
              reloadable = option_rows[i].flags & OPTION_RELOADABLE;
 
         if (changed && !reloadable && warn_needs_restart(r, i)) {
-            strbuf_append(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",
-                          option_rows[i].name);
+            strbuf_append_or_cut(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",
+                                 option_rows[i].name);
             waiting++;
         }
         applied += changed && reloadable;

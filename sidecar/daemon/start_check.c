@@ -76,7 +76,7 @@ static bool run_dir_broken(const struct config *c, struct start_problem *ret)
 /* The process hook overwrites its record in place. That works in a full run_dir. */
 static bool has_process_record(const struct config *c)
 {
-    const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED);
+    const char *path = FSIO_PATH(c->run_dir, COMMAND_STARTED_FILE);
     struct stat st;
 
     return stat(path, &st) == 0 && st.st_size > 0 && access(path, W_OK) == 0;
@@ -86,7 +86,7 @@ static bool has_process_record(const struct config *c)
 
 static bool hook_file_unusable(const char *path, struct start_problem *ret)
 {
-    const char *fault = executable_error(path);
+    const char *fault = executable_find_problem(path);
     char reason[START_PROBLEM_TEXT_SIZE];
 
     if (fault)
@@ -124,7 +124,7 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
     if (length == 0 || !strchr(" \t", line[length]) || access(conf, F_OK) == 0)
         return false;
     snprintf(program, sizeof program, "%.*s", (int)length, line);
-    const char *fault = executable_error(program);
+    const char *fault = executable_find_problem(program);
 
     return fault && start_problem_set(ret,
                                       "controller_command runs %s, which %s\n"

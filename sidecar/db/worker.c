@@ -132,7 +132,7 @@ static bool wait_for_op(struct worker *worker, struct worker_result *result, boo
 
     thread_lock(&worker->thread);
     while (!worker->has_op && !worker->thread.stopping)
-        thread_wait(&worker->thread);
+        thread_wait_for_wake(&worker->thread);
     more = !worker->thread.stopping;
     if (more) {
         *result = (struct worker_result){.id = worker->op_id, .kind = worker->op_kind};
@@ -212,7 +212,7 @@ struct worker *worker_free(struct worker *worker)
     if (!worker)
         return NULL;
     cancel_op(worker);
-    thread_end(&worker->thread, THREAD_FOREVER);
+    thread_stop_and_join(&worker->thread, THREAD_FOREVER);
     return destroy(worker);
 }
 

@@ -129,9 +129,9 @@ static size_t check_missing_grants(const struct doctor_database *d, struct findi
         if (is_granted(d, &need))
             continue;
         count++;
-        strbuf_append(missing, sizeof missing, "%s%s on %s%s%s%s", missing[0] ? ", " : "", need.right,
-                      need.object, need.column ? " (" : "", need.column ? need.column : "",
-                      need.column ? ")" : "");
+        strbuf_append_or_cut(missing, sizeof missing, "%s%s on %s%s%s%s", missing[0] ? ", " : "", need.right,
+                             need.object, need.column ? " (" : "", need.column ? need.column : "",
+                             need.column ? ")" : "");
     }
     if (count > 0)
         findings_add(f, FINDING_FAIL, "rights", NULL,

@@ -47,9 +47,9 @@ static void format_provider_fix(const struct doctor_node *n, const char *name, c
         snprintf(buf, size, "SET GLOBAL wsrep_provider_%s = %s", variable, value);
     else
         snprintf(buf, size, "SET GLOBAL wsrep_provider_options = '%s=%s'", name, value);
-    strbuf_append(buf, size,
-                  " on every node, and %s=%s in wsrep_provider_options in the server's configuration", name,
-                  value);
+    strbuf_append_or_cut(buf, size,
+                         " on every node, and %s=%s in wsrep_provider_options in the server's configuration",
+                         name, value);
 }
 
 static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)

@@ -76,7 +76,7 @@ bool doctor_suggest_evs(uint64_t silent_ns, char *buf, size_t size)
     buf[0] = '\0';
     for (size_t i = 0; i < ARRAY_SIZE(ns); i++) {
         provider_format_duration(ns[i], value, sizeof value);
-        strbuf_append(buf, size, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
+        strbuf_append_or_cut(buf, size, "%s%s=%s", i > 0 ? ";" : "", names[i], value);
     }
     return true;
 }
@@ -138,13 +138,14 @@ static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_
     else
         snprintf(buf, size, "shorten the budgets: no ttl is long enough for them");
     if (doctor_suggest_evs(silent_ns, galera_timeouts, sizeof galera_timeouts))
-        strbuf_append(
+        strbuf_append_or_cut(
             buf, size,
             "; or, for ttl %s, set wsrep_provider_options=\"%s\" in every node's configuration and "
             "restart the nodes one by one (evs.inactive_check_period changes only when a node starts)",
             FORMAT_DURATION(c->timing.ttl_ns), galera_timeouts);
     else
-        strbuf_append(buf, size, "; no evs.* times are safe for ttl %s", FORMAT_DURATION(c->timing.ttl_ns));
+        strbuf_append_or_cut(buf, size, "; no evs.* times are safe for ttl %s",
+                             FORMAT_DURATION(c->timing.ttl_ns));
 }
 
 static void check_ttl_survives_stall(const struct config *c, const char *endpoint,
@@ -204,8 +205,8 @@ static void check_timeouts_agree(const struct doctor_node *a, const struct galer
     for (size_t i = 0; i < TIMEOUT_COUNT; i++) {
         if (ea->ns[i] == eb->ns[i])
             continue;
-        strbuf_append(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", timeout_options[i],
-                      FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
+        strbuf_append_or_cut(text, sizeof text, "%s%s %s, there %s", text[0] ? "; " : "", timeout_options[i],
+                             FORMAT_DURATION(eb->ns[i]), FORMAT_DURATION(ea->ns[i]));
     }
     if (text[0])
         findings_add(

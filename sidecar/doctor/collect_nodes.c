@@ -263,5 +263,5 @@ void doctor_collect_nodes(const struct doctor_login *l, struct doctor_facts *fac
     }
     for (size_t i = 0; i < facts->node_count; i++)
         if (node_probe[i].thread_started)
-            thread_end(&node_probe[i].thread, THREAD_FOREVER);
+            thread_stop_and_join(&node_probe[i].thread, THREAD_FOREVER);
 }

@@ -21,7 +21,7 @@ static const char *query_systemctl(const char *verb, const char *unit, char outp
     char line[UNIT_NAME_SIZE + 64];
 
     snprintf(line, sizeof line, "systemctl %s --no-pager --no-legend -- %s", verb, unit);
-    int status = subprocess_read(line, SYSTEMD_TIMEOUT_MS, output, OUTPUT_SIZE);
+    int status = subprocess_capture(line, SYSTEMD_TIMEOUT_MS, output, OUTPUT_SIZE);
 
     if (status < 0 || !WIFEXITED(status) || WEXITSTATUS(status) == 127) /* 127: it could not be loaded */
         return NULL;

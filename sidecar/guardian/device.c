@@ -14,8 +14,8 @@
 
 #include "util/fsio.h"
 
-#define MARK          "watchdog"          /* in run_dir: the path of the device that was started */
-#define SETTINGS      "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
+#define MARK_FILE     "watchdog"          /* in run_dir: the path of the device that was started */
+#define SETTINGS_FILE "watchdog.settings" /* in run_dir: its "TIMEOUT PRETIMEOUT" before the start */
 #define MISC_MAJOR    10                  /* /dev/watchdog is another name of /dev/watchdog0 */
 #define MISC_MINOR    130
 #define MAX_TIMEOUT_S 60 /* some devices count longer times in minutes */
@@ -29,27 +29,28 @@ static const struct {
     const char *module; /* also its identity in sysfs */
     uint32_t min_timeout_s, expiries;
 } drivers[DEVICE_DRIVERS] = {
-    [DEVICE_OTHER] = {NULL, 1, 1},
-    [DEVICE_ITCO] = {"iTCO_wdt", 5, 2},
-    [DEVICE_WDAT] = {"wdat_wdt", 1, 2},
-    [DEVICE_IPMI] = {"ipmi_watchdog", 1, 1},
+    [DEVICE_DRIVER_OTHER] = {NULL, 1, 1},
+    [DEVICE_DRIVER_ITCO] = {"iTCO_wdt", 5, 2},
+    [DEVICE_DRIVER_WDAT] = {"wdat_wdt", 1, 2},
+    [DEVICE_DRIVER_IPMI] = {"ipmi_watchdog", 1, 1},
 };
 
 const char *device_driver_module(enum device_driver driver)
 {
-    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_OTHER].module;
+    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_DRIVER_OTHER].module;
 }
 
 uint32_t device_driver_expiries(enum device_driver driver)
 {
-    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_OTHER].expiries;
+    return drivers[(unsigned)driver < DEVICE_DRIVERS ? driver : DEVICE_DRIVER_OTHER].expiries;
 }
 
 static bool is_marked(const char *run_dir, const char *device)
 {
     char text[PATH_MAX];
 
-    return fsio_read(FSIO_PATH(run_dir, MARK), text, sizeof text, NULL) >= 0 && strcmp(text, device) == 0;
+    return fsio_read(FSIO_PATH(run_dir, MARK_FILE), text, sizeof text, NULL) >= 0 &&
+           strcmp(text, device) == 0;
 }
 
 /*
@@ -59,12 +60,13 @@ static bool is_marked(const char *run_dir, const char *device)
 static void save_settings(const char *run_dir, const struct device_facts *facts)
 {
     if (facts->pretimeout_s > 0)
-        fsio_printf(FSIO_PATH(run_dir, SETTINGS), 0600, "%u %u", facts->timeout_s, facts->pretimeout_s);
+        fsio_replace_printf(FSIO_PATH(run_dir, SETTINGS_FILE), 0600, "%u %u", facts->timeout_s,
+                            facts->pretimeout_s);
 }
 
 static void restore_settings(int fd, const char *run_dir)
 {
-    const char *path = FSIO_PATH(run_dir, SETTINGS);
+    const char *path = FSIO_PATH(run_dir, SETTINGS_FILE);
     char text[32], *rest;
 
     if (fsio_read(path, text, sizeof text, NULL) < 0)
@@ -109,10 +111,10 @@ static bool is_readable(const char *path)
 
 static enum device_driver driver_of(const char *identity)
 {
-    for (enum device_driver driver = DEVICE_OTHER + 1; driver < DEVICE_DRIVERS; driver++)
+    for (enum device_driver driver = DEVICE_DRIVER_OTHER + 1; driver < DEVICE_DRIVERS; driver++)
         if (strcmp(identity, drivers[driver].module) == 0)
             return driver;
-    return DEVICE_OTHER;
+    return DEVICE_DRIVER_OTHER;
 }
 
 static void read_facts(unsigned number, struct device_facts *facts)
@@ -145,7 +147,7 @@ static enum device_state probe_undescribed(unsigned number, struct device_facts 
     if (number != 0 || !is_readable("/sys/class/misc/watchdog/dev"))
         return DEVICE_MISSING;
     if (is_readable("/sys/module/ipmi_watchdog/parameters/action"))
-        facts->driver = DEVICE_IPMI;
+        facts->driver = DEVICE_DRIVER_IPMI;
     return DEVICE_UNDESCRIBED;
 }
 
@@ -208,7 +210,7 @@ static const struct {
     [DEVICE_TOO_SLOW] = {"too-slow", "its shortest time-out is too long for margin and ttl"},
     [DEVICE_FAILED] = {"failed", "it does not take its time-out"},
     [DEVICE_DENIED] = {"denied", "this user may not open it"},
-    [DEVICE_UNMARKED] = {"run-dir", "its mark cannot be written in run_dir"},
+    [DEVICE_MARK_FAILED] = {"run-dir", "its mark cannot be written in run_dir"},
     [DEVICE_UNDESCRIBED] = {"undescribed",
                             "/sys/class/watchdog does not describe it, so the time of its reset is unknown"},
 };
@@ -235,7 +237,7 @@ bool device_feed(int fd, uint32_t timeout_s)
 }
 
 /* Some drivers do not show their shortest time-out in sysfs. Find it now, not when the lease ends. */
-static enum device_state find_min_timeout(int fd, uint32_t min_timeout_s, struct feed_device *times)
+static enum device_state find_min_timeout(int fd, uint32_t limit_s, struct feed_device *times)
 {
     struct watchdog_info info = {0};
 
@@ -243,18 +245,18 @@ static enum device_state find_min_timeout(int fd, uint32_t min_timeout_s, struct
         return DEVICE_NO_MAGIC_CLOSE;
     for (; times->min_timeout_s <= times->max_timeout_s; times->min_timeout_s++)
         if (device_feed(fd, times->min_timeout_s))
-            return times->min_timeout_s <= min_timeout_s ? DEVICE_ARMED : DEVICE_TOO_SLOW;
+            return times->min_timeout_s <= limit_s ? DEVICE_ARMED : DEVICE_TOO_SLOW;
     return DEVICE_FAILED;
 }
 
-int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s, struct device_facts *facts,
-                enum device_state *ret_state)
+int device_start(const char *device, const char *run_dir, uint32_t limit_s, struct device_facts *facts,
+                 enum device_state *ret_state)
 {
-    const char *mark = FSIO_PATH(run_dir, MARK);
+    const char *mark = FSIO_PATH(run_dir, MARK_FILE);
     bool inherited = is_marked(run_dir, device); /* already running: only the mark lets us feed it */
 
     if (!inherited && fsio_replace(mark, device, strlen(device), 0600, false) < 0) {
-        *ret_state = DEVICE_UNMARKED;
+        *ret_state = DEVICE_MARK_FAILED;
         return -1;
     }
     int fd = open(device, O_WRONLY | O_CLOEXEC);
@@ -267,7 +269,7 @@ int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s,
     }
     if (!inherited)
         save_settings(run_dir, facts);
-    *ret_state = find_min_timeout(fd, min_timeout_s, &facts->times);
+    *ret_state = find_min_timeout(fd, limit_s, &facts->times);
     if (*ret_state == DEVICE_ARMED)
         return fd;
     device_stop(fd, run_dir);
@@ -280,14 +282,14 @@ void device_stop(int fd, const char *run_dir)
     if (write(fd, "V", 1) != 1)
         errno = 0; /* the device is gone */
     close(fd);
-    unlink(FSIO_PATH(run_dir, MARK));
+    unlink(FSIO_PATH(run_dir, MARK_FILE));
 }
 
 void device_stop_orphaned(const char *run_dir)
 {
     char device[PATH_MAX];
 
-    if (fsio_read(FSIO_PATH(run_dir, MARK), device, sizeof device, NULL) < 0)
+    if (fsio_read(FSIO_PATH(run_dir, MARK_FILE), device, sizeof device, NULL) < 0)
         return;
     int fd = open(device, O_WRONLY | O_CLOEXEC);
 

@@ -27,13 +27,19 @@ enum device_state {
     DEVICE_TOO_SLOW,       /* its shortest time-out is too long */
     DEVICE_FAILED,
     DEVICE_DENIED,
-    DEVICE_UNMARKED,    /* the mark cannot be written in run_dir */
+    DEVICE_MARK_FAILED, /* the mark cannot be written in run_dir */
     DEVICE_UNDESCRIBED, /* its driver shows nothing in sysfs */
     DEVICE_STATES
 };
 
 /* The drivers that need more than sysfs says. */
-enum device_driver { DEVICE_OTHER, DEVICE_ITCO, DEVICE_WDAT, DEVICE_IPMI, DEVICE_DRIVERS };
+enum device_driver {
+    DEVICE_DRIVER_OTHER,
+    DEVICE_DRIVER_ITCO,
+    DEVICE_DRIVER_WDAT,
+    DEVICE_DRIVER_IPMI,
+    DEVICE_DRIVERS
+};
 
 struct device_facts {
     char name[DEVICE_NAME_MAX]; /* as its driver calls it; empty: not known */
@@ -63,10 +69,10 @@ const char *device_state_name(enum device_state state);
 
 /*
  * Starts the device with its shortest time-out, and stores that time-out in @facts, also if it is above
- * @min_timeout_s. Feed the device at once. Returns the file descriptor, or -1 with the reason in @ret_state.
+ * @limit_s. Feed the device at once. Returns the file descriptor, or -1 with the reason in @ret_state.
  */
-int device_open(const char *device, const char *run_dir, uint32_t min_timeout_s, struct device_facts *facts,
-                enum device_state *ret_state);
+int device_start(const char *device, const char *run_dir, uint32_t limit_s, struct device_facts *facts,
+                 enum device_state *ret_state);
 
 /* False: the device did not accept this exact time-out. */
 bool device_feed(int fd, uint32_t timeout_s);

@@ -17,11 +17,11 @@
 #include <stdint.h>
 
 /* The host is reset this long before the deadline. Part of this time allows for a late guardian. */
-#define FEED_EARLY_NS UINT64_C(300000000)
+#define FEED_RESET_LEAD_NS UINT64_C(300000000)
 
 struct feed {
     uint32_t timeout_s; /* 0: do not feed now */
-    uint64_t next_ns;   /* plan again then, at the latest */
+    uint64_t wait_ns;   /* plan again then, at the latest */
 };
 
 struct feed_device {
@@ -31,7 +31,7 @@ struct feed_device {
 
 struct feed_lease {
     uint64_t margin_ns;
-    uint64_t healthy_ns; /* the least lease time that a healthy leader has left */
+    uint64_t healthy_left_ns; /* the least lease time that a healthy leader has left */
 };
 
 /* @left_ns: time until the deadline. */

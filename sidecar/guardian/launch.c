@@ -49,12 +49,12 @@ static void join_cgroup(const char *dir, bool starts_controller)
     const char *procs = FSIO_PATH(dir, "cgroup.procs");
     char parent[PATH_MAX];
 
-    if (fsio_set(procs, "0") == 0)
+    if (fsio_write_kernel_file(procs, "0") == 0)
         return;
     snprintf(parent, sizeof parent, "%s", dir);
     mkdir(dirname(parent), 0755); /* a cleanup removes both */
     mkdir(dir, 0755);
-    errno = -fsio_set(procs, "0");
+    errno = -fsio_write_kernel_file(procs, "0");
     if (errno == 0)
         return;
     if (starts_controller)
@@ -94,13 +94,13 @@ static void await_watchdog(const struct page *page)
             clocks_sleep(2 * NS_PER_MS);
     }
     if (!current || state == DEVICE_ARMED || page->config.watchdog == PAGE_WATCHDOG_AUTOMATIC)
-        return; /* if the lease is ending, page_may_start() refuses */
+        return; /* if the lease is ending, page_request_start() refuses */
     fprintf(stderr, "galera-lease-launch: watchdog = \"required\", and %s cannot be used: %s\n",
             page->config.watchdog_device, device_state_text(state));
     exit(CHILD_EXIT_SETUP);
 }
 
-static void check_page(int fd, uint64_t epoch)
+static void require_start_allowed(int fd, uint64_t epoch)
 {
     struct page *page;
 
@@ -108,7 +108,7 @@ static void check_page(int fd, uint64_t epoch)
         die(CHILD_EXIT_SETUP, "cannot map", "the guardian's page");
     if (page->config.watchdog != PAGE_WATCHDOG_OFF)
         await_watchdog(page);
-    if (!page_may_start(page, getppid(), epoch)) {
+    if (!page_request_start(page, getppid(), epoch)) {
         fprintf(stderr, "galera-lease-launch: epoch %llu may not start any more: the lease is ending\n",
                 (unsigned long long)epoch);
         exit(CHILD_EXIT_FORBIDDEN);
@@ -133,14 +133,14 @@ static void die_with_parent(pid_t parent)
  * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
  * complete search found nothing.
  */
-static void scan_marked(void)
+static void export_marked_pids(void)
 {
     struct command command = command_from_environment();
     struct command_marks marks;
     struct scan scan = command_make_scan(&command, &marks);
     char pids[4096];
 
-    if (scan_list(&scan, pids, sizeof pids) == 0)
+    if (scan_format_pids(&scan, pids, sizeof pids) == 0)
         setenv("GALERA_LEASE_MARKED", pids, 1);
 }
 
@@ -196,7 +196,7 @@ int main(int argc, char *argv[])
     if (!parse_options(argc, argv, &o))
         return usage();
     if (o.record) {
-        int r = supervise(o.record, o.report_fd, &o.cgroup);
+        int r = supervise_fork(o.record, o.report_fd, &o.cgroup);
 
         errno = -r;
         if (r == -EBUSY) {
@@ -219,12 +219,12 @@ int main(int argc, char *argv[])
     if (o.cgroup)
         join_cgroup(o.cgroup, o.page_fd >= 0);
     if (o.page_fd >= 0)
-        check_page(o.page_fd, o.epoch);
+        require_start_allowed(o.page_fd, o.epoch);
     reset_signals();
     if (close_range(3, ~0U, 0) < 0)
         die(CHILD_EXIT_SETUP, "cannot close", "descriptors");
     if (o.scan_marked)
-        scan_marked();
+        export_marked_pids();
     execv(o.program[0], o.program);
     die(CHILD_EXIT_EXEC, "cannot execute", o.program[0]);
 }

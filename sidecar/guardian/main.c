@@ -39,8 +39,8 @@
 #include "util/log.h"
 #include "util/macro.h"
 
-#define RETRY_NS    200000000
-#define STEP_MIN_NS UINT64_C(500000)
+#define RETRY_NS     200000000
+#define SLEEP_MIN_NS UINT64_C(500000)
 
 struct guardian {
     struct page *page;
@@ -48,7 +48,7 @@ struct guardian {
     int wake_fd, notify_fd, parent_fd, signal_fd, timer_fd;
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
-    bool parent_dead, signalled;
+    bool parent_dead, got_stop_signal;
 };
 
 static void notify_sidecar(struct guardian *g)
@@ -67,7 +67,7 @@ static void read_signal(struct guardian *g)
     struct signalfd_siginfo si;
 
     if (read(g->signal_fd, &si, sizeof si) == (ssize_t)sizeof si)
-        g->signalled = true;
+        g->got_stop_signal = true;
 }
 
 static void on_line(void *userdata, const char *line)
@@ -76,7 +76,7 @@ static void on_line(void *userdata, const char *line)
     char quoted[HOOK_LINE_MAX * 2];
 
     log_info("hook-output", "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s",
-             g->page->config.lease, hook_kind_name(g->hook.kind), hook_step_name(&g->hook),
+             g->page->config.lease, hook_kind_name(g->hook.kind), hook_part_name(&g->hook),
              log_quote(line, quoted, sizeof quoted));
 }
 
@@ -102,7 +102,7 @@ static enum hook_outcome run_hook(struct guardian *g, enum hook_kind kind, const
                              .page_fd = -1,
                              .budget_ns = budget_ns};
 
-    return hook_run_to_end(&g->hook, &spec, &facts, on_line, g);
+    return hook_run_blocking_into(&g->hook, &spec, &facts, on_line, g);
 }
 
 static struct controller_ref controller_of(const struct guardian *g)
@@ -110,7 +110,7 @@ static struct controller_ref controller_of(const struct guardian *g)
     const struct page_config *c = &g->page->config;
     struct controller_ref ref = {.run_dir = c->run_dir, .lease = c->lease, .cgroup = c->promote_cgroup};
 
-    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++)
+    for (unsigned i = 0; i < PAGE_SUPERVISORS_MAX; i++)
         ref.trees[i].supervisor = atomic_load(&g->page->supervisors[i]);
     return ref;
 }
@@ -130,7 +130,7 @@ static bool kill_and_confirm(const struct guardian *g)
  * because hooks can be slow on an overloaded host.
  */
 static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsigned attempt,
-                                    enum hook_outcome *ret_fenced)
+                                    enum hook_outcome *ret_fence_outcome)
 {
     const struct page_config *c = &g->page->config;
     bool first = attempt == 1;
@@ -145,13 +145,13 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
 
         fence_ns = left - min_u64(check_ns, left / 2);
     }
-    *ret_fenced = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
+    *ret_fence_outcome = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
     if (first)
         check_ns = min_u64(check_ns, clocks_until_ns(end));
-    enum hook_outcome checked = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
+    enum hook_outcome check_outcome = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
 
     /* The check hook and our own view of the processes must both say "stopped". */
-    return checked == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : checked;
+    return check_outcome == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : check_outcome;
 }
 
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
@@ -170,7 +170,9 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
                                time_t at)
 {
     const char *path = FSIO_PATH(g->page->config.run_dir, PAGE_FENCE_FILE);
-    int r = sidecar_has_died(g) ? fsio_printf(path, 0600, "%llu %lld %s\n", epoch, (long long)at, reason) : 0;
+    int r = sidecar_has_died(g)
+                ? fsio_replace_printf(path, 0600, "%llu %lld %s\n", epoch, (long long)at, reason)
+                : 0;
 
     if (r < 0)
         log_warning("history", "Cannot record the fence for the history. It is only in the log", NULL,
@@ -181,29 +183,29 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
  * A check hook that exits with 1 instead of 3 would keep the guardian and its flock alive for ever, even
  * after the configuration is fixed. So a signal may end the guardian, but not if the check says "running".
  */
-static bool may_exit(struct guardian *g, enum hook_outcome checked)
+static bool may_exit(struct guardian *g, enum hook_outcome check_outcome)
 {
     read_signal(g);
-    return g->signalled && checked == HOOK_FAILED && sidecar_has_died(g) && kill_and_confirm(g);
+    return g->got_stop_signal && check_outcome == HOOK_FAILED && sidecar_has_died(g) && kill_and_confirm(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */
-static bool fence(struct guardian *g, struct page_view *view, const char *reason)
+static bool fence_until_stopped(struct guardian *g, struct page_view *view, const char *reason)
 {
     const struct page_config *c = &g->page->config;
     unsigned long long epoch = atomic_load(&g->page->epoch);
     time_t at = time(NULL);
-    enum hook_outcome fenced;
+    enum hook_outcome fence_outcome;
 
     notify_sidecar(g);
     for (unsigned attempt = 1;; attempt++) {
-        atomic_fetch_add(&g->page->attempts, 1);
+        atomic_fetch_add(&g->page->fence_attempts, 1);
 
-        enum hook_outcome checked = fence_once(g, reason, attempt, &fenced);
+        enum hook_outcome check_outcome = fence_once(g, reason, attempt, &fence_outcome);
 
         if (attempt == 1)
             log_fence(g, epoch, reason);
-        if (checked == HOOK_STOPPED)
+        if (check_outcome == HOOK_STOPPED)
             break;
         /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */
         if (attempt == 1 || attempt % 50 == 0)
@@ -213,8 +215,9 @@ static bool fence(struct guardian *g, struct page_view *view, const char *reason
                 "sidecar keeps the lease. Otherwise the lease expires, and a second controller starts",
                 "Stop the controller by hand now",
                 "lease=%s member=%s epoch=%llu attempt=%u fence_outcome=%s check_outcome=%s", c->lease,
-                c->member, epoch, attempt, hook_outcome_name(fenced), hook_outcome_name(checked));
-        if (may_exit(g, checked)) {
+                c->member, epoch, attempt, hook_outcome_name(fence_outcome),
+                hook_outcome_name(check_outcome));
+        if (may_exit(g, check_outcome)) {
             log_error("unstopped",
                       "The guardian ends as requested. No process of the controller is left, but the check "
                       "hook never confirmed that",
@@ -244,7 +247,7 @@ static void wait_for_event(struct guardian *g, uint64_t until_fence_ns)
     eventfd_t count;
 
     if (until_fence_ns != UINT64_MAX)
-        at.it_value = clocks_timespec(max_u64(until_fence_ns / 10 * 9, STEP_MIN_NS));
+        at.it_value = clocks_timespec(max_u64(until_fence_ns / 10 * 9, SLEEP_MIN_NS));
     timerfd_settime(g->timer_fd, 0, &at, NULL);
     if (poll(fds, 4, -1) < 0)
         return;
@@ -264,33 +267,33 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
         return NULL;
     if (g->parent_dead)
         return "sidecar-died";
-    if (g->signalled)
+    if (g->got_stop_signal)
         return "sigterm";
     return view->until_fence_ns == 0 ? "deadline" : NULL;
 }
 
-static void watch(struct guardian *g)
+static void run_guardian(struct guardian *g)
 {
     for (;;) {
         struct page_view view = page_read(g->page, &g->clock);
         const char *reason = fence_reason(g, &view);
 
         if (view.state == PAGE_STATE_FENCING) {
-            if (!fence(g, &view, "ordered"))
+            if (!fence_until_stopped(g, &view, "ordered"))
                 return;
             continue;
         }
         if (reason) {
             if (!page_begin_fence(g->page, &view))
                 continue; /* the sidecar was quicker: read the page again */
-            g->signalled = false;
-            if (!fence(g, &view, reason))
+            g->got_stop_signal = false;
+            if (!fence_until_stopped(g, &view, reason))
                 return;
             continue;
         }
         if (g->parent_dead)
             return; /* nothing runs: exit, and release the flock */
-        g->signalled = g->signalled && view.state == PAGE_STATE_ARMED;
+        g->got_stop_signal = g->got_stop_signal && view.state == PAGE_STATE_ARMED;
         wait_for_event(g, view.until_fence_ns);
     }
 }
@@ -377,8 +380,8 @@ int main(int argc, char *argv[])
     setsid();              /* a signal to the sidecar's group is not for us */
     priority_raise();
     notify_sidecar(&g); /* the previous guardian may have set "stopped" and died before notifying */
-    watch(&g);
-    watchdog_end(g.watchdog);
+    run_guardian(&g);
+    watchdog_stop_and_free(g.watchdog);
     if (g.page->config.cgroup_base[0])
         cgroup_remove(g.page->config.cgroup_base);
     return 0;

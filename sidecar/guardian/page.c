@@ -150,12 +150,12 @@ int page_disarm(struct page *page)
     return PAGE_OK;
 }
 
-bool page_fencing(const struct page *page)
+bool page_is_fencing(const struct page *page)
 {
     return (atomic_load(&page->word) & FENCING_BIT) != 0;
 }
 
-bool page_stopped(const struct page *page, uint64_t *ret_epoch)
+bool page_is_stopped(const struct page *page, uint64_t *ret_epoch)
 {
     if (!(atomic_load(&page->word) & STOPPED_BIT))
         return false;
@@ -165,7 +165,7 @@ bool page_stopped(const struct page *page, uint64_t *ret_epoch)
 
 void page_clear_supervisors(struct page *page)
 {
-    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++)
+    for (unsigned i = 0; i < PAGE_SUPERVISORS_MAX; i++)
         atomic_store(&page->supervisors[i], 0);
 }
 
@@ -253,7 +253,7 @@ unsigned page_get_watchdog(const struct page *page, bool *ret_current)
 /* Keeps the entries of earlier parts: a fence must find their processes too. */
 static bool register_supervisor(struct page *page, uint64_t supervisor)
 {
-    for (unsigned i = 0; i < PAGE_SUPERVISORS; i++) {
+    for (unsigned i = 0; i < PAGE_SUPERVISORS_MAX; i++) {
         uint64_t none = 0;
 
         if (atomic_compare_exchange_strong(&page->supervisors[i], &none, supervisor))
@@ -262,7 +262,7 @@ static bool register_supervisor(struct page *page, uint64_t supervisor)
     return false;
 }
 
-bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch)
+bool page_request_start(struct page *page, pid_t supervisor, uint64_t epoch)
 {
     struct page_clock clock = {0};
     uint64_t pidref = pidref_from_pid(supervisor);

@@ -38,7 +38,7 @@
 /* In run_dir: "EPOCH TIME REASON" of a fence that outlasted its sidecar. The next start reports it. */
 #define PAGE_FENCE_FILE "fenced"
 
-#define PAGE_SUPERVISORS 32 /* parts of a promote: HOOK_STEPS_MAX */
+#define PAGE_SUPERVISORS_MAX 32 /* parts of a promote: HOOK_PARTS_MAX */
 
 enum page_result {
     PAGE_OK = 0,
@@ -78,9 +78,9 @@ struct page {
     _Atomic uint64_t anchor_seq; /* anchors[anchor_seq % 2] is complete; 0: there is none yet */
     struct page_anchor anchors[2];
     /* pidref of the supervisor above each part of the last promote, in their order; 0: none */
-    _Atomic uint64_t supervisors[PAGE_SUPERVISORS];
+    _Atomic uint64_t supervisors[PAGE_SUPERVISORS_MAX];
     /* Counts fence attempts, and so shows that a fencing guardian is alive. Only the guardian writes it. */
-    _Atomic uint64_t attempts;
+    _Atomic uint64_t fence_attempts;
     /* enum device_state, and the generation that it is for; changed by the guardian only */
     _Atomic uint64_t watchdog;
     /* enum device_driver and the device's shortest time-out, for advice; changed by the guardian only */
@@ -99,8 +99,8 @@ int page_arm(struct page *page, uint64_t epoch, uint64_t deadline_ns, const stru
 int page_extend(struct page *page, uint64_t deadline_ns, const struct clocks *now);
 void page_order_fence(struct page *page, uint64_t epoch);
 int page_disarm(struct page *page); /* PAGE_FENCING: wait for the guardian's "stopped" */
-bool page_fencing(const struct page *page);
-bool page_stopped(const struct page *page, uint64_t *ret_epoch);
+bool page_is_fencing(const struct page *page);
+bool page_is_stopped(const struct page *page, uint64_t *ret_epoch);
 void page_clear_supervisors(struct page *page); /* call when no process is left, before the next promote */
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Zero-initialise it. */
@@ -135,4 +135,4 @@ unsigned page_get_watchdog(const struct page *page, bool *ret_current);
  * Launcher: registers the caller's @supervisor, then reads the page. True: this epoch may start a controller
  * now.
  */
-bool page_may_start(struct page *page, pid_t supervisor, uint64_t epoch);
+bool page_request_start(struct page *page, pid_t supervisor, uint64_t epoch);

@@ -26,16 +26,16 @@
 
 struct supervisor {
     const char *run_dir;
-    pid_t hook;
-    uint64_t main; /* controller/process.h; 0: none */
+    pid_t hook_pid;
+    uint64_t main_pidref; /* controller/process.h; 0: none */
     bool main_died;
     int record_fd, report_fd, standby_fd, signal_fd;
     int output_fd; /* what the hook and all below it print */
     struct child_report report;
-    bool reported;
-    char text[4096]; /* not passed on yet */
-    size_t length;
-    size_t unread; /* what is left of the output that the pipe had at the end of the hook */
+    bool exit_reported;
+    char pending[4096]; /* not passed on yet */
+    size_t pending_length;
+    size_t unread_bytes; /* what is left of the output that the pipe had at the end of the hook */
 };
 
 /* Supervisor and standby must not keep a directory busy, or wait for a disk when they have to kill. */
@@ -59,7 +59,7 @@ static _Noreturn void run_standby(pid_t supervisor, int record_fd)
     _exit(0);
 }
 
-static _Noreturn void exit_stopped(const struct supervisor *s)
+static _Noreturn void record_stop_and_exit(const struct supervisor *s)
 {
     tree_record_stopped(s->record_fd);
     _exit(0);
@@ -68,10 +68,10 @@ static _Noreturn void exit_stopped(const struct supervisor *s)
 static _Noreturn void kill_tree_and_exit(const struct supervisor *s)
 {
     tree_kill_descendants();
-    exit_stopped(s);
+    record_stop_and_exit(s);
 }
 
-static void report(const struct supervisor *s)
+static void send_report(const struct supervisor *s)
 {
     if (s->report_fd >= 0 && write(s->report_fd, &s->report, sizeof s->report) < 0)
         errno = 0; /* the reader is gone: the next poll() notices */
@@ -80,12 +80,12 @@ static void report(const struct supervisor *s)
 /* True while there may be more to read at once. */
 static bool read_output(struct supervisor *s)
 {
-    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->text, sizeof s->text);
+    ssize_t n = s->output_fd < 0 ? 0 : read(s->output_fd, s->pending, sizeof s->pending);
 
     if (n == 0)
         closep(&s->output_fd);
-    s->length = n > 0 ? (size_t)n : 0;
-    s->unread = sub_u64(s->unread, s->length);
+    s->pending_length = n > 0 ? (size_t)n : 0;
+    s->unread_bytes = sub_u64(s->unread_bytes, s->pending_length);
     return n > 0;
 }
 
@@ -100,19 +100,19 @@ static void forward_output(struct supervisor *s, size_t limit)
     size_t taken = 0;
 
     for (;;) {
-        if (s->length == 0) {
+        if (s->pending_length == 0) {
             if (taken >= limit || !read_output(s))
                 return;
-            taken += s->length;
+            taken += s->pending_length;
         }
-        ssize_t n = write(STDOUT_FILENO, s->text, s->length);
+        ssize_t n = write(STDOUT_FILENO, s->pending, s->pending_length);
 
-        if (n < 0 && errno == EAGAIN && !s->reported)
+        if (n < 0 && errno == EAGAIN && !s->exit_reported)
             return;
         if (n < 0)
-            n = (ssize_t)s->length;
-        s->length -= (size_t)n;
-        memmove(s->text, s->text + n, s->length);
+            n = (ssize_t)s->pending_length;
+        s->pending_length -= (size_t)n;
+        memmove(s->pending, s->pending + n, s->pending_length);
     }
 }
 
@@ -127,18 +127,18 @@ static void handle_signals(struct supervisor *s)
 
 static void on_main_exit(struct supervisor *s, pid_t pid, int status)
 {
-    pid_t successor = tree_only_child(pid, s->hook);
+    pid_t successor = tree_find_only_child(pid, s->hook_pid);
 
-    s->main = 0;
-    if (successor == 0 && s->hook == 0)
+    s->main_pidref = 0;
+    if (successor == 0 && s->hook_pid == 0)
         return; /* the tree ends */
     if (status != 0) {
         s->main_died = true;
         tree_record_exit(s->record_fd, TREE_EXIT_MAIN, status);
         return;
     }
-    s->main = pidref_from_pid(successor);
-    process_set_main(s->run_dir, s->main);
+    s->main_pidref = pidref_from_pid(successor);
+    process_set_main(s->run_dir, s->main_pidref);
 }
 
 /* Call before the child is reaped. */
@@ -146,19 +146,19 @@ static void on_child_exit(struct supervisor *s, pid_t pid, int status)
 {
     int bytes;
 
-    if (s->hook != 0 && s->run_dir)
-        s->main = process_read_main(s->run_dir); /* the hook may have named it by now */
-    if (pid == s->hook) {
+    if (s->hook_pid != 0 && s->run_dir)
+        s->main_pidref = process_read_main(s->run_dir); /* the hook may have named it by now */
+    if (pid == s->hook_pid) {
         s->report.status = status;
-        s->hook = 0;
-        s->unread = ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
-    } else if (pid == pidref_pid(s->main) && pidref_from_pid(pid) == s->main) {
+        s->hook_pid = 0;
+        s->unread_bytes = ioctl(s->output_fd, FIONREAD, &bytes) == 0 ? (size_t)bytes : 0;
+    } else if (pid == pidref_pid(s->main_pidref) && pidref_from_pid(pid) == s->main_pidref) {
         on_main_exit(s, pid, status);
     }
 }
 
 /* True if a child is left. The hook's orphans are already our children when we see the hook's end. */
-static bool reap(struct supervisor *s)
+static bool reap_children(struct supervisor *s)
 {
     int last = -1; /* the status of the last child that is not the hook */
     siginfo_t si = {0};
@@ -168,7 +168,7 @@ static bool reap(struct supervisor *s)
             return true;
         int status = si.si_code == CLD_EXITED ? W_EXITCODE(si.si_status, 0) : si.si_status;
 
-        if (si.si_pid != s->hook)
+        if (si.si_pid != s->hook_pid)
             last = status;
         on_child_exit(s, si.si_pid, status);
         waitpid(si.si_pid, NULL, WNOHANG | __WALL);
@@ -181,10 +181,10 @@ static bool reap(struct supervisor *s)
 
 static void wait_for_event(struct supervisor *s)
 {
-    bool output_pending = s->length > 0; /* output waits for the reader */
+    bool output_pending = s->pending_length > 0; /* output waits for the reader */
     struct pollfd fds[] = {{.fd = s->signal_fd, .events = POLLIN},
                            {.fd = s->standby_fd, .events = POLLIN},
-                           {.fd = s->reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
+                           {.fd = s->exit_reported ? -1 : s->report_fd}, /* POLLERR: its reader is gone */
                            {.fd = output_pending ? -1 : s->output_fd, .events = POLLIN},
                            {.fd = output_pending ? STDOUT_FILENO : -1, .events = POLLOUT}};
 
@@ -196,32 +196,32 @@ static void wait_for_event(struct supervisor *s)
 /* Forwards all output of the hook before reporting its end. */
 static void report_hook_exit(struct supervisor *s, bool has_children)
 {
-    forward_output(s, s->unread);
-    if (s->length > 0)
+    forward_output(s, s->unread_bytes);
+    if (s->pending_length > 0)
         return;
     if (!has_children)
         tree_record_stopped(s->record_fd); /* first: the next start may follow the report at once */
     s->report.state = has_children ? CHILD_ENDED_WITH_DESCENDANTS : CHILD_ENDED;
-    report(s);
-    s->reported = true;
+    send_report(s);
+    s->exit_reported = true;
 }
 
 static _Noreturn void run_supervisor(struct supervisor *s)
 {
     pin_in_memory();
     fcntl(STDOUT_FILENO, F_SETFL, fcntl(STDOUT_FILENO, F_GETFL) | O_NONBLOCK);
-    report(s);
+    send_report(s);
     for (;;) {
         wait_for_event(s);
         handle_signals(s);
-        if (s->hook != 0 || s->reported)
-            forward_output(s, sizeof s->text);
-        bool has_children = reap(s);
+        if (s->hook_pid != 0 || s->exit_reported)
+            forward_output(s, sizeof s->pending);
+        bool has_children = reap_children(s);
 
-        if (s->hook == 0 && !s->reported)
+        if (s->hook_pid == 0 && !s->exit_reported)
             report_hook_exit(s, has_children);
-        if (!has_children && s->reported)
-            exit_stopped(s);
+        if (!has_children && s->exit_reported)
+            record_stop_and_exit(s);
     }
 }
 
@@ -271,13 +271,13 @@ static int become_supervisor(const char *record, int record_fd, int report_fd, p
     if (s.standby_fd < 0 || s.signal_fd < 0 || getppid() != standby || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return -errno;
     tree_record_commit(record_fd, record, &tree); /* if this fails, the page still knows the tree */
-    s.hook = start_hook(&s, cgroup);
-    if (s.hook > 0)
+    s.hook_pid = start_hook(&s, cgroup);
+    if (s.hook_pid > 0)
         run_supervisor(&s);
-    return (int)s.hook;
+    return (int)s.hook_pid;
 }
 
-int supervise(const char *record, int report_fd, const char **cgroup)
+int supervise_fork(const char *record, int report_fd, const char **cgroup)
 {
     pid_t standby = getpid();
     struct tree last;

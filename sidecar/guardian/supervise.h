@@ -17,4 +17,4 @@
  *
  * Returns 0 or a negative errno. -EBUSY: processes of the last promote still run.
  */
-int supervise(const char *record, int report_fd, const char **cgroup);
+int supervise_fork(const char *record, int report_fd, const char **cgroup);

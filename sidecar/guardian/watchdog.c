@@ -28,8 +28,8 @@ struct watchdog {
     int wake_fd, notify_fd;
     int device_fd; /* -1: not open */
     struct device_facts facts;
-    enum device_state published;
-    enum device_state trial_error; /* an error found only by opening the device; DEVICE_UNTRIED: none */
+    enum device_state published_state;
+    enum device_state open_error; /* an error found only by opening the device; DEVICE_UNTRIED: none */
 };
 
 /* The sidecar writes the log: this thread must not wait for a disk. */
@@ -38,12 +38,12 @@ static void publish(struct watchdog *w, const struct page_view *view, enum devic
     atomic_store(&w->page->watchdog_driver, w->facts.driver);
     atomic_store(&w->page->watchdog_min_timeout_s, w->facts.times.min_timeout_s);
     page_set_watchdog(w->page, view, state);
-    if (state != w->published)
+    if (state != w->published_state)
         eventfd_write(w->notify_fd, 1);
-    w->published = state;
+    w->published_state = state;
 }
 
-/* Keeps trial_error until the device goes away. Else this member would be elected again and again. */
+/* Keeps open_error until the device goes away. Else this member would be elected again and again. */
 static enum device_state update_facts(struct watchdog *w)
 {
     const struct page_config *c = &w->page->config;
@@ -51,11 +51,11 @@ static enum device_state update_facts(struct watchdog *w)
     enum device_state state = device_probe(c->watchdog_device, c->run_dir, &c->watchdog_lease, &facts);
 
     if (state == DEVICE_MISSING || strcmp(facts.name, w->facts.name) != 0)
-        w->trial_error = DEVICE_UNTRIED;
-    if (w->trial_error == DEVICE_TOO_SLOW)
+        w->open_error = DEVICE_UNTRIED;
+    if (w->open_error == DEVICE_TOO_SLOW)
         facts.times = w->facts.times; /* measured on the open device; sysfs lacks them */
     w->facts = facts;
-    return state == DEVICE_USABLE && w->trial_error != DEVICE_UNTRIED ? w->trial_error : state;
+    return state == DEVICE_USABLE && w->open_error != DEVICE_UNTRIED ? w->open_error : state;
 }
 
 /* For each start of a controller, and after the death of a guardian. Returns the time to sleep. */
@@ -71,12 +71,12 @@ static uint64_t arm(struct watchdog *w, const struct page_view *view)
         struct feed plan = feed_plan(view->left_ns, &(struct feed_device){limit_s, limit_s, expiries});
 
         if (plan.timeout_s == 0)
-            return plan.next_ns;
-        w->device_fd = device_open(c->watchdog_device, c->run_dir, limit_s, &w->facts, &state);
+            return plan.wait_ns;
+        w->device_fd = device_start(c->watchdog_device, c->run_dir, limit_s, &w->facts, &state);
         if (w->device_fd >= 0)
             return 0; /* opening took time: read the page again before the first feeding */
         if (state == DEVICE_NO_MAGIC_CLOSE || state == DEVICE_TOO_SLOW || state == DEVICE_FAILED)
-            w->trial_error = state;
+            w->open_error = state;
     }
     publish(w, view, state);
     return RETRY_NS;
@@ -88,17 +88,17 @@ static uint64_t feed(struct watchdog *w, const struct page_view *view)
     struct feed plan = feed_plan(view->left_ns, &w->facts.times);
 
     if (plan.timeout_s == 0)
-        return plan.next_ns;
+        return plan.wait_ns;
     if (device_feed(w->device_fd, plan.timeout_s)) {
         publish(w, view, DEVICE_ARMED);
-        return plan.next_ns;
+        return plan.wait_ns;
     }
     /* A broken device must not reset a healthy host. During a fence it is left to run out. */
     if (view->state == PAGE_STATE_FENCING)
-        return plan.next_ns;
+        return plan.wait_ns;
     device_stop(w->device_fd, w->page->config.run_dir);
     w->device_fd = -1;
-    w->trial_error = DEVICE_FAILED;
+    w->open_error = DEVICE_FAILED;
     publish(w, view, update_facts(w));
     return RETRY_NS;
 }
@@ -146,7 +146,7 @@ static void watchdog_main(void *userdata)
         }
         if (ending)
             return;
-        wait_for_event(w, w->published == DEVICE_USABLE ? PROBE_NS : RETRY_NS);
+        wait_for_event(w, w->published_state == DEVICE_USABLE ? PROBE_NS : RETRY_NS);
     }
 }
 
@@ -176,13 +176,13 @@ void watchdog_wake(struct watchdog *w)
         eventfd_write(w->wake_fd, 1);
 }
 
-void watchdog_end(struct watchdog *w)
+void watchdog_stop_and_free(struct watchdog *w)
 {
     if (!w)
         return;
     atomic_store(&w->ending, true);
     watchdog_wake(w);
-    thread_end(&w->thread, THREAD_FOREVER);
+    thread_stop_and_join(&w->thread, THREAD_FOREVER);
     close(w->wake_fd);
     free(w);
 }

@@ -20,4 +20,4 @@ struct watchdog *watchdog_start(struct page *page, int notify_fd);
 void watchdog_wake(struct watchdog *watchdog);
 
 /* Waits until the device is stopped. Confirm the controller's stop first. */
-void watchdog_end(struct watchdog *watchdog);
+void watchdog_stop_and_free(struct watchdog *watchdog);

@@ -13,11 +13,11 @@
 #define EXT  "(\\.[^. ]+)?"
 
 /* The original name is the first group, followed by the EXT group. */
-static const struct form {
-    const char *pattern;
+static const struct pattern {
+    const char *regex;
     unsigned ext_group; /* the number of the EXT group; 0: none */
     char required_char; /* skip the regex for names without this character */
-} forms[] = {
+} backup_patterns[] = {
     {"^(.+)\\.[0-9]+\\.[0-9-]+@[0-9:]+~$", 0, '~'}, /* Ansible */
     {"^(.+)\\.~[0-9]+~$", 0, '~'},                  /* Emacs and cp, numbered */
     {"^(.+)~$", 0, '~'},                            /* Emacs, vim, nano, cp */
@@ -35,14 +35,14 @@ static const struct form {
 };
 
 /* Turns the name of a copy into that of the original. */
-static bool strip_suffix(char *name, const struct form *form)
+static bool strip_suffix(char *name, const struct pattern *pattern)
 {
     regmatch_t at[8];
     regex_t compiled;
 
-    if (!strchr(name, form->required_char))
+    if (!strchr(name, pattern->required_char))
         return false;
-    if (regcomp(&compiled, form->pattern, REG_EXTENDED | REG_ICASE) != 0)
+    if (regcomp(&compiled, pattern->regex, REG_EXTENDED | REG_ICASE) != 0)
         return false; /* out of memory */
     bool found = regexec(&compiled, name, ARRAY_SIZE(at), at, 0) == 0;
 
@@ -50,8 +50,9 @@ static bool strip_suffix(char *name, const struct form *form)
     if (!found)
         return false;
     char *end = name + (at[1].rm_eo - at[1].rm_so);
-    const char *ext =
-        form->ext_group > 0 && at[form->ext_group].rm_so >= 0 ? name + at[form->ext_group].rm_so : "";
+    const char *ext = pattern->ext_group > 0 && at[pattern->ext_group].rm_so >= 0
+                          ? name + at[pattern->ext_group].rm_so
+                          : "";
 
     memmove(name, name + at[1].rm_so, (size_t)(end - name));
     memmove(end, ext, strlen(ext) + 1);
@@ -64,8 +65,8 @@ bool backup_parse_name(const char *name, char *ret_original)
     size_t i = 0;
 
     strcpy(ret_original, name);
-    while (i < ARRAY_SIZE(forms)) {
-        bool found = strip_suffix(ret_original, &forms[i]);
+    while (i < ARRAY_SIZE(backup_patterns)) {
+        bool found = strip_suffix(ret_original, &backup_patterns[i]);
 
         copy = copy || found;
         i = found ? 0 : i + 1; /* it may be a copy of a copy */

@@ -4,15 +4,15 @@
 #include "hook/hook.h"
 #include "util/clocks.h"
 
-enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
-                                  const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
+enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook_spec *spec,
+                                         const struct hook_facts *facts, hook_line_fn line_fn, void *userdata)
 {
-    enum hook_outcome outcome = HOOK_RUNNING;
+    enum hook_outcome outcome = HOOK_PENDING;
 
     if (hook_start(run, spec, facts, line_fn, userdata) < 0)
         return HOOK_NOT_RUN;
-    while (outcome == HOOK_RUNNING) {
-        struct pollfd fds[] = {{.fd = hook_end_fd(run), .events = POLLIN},
+    while (outcome == HOOK_PENDING) {
+        struct pollfd fds[] = {{.fd = hook_exit_fd(run), .events = POLLIN},
                                {.fd = run->child.out_fd, .events = POLLIN}};
         struct timespec wait = clocks_timespec(clocks_until_ns(hook_deadline_ns(run)));
 
@@ -28,5 +28,5 @@ enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct h
 {
     struct hook_run run;
 
-    return hook_run_to_end(&run, spec, facts, line_fn, userdata);
+    return hook_run_blocking_into(&run, spec, facts, line_fn, userdata);
 }

@@ -9,7 +9,7 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define BUDGET "GALERA_LEASE_BUDGET_MS"
+#define BUDGET_VARIABLE "GALERA_LEASE_BUDGET_MS"
 
 static void add_variable(struct hook_run *run, const char *key, const char *value)
 {
@@ -29,7 +29,7 @@ static void add_number(struct hook_run *run, const char *key, uint64_t value)
     add_variable(run, key, text);
 }
 
-void hook_environment(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f)
+void hook_environment_fill(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f)
 {
     struct wordlist_cursor first_unit = {.rest = f->unit};
     char nonce[33] = "";
@@ -46,7 +46,7 @@ void hook_environment(struct hook_run *run, const struct hook_spec *s, const str
     add_variable(run, "GALERA_LEASE_ROLE", f->role);
     add_variable(run, "GALERA_LEASE_REASON", f->reason);
     add_variable(run, "GALERA_LEASE_PREVIOUS", f->previous);
-    add_number(run, BUDGET, s->budget_ns / 1000000);
+    add_number(run, BUDGET_VARIABLE, s->budget_ns / 1000000);
     add_variable(run, "GALERA_LEASE_CGROUP", f->promote_cgroup);
     add_variable(run, "GALERA_LEASE_RUNDIR", f->run_dir);
     add_variable(run, "GALERA_LEASE_STATEDIR", f->state_dir);
@@ -70,9 +70,9 @@ void hook_environment_set_budget(struct hook_run *run, uint64_t budget_ns)
     char *text;
 
     for (unsigned i = 0; run->env[i]; i++) {
-        if (!starts_with(run->env[i], BUDGET "="))
+        if (!starts_with(run->env[i], BUDGET_VARIABLE "="))
             continue;
-        if (asprintf(&text, BUDGET "=%" PRIu64, budget_ns / 1000000) < 0)
+        if (asprintf(&text, BUDGET_VARIABLE "=%" PRIu64, budget_ns / 1000000) < 0)
             return; /* the old value is too large, but the part is still killed in time */
         free(run->env[i]);
         run->env[i] = text;

@@ -25,9 +25,9 @@
 #include "util/clocks.h"
 #include "util/macro.h"
 
-#define HOOK_REAP_MS   100
-#define HOOK_STUCK_MAX 8 /* killed hooks that have not ended */
-#define HOOK_LOG_EVERY 50
+#define HOOK_REAP_WAIT_MS    100
+#define HOOK_STUCK_MAX       8 /* killed hooks that have not ended */
+#define HOOK_STUCK_LOG_EVERY 50
 
 static const struct {
     const char *name;
@@ -95,11 +95,11 @@ static int list_dir(struct hook_run *run, const char *dir)
     free(files);
     unsigned left = r == 0 ? backup_filter(paths, (unsigned)count) : (unsigned)count;
 
-    if (r == 0 && left > HOOK_STEPS_MAX)
+    if (r == 0 && left > HOOK_PARTS_MAX)
         r = -E2BIG;
     for (unsigned i = 0; paths && i < left; i++) {
         if (r == 0)
-            run->steps[run->count++] = paths[i];
+            run->parts[run->part_count++] = paths[i];
         else
             free(paths[i]);
     }
@@ -107,29 +107,29 @@ static int list_dir(struct hook_run *run, const char *dir)
     return r;
 }
 
-static int list_steps(struct hook_run *run, const char *path)
+static int list_parts(struct hook_run *run, const char *path)
 {
     struct stat st;
 
     if (stat(path, &st) < 0)
         return -errno;
     if (!S_ISDIR(st.st_mode)) {
-        run->steps[run->count++] = strdup(path);
-        return run->steps[0] ? 0 : -ENOMEM;
+        run->parts[run->part_count++] = strdup(path);
+        return run->parts[0] ? 0 : -ENOMEM;
     }
     int r = list_dir(run, path);
 
     if (r < 0)
         return r;
-    qsort(run->steps, run->count, sizeof run->steps[0],
+    qsort(run->parts, run->part_count, sizeof run->parts[0],
           run->kind == HOOK_DEMOTE || run->kind == HOOK_FENCE ? by_name_reversed : by_name);
-    const char *backup = run->kind == HOOK_PROMOTE ? backup_find_first(run->steps, run->count) : NULL;
+    const char *backup = run->kind == HOOK_PROMOTE ? backup_find_first(run->parts, run->part_count) : NULL;
 
     if (backup) {
-        snprintf(run->backup, sizeof run->backup, "%s", backup);
+        snprintf(run->backup_name, sizeof run->backup_name, "%s", backup);
         return -ETXTBSY;
     }
-    return run->count > 0 ? 0 : -ENOENT;
+    return run->part_count > 0 ? 0 : -ENOENT;
 }
 
 /*
@@ -140,14 +140,14 @@ static int check_stuck_limit(struct hook_run *run)
 {
     static atomic_uint refused;
     bool essential = !kinds[run->kind].optional;
-    unsigned stuck = reap_ended();
+    unsigned stuck = reap_and_count_left();
     char line[160];
 
     if (stuck < (essential ? HOOK_STUCK_MAX : HOOK_STUCK_MAX / 2)) {
         atomic_store(&refused, 0);
         return 0;
     }
-    if (run->output.line_fn && atomic_fetch_add(&refused, 1) % HOOK_LOG_EVERY == 0) {
+    if (run->output.line_fn && atomic_fetch_add(&refused, 1) % HOOK_STUCK_LOG_EVERY == 0) {
         snprintf(line, sizeof line,
                  "%s not started: %u killed hooks hang in the kernel: is a file system unavailable?",
                  hook_kind_name(run->kind), stuck);
@@ -157,30 +157,30 @@ static int check_stuck_limit(struct hook_run *run)
 }
 
 /* What is left of the budget, or this part's share of it. */
-static void set_step_budget(struct hook_run *run)
+static void set_part_budget(struct hook_run *run)
 {
     uint64_t now = clocks_boot_ns(), left = sub_u64(run->deadline_ns, now);
 
-    run->step_deadline_ns = run->deadline_ns;
-    if (run->count == 1)
+    run->part_deadline_ns = run->deadline_ns;
+    if (run->part_count == 1)
         return;
     if (kinds[run->kind].splits_budget) {
-        left /= run->count - run->next;
-        run->step_deadline_ns = now + left;
+        left /= run->part_count - run->next_part;
+        run->part_deadline_ns = now + left;
     }
     hook_environment_set_budget(run, left);
 }
 
-static int start_step(struct hook_run *run)
+static int start_part(struct hook_run *run)
 {
     char record[PATH_MAX];
     int r = check_stuck_limit(run);
 
     if (r < 0)
         return r;
-    set_step_budget(run);
+    set_part_budget(run);
     struct child_request request = {.launcher = run->launcher,
-                                    .path = run->steps[run->next],
+                                    .path = run->parts[run->next_part],
                                     .envp = run->env,
                                     .cgroup = run->cgroup,
                                     .record = run->kind == HOOK_PROMOTE ? record : NULL,
@@ -189,14 +189,16 @@ static int start_step(struct hook_run *run)
                                     .page_fd = run->page_fd,
                                     .epoch = run->epoch};
 
-    run->step = run->next++;
-    tree_record_path(run->run_dir, run->step, record);
+    run->current_part = run->next_part++;
+    tree_record_path(run->run_dir, run->current_part, record);
     return child_start(&request, &run->child);
 }
 
-const char *hook_step_name(const struct hook_run *run)
+const char *hook_part_name(const struct hook_run *run)
 {
-    return run->step < run->count && run->steps[run->step] ? basename(run->steps[run->step]) : "-";
+    return run->current_part < run->part_count && run->parts[run->current_part]
+               ? basename(run->parts[run->current_part])
+               : "-";
 }
 
 int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f,
@@ -213,20 +215,20 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
                           .run_dir = strdup(f->run_dir ? f->run_dir : ""),
                           .launcher = strdup(s->launcher),
                           .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
-    hook_environment(run, s, f);
+    hook_environment_fill(run, s, f);
     bool copied = run->run_dir && run->launcher && (run->cgroup || !s->cgroup);
-    int r = copied ? list_steps(run, s->path) : -ENOMEM;
+    int r = copied ? list_parts(run, s->path) : -ENOMEM;
 
     if (r == 0 && s->kind == HOOK_PROMOTE)
         process_write_record(run->run_dir, s->cgroup, 0); /* may fail: the page has the cgroup too */
     if (r == 0)
-        r = start_step(run);
+        r = start_part(run);
     if (r < 0) {
-        char backup[sizeof run->backup];
+        char backup[sizeof run->backup_name];
 
-        memcpy(backup, run->backup, sizeof backup);
+        memcpy(backup, run->backup_name, sizeof backup);
         hook_deinit(run);
-        memcpy(run->backup, backup, sizeof backup);
+        memcpy(run->backup_name, backup, sizeof backup);
     }
     return r;
 }
@@ -240,55 +242,56 @@ static void close_child(struct child *c)
 }
 
 /* A part has ended. Starts the next part, or returns the outcome of the whole hook. */
-static enum hook_outcome advance(struct hook_run *run, int code, bool timed_out)
+static enum hook_outcome finish_part(struct hook_run *run, int code, bool timed_out)
 {
-    if (run->kind == HOOK_CHECK && code == HOOK_CHECK_STOPPED) {
-        run->stopped_steps++;
+    if (run->kind == HOOK_CHECK && code == HOOK_EXIT_STOPPED) {
+        run->stopped_parts++;
         code = 0;
-    } else if (run->kind == HOOK_CHECK && code == 0 && run->stopped_steps > 0) {
+    } else if (run->kind == HOOK_CHECK && code == 0 && run->stopped_parts > 0) {
         code = 1; /* one part runs, another does not */
-        run->mixed = true;
+        run->parts_disagree = true;
     }
     run->code = code;
     /* If any part fails, the stop has failed, even if the last part succeeds. */
     if (run->failed_code == 0) {
         run->failed_code = code;
-        run->failed_step = run->step;
-        run->timed_out = timed_out;
+        run->failed_part = run->current_part;
+        run->part_timed_out = timed_out;
     }
     if (code != 0 && !kinds[run->kind].keeps_going)
         return HOOK_FAILED;
-    if (run->next < run->count) {
-        int r = start_step(run);
+    if (run->next_part < run->part_count) {
+        int r = start_part(run);
 
         run->code = -r;
-        return r < 0 ? HOOK_NOT_RUN : HOOK_RUNNING;
+        return r < 0 ? HOOK_NOT_RUN : HOOK_PENDING;
     }
-    if (run->kind == HOOK_CHECK && run->stopped_steps > 0) {
-        run->mixed = run->stopped_steps != run->count;
-        return run->mixed ? HOOK_FAILED : HOOK_STOPPED;
+    if (run->kind == HOOK_CHECK && run->stopped_parts > 0) {
+        run->parts_disagree = run->stopped_parts != run->part_count;
+        return run->parts_disagree ? HOOK_FAILED : HOOK_STOPPED;
     }
     run->code = run->failed_code;
     if (run->failed_code == 0)
         return HOOK_OK;
-    run->step = run->failed_step;
-    return run->timed_out ? HOOK_TIMED_OUT : HOOK_FAILED;
+    run->current_part = run->failed_part;
+    return run->part_timed_out ? HOOK_TIMED_OUT : HOOK_FAILED;
 }
 
-static enum hook_outcome on_step_exit(struct hook_run *run, int status)
+static enum hook_outcome on_part_exit(struct hook_run *run, int status)
 {
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 
     hook_output_read(&run->output, &run->child.out_fd);
-    hook_output_end(&run->output);
+    hook_output_flush(&run->output);
     if (run->child.has_descendants) {
-        run->trees[run->step] = run->child; /* this tree keeps running, or is killed with the others */
+        run->trees[run->current_part] =
+            run->child; /* this tree keeps running, or is killed with the others */
         run->child = CHILD_NONE;
     } else if (run->child.report_fd >= 0) {
         reap_later(run->child.pid); /* the standby is about to exit */
     }
     close_child(&run->child);
-    return advance(run, code, false);
+    return finish_part(run, code, false);
 }
 
 /*
@@ -299,7 +302,7 @@ static void reap_killed(struct child *child)
 {
     struct pollfd ended = {.fd = child->pidfd, .events = POLLIN};
 
-    poll(&ended, 1, HOOK_REAP_MS);
+    poll(&ended, 1, HOOK_REAP_WAIT_MS);
     if (waitpid(child->pid, NULL, WNOHANG) == 0)
         reap_later(child->pid);
     close_child(child);
@@ -310,7 +313,7 @@ static void close_report(struct child *standby)
 {
     int status;
 
-    child_ended(standby, &status);
+    child_poll_exit(standby, &status);
     closep(&standby->report_fd);
 }
 
@@ -324,13 +327,13 @@ static void kill_trees(struct hook_run *run)
 
     if (run->child.pid > 0) {
         close_report(&run->child);
-        run->trees[run->step] = run->child;
+        run->trees[run->current_part] = run->child;
         run->child = CHILD_NONE;
     }
-    for (unsigned i = 0; i < run->next; i++)
+    for (unsigned i = 0; i < run->next_part; i++)
         ref.trees[i].supervisor = run->trees[i].supervisor;
     controller_kill(&ref);
-    for (unsigned i = 0; i < run->next; i++)
+    for (unsigned i = 0; i < run->next_part; i++)
         if (run->trees[i].pid > 0)
             reap_killed(&run->trees[i]);
 }
@@ -340,18 +343,18 @@ enum hook_outcome hook_dispatch(struct hook_run *run)
     int status;
 
     hook_output_read(&run->output, &run->child.out_fd);
-    if (run->child.pidfd >= 0 && child_ended(&run->child, &status)) {
-        enum hook_outcome outcome = on_step_exit(run, status);
+    if (run->child.pidfd >= 0 && child_poll_exit(&run->child, &status)) {
+        enum hook_outcome outcome = on_part_exit(run, status);
 
-        if (run->kind == HOOK_PROMOTE && outcome != HOOK_OK && outcome != HOOK_RUNNING)
+        if (run->kind == HOOK_PROMOTE && outcome != HOOK_OK && outcome != HOOK_PENDING)
             kill_trees(run);
         return outcome;
     }
-    if (clocks_boot_ns() >= run->step_deadline_ns) {
+    if (clocks_boot_ns() >= run->part_deadline_ns) {
         hook_kill(run);
-        return kinds[run->kind].splits_budget ? advance(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
+        return kinds[run->kind].splits_budget ? finish_part(run, 128 + SIGKILL, true) : HOOK_TIMED_OUT;
     }
-    return HOOK_RUNNING;
+    return HOOK_PENDING;
 }
 
 void hook_kill(struct hook_run *run)
@@ -373,10 +376,10 @@ void hook_deinit(struct hook_run *run)
 {
     hook_kill(run);
     close_child(&run->child);
-    for (unsigned i = 0; i < HOOK_STEPS_MAX; i++) {
+    for (unsigned i = 0; i < HOOK_PARTS_MAX; i++) {
         if (run->trees[i].pid > 0)
             close_child(&run->trees[i]); /* the caller did not take this tree; it keeps running */
-        free(run->steps[i]);
+        free(run->parts[i]);
     }
     for (unsigned i = 0; i < HOOK_ENV_MAX; i++)
         free(run->env[i]);

@@ -25,8 +25,8 @@
  * its descendants can be killed. After a successful promote, the caller can take the running trees from
  * hook_run.trees.
  *
- * hook_start() and hook_dispatch() never block. Call hook_dispatch() when hook_end_fd() or
- * hook_run.child.out_fd is readable, and at hook_deadline_ns(). hook_run_blocking() blocks, for the guardian.
+ * hook_start() and hook_dispatch() never block. Call hook_dispatch() when hook_exit_fd() or
+ * hook_run.child.out_fd is readable, and at hook_deadline_ns(). hook_run_blocking() waits for the end.
  * Times are CLOCK_BOOTTIME.
  */
 #include <stdbool.h>
@@ -35,9 +35,9 @@
 #include "hook/output.h"
 #include "proc/child.h"
 
-#define HOOK_STEPS_MAX     32
-#define HOOK_ENV_MAX       24
-#define HOOK_CHECK_STOPPED 3
+#define HOOK_PARTS_MAX    32
+#define HOOK_ENV_MAX      24
+#define HOOK_EXIT_STOPPED 3
 
 enum hook_kind {
     HOOK_PROMOTE,
@@ -51,7 +51,7 @@ enum hook_kind {
 };
 
 enum hook_outcome {
-    HOOK_RUNNING,   /* not ended yet */
+    HOOK_PENDING,   /* not ended yet */
     HOOK_OK,        /* exit 0 of all; of a check: the controller runs */
     HOOK_STOPPED,   /* of a check only */
     HOOK_FAILED,    /* exit code in hook_run.code (128+signal when killed) */
@@ -82,43 +82,43 @@ struct hook_spec {
 
 struct hook_run {
     enum hook_kind kind;
-    char *steps[HOOK_STEPS_MAX];
-    unsigned count, next;
-    unsigned step, failed_step; /* the current or last step; the first failed step of a stop */
+    char *parts[HOOK_PARTS_MAX];
+    unsigned part_count, next_part;
+    unsigned current_part, failed_part; /* the current or last part; the first failed part of a stop */
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;
     int page_fd;
     bool scan_marked; /* GALERA_LEASE_MARKED */
     uint64_t epoch, deadline_ns;
-    uint64_t step_deadline_ns;          /* fence, notify: the end of this part's share of the budget */
+    uint64_t part_deadline_ns;          /* fence, notify: the end of this part's share of the budget */
     struct child child;                 /* pid 0: none */
-    struct child trees[HOOK_STEPS_MAX]; /* promote: the parts that succeeded; pid 0: none */
+    struct child trees[HOOK_PARTS_MAX]; /* promote: the parts that succeeded; pid 0: none */
     int code;
-    int failed_code;        /* exit code of the first failed step of a stop; the other steps still ran */
-    bool timed_out;         /* ... because it was killed at the end of its share */
-    unsigned stopped_steps; /* steps of a check that exited with 3 */
-    bool mixed;             /* ... and another with 0 */
+    int failed_code;        /* exit code of the first failed part of a stop; the other parts still ran */
+    bool part_timed_out;    /* ... because it was killed at the end of its share */
+    unsigned stopped_parts; /* parts of a check that exited with 3 */
+    bool parts_disagree;    /* ... and another with 0 */
     struct hook_output output;
-    char backup[256]; /* after ETXTBSY from hook_start(): the backup file in the promote directory */
+    char backup_name[256]; /* after ETXTBSY from hook_start(): the backup file in the promote directory */
 };
 
 const char *hook_kind_name(enum hook_kind kind);
 const char *hook_outcome_name(enum hook_outcome outcome); /* "running", "ok", "stopped", "failed" ... */
 
 enum hook_verdict {
-    HOOK_GOOD,
-    HOOK_REFUSED,    /* another user could change what runs, or the path is not a hook */
-    HOOK_NO_PROGRAM, /* the kernel cannot start it */
-    HOOK_HAS_BACKUP, /* good, but something in the directory is a backup, which does not run */
-    HOOK_SUSPICIOUS, /* it starts, but may not do what it seems to say */
+    HOOK_VERDICT_GOOD,
+    HOOK_VERDICT_REFUSED,    /* another user could change what runs, or the path is not a hook */
+    HOOK_VERDICT_NO_PROGRAM, /* the kernel cannot start it */
+    HOOK_VERDICT_HAS_BACKUP, /* good, but something in the directory is a backup, which does not run */
+    HOOK_VERDICT_SUSPICIOUS, /* it starts, but may not do what it seems to say */
 };
 
 /* Checks owner, mode and every parent of @path (a file or a directory of files). enum hook_verdict, with a
- * reason for an operator unless it is HOOK_GOOD. */
+ * reason for an operator unless it is HOOK_VERDICT_GOOD. */
 int hook_verify(const char *path, char *ret_reason, unsigned size);
 
 /*
- * Starts the first step. Returns 0, or a negative errno with nothing to clean up.
+ * Starts the first part. Returns 0, or a negative errno with nothing to clean up.
  *
  * In a directory, a backup is skipped if its original exists. A backup without its original runs, because an
  * editor may just have renamed the hook. A promote is refused in that case (ETXTBSY).
@@ -127,37 +127,38 @@ int hook_start(struct hook_run *run, const struct hook_spec *spec, const struct 
                hook_line_fn line_fn, void *userdata);
 
 /*
- * Advances the hook. Returns HOOK_RUNNING until the hook is over; after that, call only hook_deinit(). The
+ * Advances the hook. Returns HOOK_PENDING until the hook is over; after that, call only hook_deinit(). The
  * processes of a failed promote are killed before this returns (R9).
  */
 enum hook_outcome hook_dispatch(struct hook_run *run);
 static inline uint64_t hook_deadline_ns(const struct hook_run *run)
 {
-    return run->step_deadline_ns;
+    return run->part_deadline_ns;
 }
 
 static inline void hook_extend_budget(struct hook_run *run, uint64_t more_ns)
 {
     run->deadline_ns += more_ns;
-    run->step_deadline_ns += more_ns;
+    run->part_deadline_ns += more_ns;
 }
-static inline int hook_end_fd(const struct hook_run *run)
+static inline int hook_exit_fd(const struct hook_run *run)
 {
-    return child_end_fd(&run->child);
+    return child_exit_fd(&run->child);
 }
 
-/* The file name of the running step. After the end: the failed step, or else the last step. */
-const char *hook_step_name(const struct hook_run *run);
+/* The file name of the running part. After the end: the failed part, or else the last part. */
+const char *hook_part_name(const struct hook_run *run);
 
 /*
- * Kills the running step and its processes (for a promote, those of earlier steps too). hook_deinit() also
+ * Kills the running part and its processes (for a promote, those of earlier parts too). hook_deinit() also
  * frees. Idempotent.
  */
 void hook_kill(struct hook_run *run);
 void hook_deinit(struct hook_run *run);
 
-/* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_step_name(). */
-enum hook_outcome hook_run_to_end(struct hook_run *run, const struct hook_spec *spec,
-                                  const struct hook_facts *facts, hook_line_fn line_fn, void *userdata);
+/* Runs the whole hook, and blocks. The caller provides @run, so that @line_fn can call hook_part_name(). */
+enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook_spec *spec,
+                                         const struct hook_facts *facts, hook_line_fn line_fn,
+                                         void *userdata);
 enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,
                                     hook_line_fn line_fn, void *userdata);

@@ -39,7 +39,7 @@ void hook_output_read(struct hook_output *o, int *fd)
     }
 }
 
-void hook_output_end(struct hook_output *o)
+void hook_output_flush(struct hook_output *o)
 {
     if (o->length > 0)
         end_line(o);

@@ -21,4 +21,4 @@ struct hook_output {
 void hook_output_read(struct hook_output *output, int *fd);
 
 /* Call at the end of the output. Forwards a last line that has no newline. */
-void hook_output_end(struct hook_output *output);
+void hook_output_flush(struct hook_output *output);

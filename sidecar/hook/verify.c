@@ -21,7 +21,7 @@ static bool has_trusted_owner(const struct stat *st)
     return st->st_uid == 0 || st->st_uid == geteuid();
 }
 
-/* Writes the reason. Returns HOOK_REFUSED. */
+/* Writes the reason. Returns HOOK_VERDICT_REFUSED. */
 __attribute__((format(printf, 3, 4))) static int refuse(char *reason, unsigned size, const char *format, ...)
 {
     va_list args;
@@ -29,20 +29,20 @@ __attribute__((format(printf, 3, 4))) static int refuse(char *reason, unsigned s
     va_start(args, format);
     vsnprintf(reason, size, format, args);
     va_end(args);
-    return HOOK_REFUSED;
+    return HOOK_VERDICT_REFUSED;
 }
 
 /*
  * Other users can replace files in a writable directory. Root's sticky directories are safe: there only a
  * file's owner can replace it.
  */
-static int verify_dir(const char *path, char *reason, unsigned size)
+static int verify_parent_dir(const char *path, char *reason, unsigned size)
 {
     struct stat st;
 
     if (stat(path, &st) == 0 && has_trusted_owner(&st) &&
         (!(st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid == 0 && (st.st_mode & S_ISVTX))))
-        return HOOK_GOOD;
+        return HOOK_VERDICT_GOOD;
     return refuse(reason, size, "the directory %s can be written by others", path);
 }
 
@@ -60,7 +60,7 @@ static int follow_link(const char *path, char *todo, char *reason, unsigned size
     target[length] = '\0';
     strcpy(rest, todo);
     if (snprintf(todo, PATH_MAX, "%s/%s", target, rest) < PATH_MAX)
-        return HOOK_GOOD;
+        return HOOK_VERDICT_GOOD;
     return refuse(reason, size, "%s: %s", path, strerror(ENAMETOOLONG));
 }
 
@@ -88,7 +88,7 @@ static int verify_parents(const char *path, char *reason, unsigned size)
             slash[slash == resolved] = '\0'; /* above / is / */
             continue;
         }
-        r = verify_dir(resolved, reason, size);
+        r = verify_parent_dir(resolved, reason, size);
         snprintf(resolved + end, sizeof resolved - end, "%s%s", end > 1 ? "/" : "", name);
         if (r == 0 && lstat(resolved, &st) == 0 && S_ISLNK(st.st_mode)) {
             r = follow_link(resolved, todo, reason, size);
@@ -110,10 +110,10 @@ static int verify_file(const char *path, char *reason, unsigned size)
         return refuse(reason, size,
                       "%s must belong to root or the running user and be writable only by its owner", path);
     if (verify_parents(path, reason, size) != 0)
-        return HOOK_REFUSED;
+        return HOOK_VERDICT_REFUSED;
     if (program_check(path, reason, size) != 0)
-        return HOOK_NO_PROGRAM;
-    return program_check_line_ends(path, reason, size) == 0 ? HOOK_GOOD : HOOK_SUSPICIOUS;
+        return HOOK_VERDICT_NO_PROGRAM;
+    return program_check_line_ends(path, reason, size) == 0 ? HOOK_VERDICT_GOOD : HOOK_VERDICT_SUSPICIOUS;
 }
 
 static int verify_part(const char *dir, const char *name, char *reason, unsigned size)
@@ -131,24 +131,26 @@ static int verify_part(const char *dir, const char *name, char *reason, unsigned
     snprintf(reason, size,
              "%s is named like a backup of %s, so it does not run: delete it or move it out of the directory",
              path, original);
-    return HOOK_HAS_BACKUP;
+    return HOOK_VERDICT_HAS_BACKUP;
 }
 
-enum { UNUSABLE = 3 };
-static const int severity[] = {
-    [HOOK_SUSPICIOUS] = 1, [HOOK_HAS_BACKUP] = 2, [HOOK_REFUSED] = UNUSABLE, [HOOK_NO_PROGRAM] = UNUSABLE};
+enum { SEVERITY_UNUSABLE = 3 };
+static const int severity[] = {[HOOK_VERDICT_SUSPICIOUS] = 1,
+                               [HOOK_VERDICT_HAS_BACKUP] = 2,
+                               [HOOK_VERDICT_REFUSED] = SEVERITY_UNUSABLE,
+                               [HOOK_VERDICT_NO_PROGRAM] = SEVERITY_UNUSABLE};
 
 /* Checks the parts in name order, so the same part is reported every time. */
 static int verify_parts(const char *dir, char *reason, unsigned size)
 {
     struct dirent **parts;
-    int count = scandir(dir, &parts, NULL, alphasort), r = HOOK_GOOD;
+    int count = scandir(dir, &parts, NULL, alphasort), r = HOOK_VERDICT_GOOD;
     unsigned hooks = 0;
 
     if (count < 0)
         return refuse(reason, size, "%s: %s", dir, strerror(errno));
     for (int i = 0; i < count; i++) {
-        if (severity[r] < UNUSABLE && parts[i]->d_name[0] != '.') {
+        if (severity[r] < SEVERITY_UNUSABLE && parts[i]->d_name[0] != '.') {
             char part_reason[REASON_MAX];
             int verdict = verify_part(dir, parts[i]->d_name, part_reason, sizeof part_reason);
 
@@ -156,12 +158,12 @@ static int verify_parts(const char *dir, char *reason, unsigned size)
                 snprintf(reason, size, "%s", part_reason); /* the first part with the worst verdict */
                 r = verdict;
             }
-            hooks += verdict != HOOK_HAS_BACKUP;
+            hooks += verdict != HOOK_VERDICT_HAS_BACKUP;
         }
         free(parts[i]);
     }
     free(parts);
-    if (severity[r] < UNUSABLE && (hooks == 0 || hooks > HOOK_STEPS_MAX))
+    if (severity[r] < SEVERITY_UNUSABLE && (hooks == 0 || hooks > HOOK_PARTS_MAX))
         return refuse(reason, size, "the directory %s holds %s", dir,
                       hooks == 0 ? "no hook" : "too many hooks");
     return r;

@@ -60,9 +60,9 @@ static int check(const struct command *c)
             "cannot search /proc, so the controller may still run. Check memory and the limit on open files");
         return EXIT_FAILURE;
     }
-    if (command_take_log(c->run_dir, log))
+    if (command_take_log_path(c->run_dir, log))
         print_last_line(log);
-    return HOOK_CHECK_STOPPED;
+    return HOOK_EXIT_STOPPED;
 }
 
 /* Most of the budget is for a graceful end, and the rest for killing. */
@@ -70,7 +70,7 @@ static int demote(const struct command *c, uint64_t budget_ms)
 {
     char log[PATH_MAX];
     bool died = command_read_start(c->run_dir).tree.exit == TREE_EXIT_MAIN;
-    bool unreported = command_take_log(c->run_dir, log);
+    bool unreported = command_take_log_path(c->run_dir, log);
 
     if (!process_hook_terminate(c, budget_ms * 7 / 10)) {
         puts("it did not end by itself: killing what is left");
@@ -88,7 +88,7 @@ static int fence(const struct command *c, uint64_t budget_ms)
 
     if (!process_hook_fence(c, budget_ms * 9 / 10))
         return EXIT_FAILURE;
-    command_take_log(c->run_dir, log);
+    command_take_log_path(c->run_dir, log);
     return EXIT_SUCCESS;
 }
 

@@ -15,13 +15,13 @@
 /* The number of the tree that this process is in. -1: none, as in a run by hand. */
 static int find_own_tree(const char *run_dir)
 {
-    struct process_stat stat = {.parent = getppid()};
+    struct pidref_stat stat = {.parent = getppid()};
     struct tree tree;
 
     for (pid_t pid; (pid = stat.parent) > 1 && pidref_read_stat(pid, &stat) == 0;)
         for (unsigned i = 0; i < TREE_MAX; i++)
             if (tree_probe(run_dir, i, &tree) == TREE_RUNNING &&
-                tree.supervisor == pidref_make(pid, stat.start))
+                tree.supervisor == pidref_make(pid, stat.start_ticks))
                 return (int)i;
     return -1;
 }
@@ -29,7 +29,7 @@ static int find_own_tree(const char *run_dir)
 static bool scan_is_empty(const struct scan *scan)
 {
     char pids[4096];
-    int r = scan_list(scan, pids, sizeof pids);
+    int r = scan_format_pids(scan, pids, sizeof pids);
 
     if (pids[0])
         printf("a process of the controller runs already, so it is not started: pid %s\n", pids);
@@ -86,7 +86,7 @@ int process_hook_promote(const struct command *c, const char *line, const char *
     int r = command_record_start(c->run_dir, first, part, log);
 
     if (r < 0) {
-        printf("%s/" COMMAND_STARTED " cannot be written: %s\n", c->run_dir, strerror(-r));
+        printf("%s/" COMMAND_STARTED_FILE " cannot be written: %s\n", c->run_dir, strerror(-r));
         return EXIT_FAILURE;
     }
     r = process_write_record(c->run_dir, c->cgroup, first);

@@ -34,13 +34,13 @@ static void add_matches(struct pids *set, struct scan scan)
 static enum controller_state find_and_signal(const struct command *c, const struct command_start *start,
                                              int signal)
 {
-    _cleanup_(pids_free) struct pids found = {.signal = signal, .skipped = getpid()};
+    _cleanup_(pids_deinit) struct pids found = {.signal_on_add = signal, .excluded_pid = getpid()};
     struct command_marks marks;
 
     if (c->cgroup[0])
         pids_add_cgroup(&found, c->cgroup);
-    if (pidref_alive(start->first))
-        pids_add(&found, pidref_pid(start->first)); /* it may not have begun its session yet */
+    if (pidref_alive(start->first_pidref))
+        pids_add(&found, pidref_pid(start->first_pidref)); /* it may not have begun its session yet */
     if (start->state != TREE_STOPPED)
         add_matches(&found, (struct scan){.session = command_session(start)});
     add_matches(&found, command_make_scan(c, &marks));
@@ -49,14 +49,14 @@ static enum controller_state find_and_signal(const struct command *c, const stru
 
 static bool needs_search(const struct command *c, const struct command_start *start)
 {
-    return start->state != TREE_STOPPED || c->scan_rogue || pidref_alive(start->first);
+    return start->state != TREE_STOPPED || c->scan_rogue || pidref_alive(start->first_pidref);
 }
 
 enum controller_state process_hook_probe(const struct command *c)
 {
     struct command_start start = command_read_start(c->run_dir);
 
-    if (start.state == TREE_RUNNING || pidref_alive(start.first))
+    if (start.state == TREE_RUNNING || pidref_alive(start.first_pidref))
         return CONTROLLER_RUNNING;
     enum controller_state state =
         needs_search(c, &start) ? find_and_signal(c, &start, 0) : CONTROLLER_STOPPED;
@@ -69,7 +69,7 @@ enum controller_state process_hook_probe(const struct command *c)
 /* Lists first and signals then: the children of an ending process move, and the walk would miss them. */
 static void terminate_tree(const struct tree *tree)
 {
-    _cleanup_(pids_free) struct pids descendants = {.skipped = getpid()};
+    _cleanup_(pids_deinit) struct pids descendants = {.excluded_pid = getpid()};
 
     if (pidref_alive(tree->supervisor)) /* else the standby is killing the tree */
         pids_add_children(&descendants, pidref_pid(tree->supervisor));

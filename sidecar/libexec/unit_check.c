@@ -8,8 +8,8 @@
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
-#define LEGACY_SIZE    (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
-#define LEGACY_REMAINS "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
+#define LEGACY_RECORD_SIZE  (CGROUP_PATH_MAX + UNIT_SET_NAMES_SIZE + 16)
+#define LEGACY_REMAINS_FILE "unit.remains" /* the hook of 0.1.0 has started a unit that needs no process */
 
 /* `galera-lease check --hooks` runs beside the sidecar, maybe with another configuration. */
 static bool is_read_only_check(const struct unit_hook *h)
@@ -18,15 +18,16 @@ static bool is_read_only_check(const struct unit_hook *h)
 }
 
 /* The second line names the configured units. For one unit it is what 0.1.0 wrote. */
-static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_SIZE])
+static void format_legacy_record(const struct unit_hook *h, const char *cgroup, char ret[LEGACY_RECORD_SIZE])
 {
-    snprintf(ret, LEGACY_SIZE, "%s\n%s%s\n", cgroup, h->names, strchr(h->names, '.') ? "" : ".service");
+    snprintf(ret, LEGACY_RECORD_SIZE, "%s\n%s%s\n", cgroup, h->unit_names,
+             strchr(h->unit_names, '.') ? "" : ".service");
 }
 
 static int save_legacy_record(const struct unit_hook *h)
 {
     const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
-    char wanted[LEGACY_SIZE], found[LEGACY_SIZE];
+    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
 
     format_legacy_record(h, h->health.entries[0].cgroup, wanted);
     if (fsio_read(path, found, sizeof found, NULL) == 0 && strcmp(found, wanted) == 0)
@@ -34,21 +35,21 @@ static int save_legacy_record(const struct unit_hook *h)
     return fsio_replace(path, wanted, strlen(wanted), 0644, false);
 }
 
-bool unit_hook_has_record(const struct unit_hook *h)
+bool unit_hook_record_matches(const struct unit_hook *h)
 {
     const char *path = FSIO_PATH(h->run_dir, UNIT_LEGACY_RECORD);
-    char wanted[LEGACY_SIZE], found[LEGACY_SIZE];
+    char wanted[LEGACY_RECORD_SIZE], found[LEGACY_RECORD_SIZE];
 
     format_legacy_record(h, "", wanted);
     if (fsio_read(path, found, sizeof found, NULL) < 0 || strcmp(strchrnul(found, '\n'), wanted) != 0)
         return false;
     return unit_has_record(h->run_dir) ||
-           (wordlist_count(h->names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, LEGACY_REMAINS)));
+           (wordlist_count(h->unit_names) == 1 && !fsio_exists(FSIO_PATH(h->run_dir, LEGACY_REMAINS_FILE)));
 }
 
 int unit_hook_refresh(struct unit_hook *h)
 {
-    int r = health_read(&h->manager, h->names, h->run_dir, &h->set, &h->health);
+    int r = health_read(&h->manager, h->unit_names, h->run_dir, &h->set, &h->health);
 
     if (r < 0 || is_read_only_check(h))
         return r;
@@ -71,7 +72,7 @@ int unit_hook_report_unknown(const struct unit_hook *h)
             return 1;
         }
     }
-    printf("cannot tell whether %s runs: no answer from systemd, or no record: %s\n", h->names,
+    printf("cannot tell whether %s runs: no answer from systemd, or no record: %s\n", h->unit_names,
            h->manager.error);
     return 1;
 }
@@ -80,7 +81,7 @@ static int report_probe(const struct unit_hook *h, enum controller_state state)
 {
     if (state == CONTROLLER_UNKNOWN)
         return unit_hook_report_unknown(h);
-    return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 0;
+    return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : 0;
 }
 
 /* Also a timer or socket that waits. */
@@ -113,12 +114,12 @@ int unit_hook_check(struct unit_hook *h)
     bool leads = wordlist_has("leader promoting", h->role);
 
     /* The confirmation of a stop must not wait for systemd. */
-    if (wordlist_has("demoting fenced", h->role) && unit_hook_has_record(h) &&
+    if (wordlist_has("demoting fenced", h->role) && unit_hook_record_matches(h) &&
         unit_probe(h->run_dir) != CONTROLLER_UNKNOWN)
         return report_probe(h, unit_probe(h->run_dir));
     h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
     if (unit_hook_refresh(h) < 0)
-        return report_probe(h, unit_hook_has_record(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
+        return report_probe(h, unit_hook_record_matches(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
         return 0;
     enum controller_state state = close_gate_and_probe(h);
@@ -128,5 +129,5 @@ int unit_hook_check(struct unit_hook *h)
     printf("%s%s\n", h->health.text, h->health.stopped_cleanly ? ". " HEALTH_RESTART_HINT : "");
     if (!is_read_only_check(h))
         controller_record_exit(h->run_dir, h->epoch, h->health.text);
-    return state == CONTROLLER_STOPPED ? HOOK_CHECK_STOPPED : 1;
+    return state == CONTROLLER_STOPPED ? HOOK_EXIT_STOPPED : 1;
 }

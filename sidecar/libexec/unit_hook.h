@@ -4,7 +4,7 @@
 #include "systemd/health.h"
 
 struct unit_hook {
-    const char *names, *run_dir, *role, *reason;
+    const char *unit_names, *run_dir, *role, *reason;
     uint64_t epoch;
     uint64_t started_ns, budget_ns; /* CLOCK_BOOTTIME */
     struct manager manager;
@@ -21,7 +21,7 @@ int unit_hook_check(struct unit_hook *hook);
 int unit_hook_refresh(struct unit_hook *hook);
 
 /* Do the records describe the configured units, so that a probe can do without systemd? */
-bool unit_hook_has_record(const struct unit_hook *hook);
+bool unit_hook_record_matches(const struct unit_hook *hook);
 
 /* Prints why the stop of the units cannot be confirmed. Returns 1. */
 int unit_hook_report_unknown(const struct unit_hook *hook);

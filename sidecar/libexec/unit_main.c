@@ -20,11 +20,11 @@ static const struct {
 };
 
 /* The last member's disable leaves the units running, and ends the sidecar. */
-static int run_detached(const struct unit_hook *h, const char *hook)
+static int run_for_detached_units(const struct unit_hook *h, const char *hook)
 {
     if (strcmp(hook, "check") == 0)
-        return strcmp(h->role, "leader") == 0 ? 0 : HOOK_CHECK_STOPPED;
-    printf("galera-lease disable has taken %s out of the lease's control\n", h->names);
+        return strcmp(h->role, "leader") == 0 ? 0 : HOOK_EXIT_STOPPED;
+    printf("galera-lease disable has taken %s out of the lease's control\n", h->unit_names);
     return strcmp(hook, "promote") == 0;
 }
 
@@ -37,14 +37,14 @@ int main(void)
     setlinebuf(stdout);
     h.started_ns = clocks_boot_ns();
     /* A sidecar of 0.1.0 sets only UNIT, and so may a script that wraps the hook. */
-    h.names = getenv_or_empty("GALERA_LEASE_UNITS");
-    if (!wordlist_has(h.names, getenv_or_empty("GALERA_LEASE_UNIT")))
-        h.names = getenv_or_empty("GALERA_LEASE_UNIT");
+    h.unit_names = getenv_or_empty("GALERA_LEASE_UNITS");
+    if (!wordlist_has(h.unit_names, getenv_or_empty("GALERA_LEASE_UNIT")))
+        h.unit_names = getenv_or_empty("GALERA_LEASE_UNIT");
     h.run_dir = getenv_or_empty("GALERA_LEASE_RUNDIR");
     h.role = getenv_or_empty("GALERA_LEASE_ROLE");
     h.reason = getenv_or_empty("GALERA_LEASE_REASON");
     parse_u64(getenv_or_empty("GALERA_LEASE_EPOCH"), &h.epoch);
-    if (wordlist_count(h.names) == 0) {
+    if (wordlist_count(h.unit_names) == 0) {
         puts("controller_unit is not set");
         return 1;
     }
@@ -55,7 +55,7 @@ int main(void)
     }
     h.budget_ns = budget_ms * NS_PER_MS;
     if (unit_is_detached(h.run_dir))
-        return run_detached(&h, hook);
+        return run_for_detached_units(&h, hook);
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         if (strcmp(hooks[i].name, hook) == 0)
             return hooks[i].run(&h);

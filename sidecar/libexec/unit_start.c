@@ -28,7 +28,7 @@ static bool may_start(struct unit_hook *h)
             return false;
         }
     if (unit_probe_processes(h->run_dir) != CONTROLLER_STOPPED) {
-        printf("%s runs already: it is not started again\n", h->names);
+        printf("%s runs already: it is not started again\n", h->unit_names);
         return false;
     }
     int r = dependencies_find_stopped_required(&h->manager, &h->set, h->run_dir, stopped);
@@ -38,7 +38,7 @@ static bool may_start(struct unit_hook *h)
                "and hands the lease over. To let this member lead, type: systemctl start %s\n",
                stopped, stopped);
     else if (r < 0)
-        printf("%s is not started: %s\n", h->names, h->manager.error);
+        printf("%s is not started: %s\n", h->unit_names, h->manager.error);
     return r == 0;
 }
 
@@ -56,7 +56,7 @@ static int reset_members(struct unit_hook *h)
     return any_active ? unit_hook_refresh(h) : 0;
 }
 
-static int write_files(struct unit_hook *h)
+static int write_files_and_open_gate(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set) {
         int r = u->persistent ? drop_in_stamp_timer(u) : 0;
@@ -65,11 +65,11 @@ static int write_files(struct unit_hook *h)
             return manager_set_error(&h->manager, r, TIMER_STAMP_DIRECTORY " cannot be written: %s",
                                      strerror(-r));
     }
-    int r = fsio_printf(FSIO_PATH(h->run_dir, UNIT_ENVIRONMENT), 0600,
-                        "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
-                        "\nGALERA_LEASE_NONCE=%s\n",
-                        getenv_or_empty("GALERA_LEASE_NAME"), getenv_or_empty("GALERA_LEASE_MEMBER"),
-                        h->epoch, getenv_or_empty("GALERA_LEASE_NONCE"));
+    int r = fsio_replace_printf(FSIO_PATH(h->run_dir, UNIT_ENV_FILE), 0600,
+                                "GALERA_LEASE_NAME=%s\nGALERA_LEASE_MEMBER=%s\nGALERA_LEASE_EPOCH=%" PRIu64
+                                "\nGALERA_LEASE_NONCE=%s\n",
+                                getenv_or_empty("GALERA_LEASE_NAME"), getenv_or_empty("GALERA_LEASE_MEMBER"),
+                                h->epoch, getenv_or_empty("GALERA_LEASE_NONCE"));
 
     if (r == 0)
         r = unit_gate_open(h->run_dir, h->epoch);
@@ -180,7 +180,7 @@ int unit_hook_promote(struct unit_hook *h)
     if (r == 0)
         r = reset_members(h);
     if (r == 0)
-        r = write_files(h);
+        r = write_files_and_open_gate(h);
     if (r == 0)
         r = start_members(h);
     if (r == 0)
@@ -191,7 +191,7 @@ int unit_hook_promote(struct unit_hook *h)
     }
     unit_kill(h->run_dir);
     if (r < 0) {
-        printf("%s is not started: %s\n", h->names, h->manager.error);
+        printf("%s is not started: %s\n", h->unit_names, h->manager.error);
         return 1;
     }
     controller_record_exit(h->run_dir, h->epoch, h->health.text);

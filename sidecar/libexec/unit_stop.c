@@ -10,9 +10,9 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-#define KILL_NS     UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
-#define TERM_NS     UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
-#define POLL_MAX_MS 16
+#define KILL_PHASE_NS UINT64_C(2000000000) /* the end of a long budget is for SIGKILL ... */
+#define TERM_PHASE_NS UINT64_C(5000000000) /* ... and the time before it for SIGTERM to unfinished jobs */
+#define POLL_MAX_MS   16
 
 /* Calls @action, if given, at each poll. True: no process is left. */
 static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*action)(const char *run_dir))
@@ -51,7 +51,7 @@ static bool job_runs(struct unit_hook *h, const struct unit_info *job)
 }
 
 /* The gate stays open meanwhile: each further command of a job reads it. */
-static void finish_jobs(struct unit_hook *h)
+static void await_jobs(struct unit_hook *h)
 {
     UNIT_SET_FOREACH (u, &h->set)
         if (unit_set_role(&h->set, u) == UNIT_JOB)
@@ -66,7 +66,7 @@ static void finish_jobs(struct unit_hook *h)
 }
 
 /* cron and atd use KillMode=process so that their jobs can finish. A leftover daemon gets SIGTERM. */
-static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
+static void await_leftover_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
     bool keeps_children = false;
 
@@ -76,28 +76,28 @@ static void finish_children(const struct unit_hook *h, uint64_t deadline_ns)
         return;
     for (size_t i = 0; i < h->health.count; i++)
         pidref_kill(h->health.entries[i].main, SIGTERM);
-    printf("waiting for the jobs that %s has left running\n", h->names);
+    printf("waiting for the jobs that %s has left running\n", h->unit_names);
     await_empty(h, deadline_ns, unit_track_escaped);
 }
 
 static int kill_rest(struct unit_hook *h)
 {
     h->manager.deadline_ns = h->started_ns + h->budget_ns / 10 * 9;
-    if (h->budget_ns > 5 * KILL_NS)
-        h->manager.deadline_ns = h->started_ns + h->budget_ns - KILL_NS / 2;
+    if (h->budget_ns > 5 * KILL_PHASE_NS)
+        h->manager.deadline_ns = h->started_ns + h->budget_ns - KILL_PHASE_NS / 2;
     if (!await_empty(h, h->manager.deadline_ns, unit_kill))
         return 1;
     if (unit_probe(h->run_dir) == CONTROLLER_UNKNOWN)
         unit_hook_refresh(h);
-    return unit_hook_has_record(h) && unit_probe(h->run_dir) != CONTROLLER_UNKNOWN
+    return unit_hook_record_matches(h) && unit_probe(h->run_dir) != CONTROLLER_UNKNOWN
                ? 0
                : unit_hook_report_unknown(h);
 }
 
 int unit_hook_demote(struct unit_hook *h)
 {
-    uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_NS);
-    uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_NS);
+    uint64_t kill_ns = h->started_ns + h->budget_ns - min_u64(h->budget_ns / 10 * 3, KILL_PHASE_NS);
+    uint64_t term_ns = kill_ns - min_u64(h->budget_ns / 10, TERM_PHASE_NS);
     bool planned = wordlist_has("shutdown step-down switchover", h->reason);
 
     if (!planned)
@@ -105,16 +105,16 @@ int unit_hook_demote(struct unit_hook *h)
     h->manager.deadline_ns = term_ns;
     unit_hook_refresh(h);
     if (planned)
-        finish_jobs(h);
+        await_jobs(h);
     unit_gate_close(h->run_dir);
     unit_track_escaped(h->run_dir);
     h->manager.deadline_ns = kill_ns;
     unit_hook_stop_members(h);
     if (planned && clocks_boot_ns() < term_ns)
-        finish_children(h, term_ns);
+        await_leftover_children(h, term_ns);
     unit_terminate(h->run_dir);
     if (!await_empty(h, kill_ns, NULL))
-        printf("%s did not end by itself: killing what is left\n", h->names);
+        printf("%s did not end by itself: killing what is left\n", h->unit_names);
     return kill_rest(h);
 }
 

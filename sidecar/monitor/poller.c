@@ -80,7 +80,7 @@ bool poller_take_result(struct poller *p, struct poller_result *ret)
 
 bool poller_stop_and_free(struct poller *p, uint64_t timeout_ns)
 {
-    if (!thread_end(&p->thread, timeout_ns))
+    if (!thread_stop_and_join(&p->thread, timeout_ns))
         return false;
     close(p->fd);
     free(p);

@@ -55,7 +55,7 @@ static void delivery_thread(void *userdata)
     thread_lock(&q->thread);
     for (;;) {
         while (q->count == 0 && !q->thread.stopping)
-            thread_wait(&q->thread);
+            thread_wait_for_wake(&q->thread);
         if (q->count == 0 || atomic_load(&q->abandoned))
             break;
         struct notice notice = q->queue[0];
@@ -118,15 +118,15 @@ bool delivery_queue_is_abandoned(struct delivery_queue *q)
 
 void delivery_queue_begin_drain(struct delivery_queue *q)
 {
-    thread_stop(&q->thread);
+    thread_request_stop(&q->thread);
 }
 
 bool delivery_queue_drain_and_free(struct delivery_queue *q, uint64_t timeout_ns)
 {
-    thread_stop(&q->thread);
-    thread_await(&q->thread, timeout_ns);
+    thread_request_stop(&q->thread);
+    thread_wait_for_return(&q->thread, timeout_ns);
     atomic_store(&q->abandoned, true);
-    if (!thread_end(&q->thread, ABORT_WAIT_NS))
+    if (!thread_stop_and_join(&q->thread, ABORT_WAIT_NS))
         return false;
     free(q);
     return true;

@@ -19,7 +19,7 @@ char *webhook_format_body(const struct webhook *w, const struct notice *n)
     char at[FORMAT_TIME_SIZE + 1];
 
     format_utc_ms(n->at_ms, 'T', at);
-    strbuf_append(at, sizeof at, "Z");
+    strbuf_append_or_cut(at, sizeof at, "Z");
     json_t *body = json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:I, s:s}", "version",
                              BODY_VERSION, "lease", w->lease, "member", w->member, "event", n->what, "from",
                              n->from, "role", n->role, "reason", n->reason, "epoch", (json_int_t)n->epoch,

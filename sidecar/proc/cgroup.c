@@ -17,7 +17,7 @@
 #include "util/fsio.h"
 
 /* The mount point of the cgroup2 file system: field 5 of the line whose type, after " - ", is cgroup2. */
-int cgroup_mount_point(char ret[CGROUP_PATH_MAX])
+int cgroup_find_mount_point(char ret[CGROUP_PATH_MAX])
 {
     _cleanup_(fclosep) FILE *f = fopen("/proc/self/mountinfo", "re");
     char line[4096];
@@ -39,7 +39,7 @@ int cgroup_of_pid(pid_t pid, char ret[CGROUP_PATH_MAX])
 
     if (!f)
         return -errno;
-    int r = cgroup_mount_point(mount);
+    int r = cgroup_find_mount_point(mount);
 
     while (r == 0 && fgets(line, sizeof line, f)) {
         if (strncmp(line, "0::", 3) != 0)
@@ -107,7 +107,7 @@ pid_t cgroup_fork(const char *path)
 /* A process can fork between the read and its SIGKILL, but not after. So read until no new one appears. */
 static void kill_listed(const char *path)
 {
-    _cleanup_(pids_free) struct pids pids = {0};
+    _cleanup_(pids_deinit) struct pids pids = {0};
     size_t killed;
 
     do {
@@ -120,7 +120,7 @@ static void kill_listed(const char *path)
 
 void cgroup_kill(const char *path)
 {
-    if (fsio_set(FSIO_PATH(path, "cgroup.kill"), "1") < 0)
+    if (fsio_write_kernel_file(FSIO_PATH(path, "cgroup.kill"), "1") < 0)
         kill_listed(path);
 }
 

@@ -9,7 +9,7 @@
 #define CGROUP_PATH_MAX 1024
 
 /* Where cgroup v2 is mounted, and the directory of process @pid (0: the caller) there. */
-int cgroup_mount_point(char ret[CGROUP_PATH_MAX]);
+int cgroup_find_mount_point(char ret[CGROUP_PATH_MAX]);
 int cgroup_of_pid(pid_t pid, char ret[CGROUP_PATH_MAX]);
 
 /*

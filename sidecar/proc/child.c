@@ -19,7 +19,7 @@
 #define PAGE_FD   3
 #define REPORT_FD 4
 
-struct pipes {
+struct pipe_ends {
     int out, report; /* the child's ends; report -1: none */
 };
 
@@ -36,7 +36,7 @@ static void inherit_fd(int fd, int as)
  * Runs in the child. Use only system calls: another thread may have held any lock during the fork. All
  * signals stay blocked until the launcher resets them.
  */
-static _Noreturn void exec_launcher(const struct child_request *request, const struct pipes *ends,
+static _Noreturn void exec_launcher(const struct child_request *request, const struct pipe_ends *ends,
                                     char *const argv[])
 {
     static const char message[] = "the launcher cannot be executed: see libexec_dir\n";
@@ -62,7 +62,8 @@ static _Noreturn void exec_launcher(const struct child_request *request, const s
  * posix_spawn() would wait for the child's exec. That blocks the loop if no CPU is free, or if the launcher's
  * file system is unreachable.
  */
-static pid_t fork_launcher(const struct child_request *request, const struct pipes *ends, char *const argv[])
+static pid_t fork_launcher(const struct child_request *request, const struct pipe_ends *ends,
+                           char *const argv[])
 {
     sigset_t all, before;
 
@@ -90,7 +91,7 @@ static int open_pidfd_or_kill(pid_t pid)
 }
 
 /* Forks and execs; the pid, or a negative errno. */
-static pid_t start_launcher(const struct child_request *request, const struct pipes *ends)
+static pid_t start_launcher(const struct child_request *request, const struct pipe_ends *ends)
 {
     char epoch[24], parent[24], page[4], report[4], nice_text[8];
     char *argv[22] = {(char *)"galera-lease-launch"};
@@ -147,7 +148,7 @@ int child_start(const struct child_request *request, struct child *ret_child)
         r = open_pipe(&report, &child_report_fd);
     if (r < 0)
         return r;
-    pid_t pid = start_launcher(request, &(struct pipes){.out = child_out, .report = child_report_fd});
+    pid_t pid = start_launcher(request, &(struct pipe_ends){.out = child_out, .report = child_report_fd});
     int pidfd = pid < 0 ? pid : open_pidfd_or_kill(pid);
 
     if (pidfd < 0)
@@ -157,7 +158,7 @@ int child_start(const struct child_request *request, struct child *ret_child)
     return 0;
 }
 
-int child_end_fd(const struct child *c)
+int child_exit_fd(const struct child *c)
 {
     return c->report_fd >= 0 ? c->report_fd : c->pidfd;
 }
@@ -178,7 +179,7 @@ static bool read_reports(struct child *c, int *ret_status)
     return n == 0; /* both supervisors are gone */
 }
 
-bool child_ended(struct child *c, int *ret_status)
+bool child_poll_exit(struct child *c, int *ret_status)
 {
     if (c->report_fd >= 0)
         return read_reports(c, ret_status);

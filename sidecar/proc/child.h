@@ -59,10 +59,10 @@ struct child {
 int child_start(const struct child_request *request, struct child *ret_child);
 
 /* Readable when the executable may have ended. */
-int child_end_fd(const struct child *child);
+int child_exit_fd(const struct child *child);
 
 /*
  * True if the executable has ended; @ret_status is then its waitpid() status. Reaps an unsupervised child. A
  * supervised child counts as killed if its supervisors end without a report. Never blocks.
  */
-bool child_ended(struct child *child, int *ret_status);
+bool child_poll_exit(struct child *child, int *ret_status);

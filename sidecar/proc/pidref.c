@@ -11,7 +11,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-int pidref_read_stat(pid_t pid, struct process_stat *ret)
+int pidref_read_stat(pid_t pid, struct pidref_stat *ret)
 {
     char path[64], text[1024], state;
     int threads;
@@ -27,26 +27,26 @@ int pidref_read_stat(pid_t pid, struct process_stat *ret)
 
     if (!after || sscanf(after + 1,
                          " %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %d %*d %" SCNu64,
-                         &state, &ret->parent, &threads, &ret->start) != 4)
+                         &state, &ret->parent, &threads, &ret->start_ticks) != 4)
         return -EBADMSG;
     /* The state is that of the first thread, which may end before the others. */
-    ret->dead = (state == 'Z' || state == 'X') && threads <= 1;
+    ret->is_zombie = (state == 'Z' || state == 'X') && threads <= 1;
     return 0;
 }
 
 uint64_t pidref_from_pid(pid_t pid)
 {
-    struct process_stat stat;
+    struct pidref_stat stat;
 
-    return pidref_read_stat(pid, &stat) == 0 ? pidref_make(pid, stat.start) : 0;
+    return pidref_read_stat(pid, &stat) == 0 ? pidref_make(pid, stat.start_ticks) : 0;
 }
 
 bool pidref_alive(uint64_t pidref)
 {
-    struct process_stat stat;
+    struct pidref_stat stat;
 
-    return pidref_read_stat(pidref_pid(pidref), &stat) == 0 && stat.start == pidref_start_time(pidref) &&
-           !stat.dead;
+    return pidref_read_stat(pidref_pid(pidref), &stat) == 0 &&
+           stat.start_ticks == pidref_start_ticks(pidref) && !stat.is_zombie;
 }
 
 int pidref_open(uint64_t pidref)

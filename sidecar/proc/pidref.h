@@ -6,14 +6,14 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-struct process_stat {
+struct pidref_stat {
     pid_t parent;
-    uint64_t start; /* in ticks since boot */
-    bool dead;      /* a zombie */
+    uint64_t start_ticks; /* in ticks since boot */
+    bool is_zombie;       /* a zombie */
 };
 
 /* 0 or a negative errno. */
-int pidref_read_stat(pid_t pid, struct process_stat *ret);
+int pidref_read_stat(pid_t pid, struct pidref_stat *ret);
 
 uint64_t pidref_from_pid(pid_t pid);
 
@@ -29,7 +29,7 @@ static inline pid_t pidref_pid(uint64_t pidref)
     return (pid_t)(pidref & ((UINT64_C(1) << PIDREF_PID_BITS) - 1));
 }
 
-static inline uint64_t pidref_start_time(uint64_t pidref)
+static inline uint64_t pidref_start_ticks(uint64_t pidref)
 {
     return pidref >> PIDREF_PID_BITS;
 }

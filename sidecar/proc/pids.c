@@ -8,7 +8,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
-void pids_free(struct pids *pids)
+void pids_deinit(struct pids *pids)
 {
     free(pids->list);
     *pids = (struct pids){0};
@@ -25,11 +25,11 @@ bool pids_contain(const struct pids *pids, pid_t pid)
 void pids_add(struct pids *pids, pid_t pid)
 {
     /* A cgroup lists a process of another namespace as 0. */
-    if (pid <= 1 || pid == pids->skipped || (pids->count == PIDS_MAX && !pids->signal) ||
+    if (pid <= 1 || pid == pids->excluded_pid || (pids->count == PIDS_MAX && !pids->signal_on_add) ||
         pids_contain(pids, pid))
         return;
-    if (pids->signal)
-        kill(pid, pids->signal);
+    if (pids->signal_on_add)
+        kill(pid, pids->signal_on_add);
     if (!pids->list)
         pids->list = malloc(PIDS_MAX * sizeof *pids->list);
     if (!pids->list)

@@ -9,12 +9,12 @@
 struct pids {
     pid_t *list; /* in the order in which they were added */
     size_t count;
-    bool incomplete; /* a list could not be read, or memory ran out */
-    int signal;      /* optional: sent to each new member at once, because the rest of a search may hang */
-    pid_t skipped;   /* optional: is never added */
+    bool incomplete;    /* a list could not be read, or memory ran out */
+    int signal_on_add;  /* optional: sent to each new member at once, because the rest of a search may hang */
+    pid_t excluded_pid; /* optional: is never added */
 };
 
-void pids_free(struct pids *pids);
+void pids_deinit(struct pids *pids);
 bool pids_contain(const struct pids *pids, pid_t pid);
 void pids_add(struct pids *pids, pid_t pid);
 

@@ -22,7 +22,8 @@ static void raise_session(void)
     char text[8];
 
     snprintf(text, sizeof text, "%d", PRIORITY_NICE);
-    fsio_set("/proc/self/autogroup", text); /* if this fails, only the process's nice value applies */
+    fsio_write_kernel_file("/proc/self/autogroup",
+                           text); /* if this fails, only the process's nice value applies */
 }
 
 void priority_raise(void)
@@ -56,7 +57,7 @@ static void change_oom_score(const char *from, const char *to)
     char score[16];
 
     if (fsio_read(OOM_SCORE_FILE, score, sizeof score, NULL) == 0 && strcmp(score, from) == 0)
-        fsio_set(OOM_SCORE_FILE, to); /* lowering it needs a permission, raising it does not */
+        fsio_write_kernel_file(OOM_SCORE_FILE, to); /* lowering it needs a permission, raising it does not */
 }
 
 void priority_oom_protect(void)

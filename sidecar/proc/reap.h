@@ -14,4 +14,4 @@
 void reap_later(pid_t pid);
 
 /* Reaps the children that have ended. Returns how many are left. */
-unsigned reap_ended(void);
+unsigned reap_and_count_left(void);

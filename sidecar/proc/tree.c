@@ -140,8 +140,8 @@ int tree_record_commit(int fd, const char *path, const struct tree *tree)
         return fd < 0 ? fd : r;
     snprintf(temporary, sizeof temporary, "%s.tmp", path);
     int length = snprintf(text, sizeof text, RUNNING " %s %d %" PRIu64 " %d %" PRIu64 "\n", boot,
-                          (int)pidref_pid(tree->supervisor), pidref_start_time(tree->supervisor),
-                          (int)pidref_pid(tree->standby), pidref_start_time(tree->standby));
+                          (int)pidref_pid(tree->supervisor), pidref_start_ticks(tree->supervisor),
+                          (int)pidref_pid(tree->standby), pidref_start_ticks(tree->standby));
     ssize_t written = write(fd, text, (size_t)length);
 
     r = written == length ? 0 : written < 0 ? -errno : -ENOSPC;
@@ -184,7 +184,7 @@ static pid_t next_child(char **at)
     return **at == ' ' ? (pid_t)pid : 0;
 }
 
-pid_t tree_only_child(pid_t ended, pid_t hook)
+pid_t tree_find_only_child(pid_t ended, pid_t hook)
 {
     char text[4096], *at = text;
     pid_t alive = 0, zombie = 0;

@@ -23,7 +23,7 @@
 
 #include "util/clocks.h"
 
-#define TREE_MAX         32 /* parts of a promote: HOOK_STEPS_MAX */
+#define TREE_MAX         32 /* parts of a promote: HOOK_PARTS_MAX */
 #define TREE_RECORD      "controller."
 #define TREE_RECORD_SIZE (CLOCKS_BOOT_ID_SIZE + 100)
 #define TREE_KILL_SIGNAL SIGUSR1 /* tells the supervisor to kill its tree */
@@ -77,7 +77,7 @@ void tree_record_exit(int fd, enum tree_exit exit, int status); /* at most once 
 void tree_record_stopped(int fd);
 
 /* The caller's only child, apart from @ended and @hook. 0: it has none. -1: it has several. */
-pid_t tree_only_child(pid_t ended, pid_t hook);
+pid_t tree_find_only_child(pid_t ended, pid_t hook);
 
 /* Kills every process below the caller, a subreaper, until none is left. */
 void tree_kill_descendants(void);

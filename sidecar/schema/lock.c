@@ -20,7 +20,7 @@ int schema_lock_init(struct schema_lock *lock, struct blocking *db)
     *lock = (struct schema_lock){.db = db};
     if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
         return -errno;
-    clocks_salt(clocks_boot_ns(), random);
+    clocks_mix_into_random(clocks_boot_ns(), random);
     format_hex_upper(random, sizeof random, lock->nonce);
     return 0;
 }

@@ -261,10 +261,10 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
         bool exists = strstr(table_text(objects, 0, 0), wanted);
 
         if (!exists && !ret->older_revision)
-            strbuf_append(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
-                          part->name);
+            strbuf_append_or_cut(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
+                                 part->name);
         else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL)))
-            strbuf_append(ret->outdated, sizeof ret->outdated, "%s%s", ret->outdated_count++ ? ", " : "",
-                          part->name);
+            strbuf_append_or_cut(ret->outdated, sizeof ret->outdated, "%s%s",
+                                 ret->outdated_count++ ? ", " : "", part->name);
     }
 }

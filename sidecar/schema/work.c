@@ -50,8 +50,8 @@ static void list_missing_privileges(const struct table *grants, const struct tab
     for (size_t i = 0; i < ARRAY_SIZE(privileges); i++)
         if (privileges[i].needed &&
             !schema_grants_have_privilege(privileges[i].name, privileges[i].schema, grants))
-            strbuf_append(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
-                          privileges[i].schema && privileges[i].schema != ours ? " ON mysql.*" : "");
+            strbuf_append_or_cut(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
+                                 privileges[i].schema && privileges[i].schema != ours ? " ON mysql.*" : "");
 }
 
 int schema_work_survey(struct schema_work *w)

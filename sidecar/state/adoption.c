@@ -10,7 +10,7 @@
 #define REQUEST_FILE "adopt"
 #define VALID_NS     (180 * NS_PER_S) /* the sidecar's unit may wait two minutes for the network */
 
-int adoption_request(const char *run_dir)
+int adoption_write_request(const char *run_dir)
 {
     char boot[CLOCKS_BOOT_ID_SIZE];
     int r = clocks_boot_id(boot);
@@ -19,10 +19,10 @@ int adoption_request(const char *run_dir)
         r = fsio_mkdir_p(run_dir, 0755);
     if (r < 0)
         return r;
-    return fsio_printf(FSIO_PATH(run_dir, REQUEST_FILE), 0600, "%s %" PRIu64, boot, clocks_boot_ns());
+    return fsio_replace_printf(FSIO_PATH(run_dir, REQUEST_FILE), 0600, "%s %" PRIu64, boot, clocks_boot_ns());
 }
 
-bool adoption_take(const char *run_dir)
+bool adoption_take_request(const char *run_dir)
 {
     const char *path = FSIO_PATH(run_dir, REQUEST_FILE);
     char text[64] = "";

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 /* 0 or a negative errno. */
-int adoption_request(const char *run_dir);
+int adoption_write_request(const char *run_dir);
 
 /* Removes the request. True if there was a valid one. */
-bool adoption_take(const char *run_dir);
+bool adoption_take_request(const char *run_dir);

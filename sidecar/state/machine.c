@@ -11,9 +11,9 @@
 #include "util/hash.h"
 #include "util/macro.h"
 
-#define TEXT_MAX   4200  /* a file of sysfs is never longer than a page */
-#define PERMANENT  "0\n" /* addr_assign_type: the card's own address */
-#define NO_ADDRESS "00:00:00:00:00:00\n"
+#define TEXT_MAX       4200  /* a file of sysfs is never longer than a page */
+#define TYPE_PERMANENT "0\n" /* addr_assign_type: the card's own address */
+#define NO_ADDRESS     "00:00:00:00:00:00\n"
 
 static bool read_sys(const char *sys, const char *name, const char *file, char ret[TEXT_MAX],
                      size_t *ret_length)
@@ -63,7 +63,8 @@ static bool hash_network_cards(const char *sys, uint64_t *h)
         if (e->d_name[0] == '.' || !read_sys(sys, name, "address", address, &length) ||
             strcmp(address, NO_ADDRESS) == 0 || !read_sys(sys, name, "addr_assign_type", type, &type_length))
             continue;
-        *(strcmp(type, PERMANENT) == 0 ? &permanent : &generated) += hash_bytes(HASH_INIT, address, length);
+        *(strcmp(type, TYPE_PERMANENT) == 0 ? &permanent : &generated) +=
+            hash_bytes(HASH_INIT, address, length);
     }
 
     uint64_t cards = permanent != 0 ? permanent : generated;
@@ -86,13 +87,13 @@ struct machine_mark machine_read_mark(const char *sys, const char *dir)
     return mark;
 }
 
-void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE])
+void machine_mark_nonce(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE])
 {
     if (mark->known)
         memcpy(bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE);
 }
 
-bool machine_has_signed(const struct machine_mark *mark, const struct lease_nonce *nonce)
+bool machine_nonce_has_mark(const struct machine_mark *mark, const struct lease_nonce *nonce)
 {
     return mark->known &&
            memcmp(nonce->bytes + LEASE_NONCE_SIZE - MACHINE_MARK_SIZE, mark->bytes, MACHINE_MARK_SIZE) == 0;

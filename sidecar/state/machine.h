@@ -23,5 +23,5 @@ struct machine_mark {
 struct machine_mark machine_read_mark(const char *sys, const char *dir);
 
 /* Puts the mark into 16 random bytes. Does nothing if the mark is unknown. */
-void machine_sign(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE]);
-bool machine_has_signed(const struct machine_mark *mark, const struct lease_nonce *nonce);
+void machine_mark_nonce(const struct machine_mark *mark, uint8_t bytes[LEASE_NONCE_SIZE]);
+bool machine_nonce_has_mark(const struct machine_mark *mark, const struct lease_nonce *nonce);

@@ -28,8 +28,8 @@ struct saver {
     struct job waiting[QUEUE_SIZE], done[QUEUE_SIZE];
     unsigned waiting_count, done_count;
     struct state_record saved; /* the last synced record; only the thread uses it */
-    bool is_saved;
-    unsigned unsynced; /* saves since the last sync */
+    bool has_saved_record;
+    unsigned unsynced_count; /* saves since the last sync */
 };
 
 static void queue_result(struct saver *s, const struct job *job)
@@ -43,14 +43,14 @@ static void queue_result(struct saver *s, const struct job *job)
 /* In the thread. */
 static int save(struct saver *s, const struct job *job)
 {
-    if (s->is_saved && !job->awaited && ++s->unsynced < SYNC_EVERY &&
+    if (s->has_saved_record && !job->awaited && ++s->unsynced_count < SYNC_EVERY &&
         state_save_deadline(s->dir, &s->saved, &job->record) == 0)
         return 0;
     int error = state_save(s->dir, &job->record);
 
-    s->unsynced = 0;
+    s->unsynced_count = 0;
     s->saved = job->record;
-    s->is_saved = error == 0;
+    s->has_saved_record = error == 0;
     return error;
 }
 
@@ -61,7 +61,7 @@ static void saver_main(void *userdata)
     thread_lock(&s->thread);
     for (;;) {
         while (s->waiting_count == 0 && !s->thread.stopping)
-            thread_wait(&s->thread);
+            thread_wait_for_wake(&s->thread);
         if (s->waiting_count == 0)
             break;
         struct job job = s->waiting[0];
@@ -101,7 +101,7 @@ struct saver *saver_free(struct saver *s)
 {
     if (!s)
         return NULL;
-    thread_end(&s->thread, THREAD_FOREVER);
+    thread_stop_and_join(&s->thread, THREAD_FOREVER);
     close(s->fd);
     free(s->dir);
     free(s);
@@ -131,7 +131,7 @@ int saver_submit(struct saver *s, uint32_t id, const struct state_record *record
     return r;
 }
 
-int saver_take(struct saver *s, uint32_t *ret_id, int *ret_error)
+int saver_take_result(struct saver *s, uint32_t *ret_id, int *ret_error)
 {
     eventfd_t count;
     int found = 0;

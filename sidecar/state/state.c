@@ -145,7 +145,7 @@ int state_load(const char *dir, struct lease_saved_state *ret)
     if (strcmp(boot, current_boot) != 0) {
         struct machine_mark mark = machine_read_mark(MACHINE_SYS, dir);
 
-        ret->rebooted = machine_has_signed(&mark, &record.nonce);
+        ret->rebooted = machine_nonce_has_mark(&mark, &record.nonce);
         if (ret->rebooted)
             ret->nonce = record.nonce;
         return STATE_OTHER_BOOT;
@@ -191,5 +191,5 @@ int state_save_deadline(const char *dir, const struct state_record *saved, const
                    memcmp(&r->next, &saved->next, sizeof r->next) != 0;
     int error = changed ? -EINVAL : get_path_and_boot(dir, path, boot);
 
-    return error < 0 ? error : fsio_overwrite(path, text, state_encode(r, boot, text));
+    return error < 0 ? error : fsio_overwrite_in_place(path, text, state_encode(r, boot, text));
 }

@@ -46,10 +46,10 @@ int state_decode(const char *text, size_t length, struct state_record *ret_recor
                  char ret_boot[CLOCKS_BOOT_ID_SIZE]);
 
 /*
- * Fills @ret_memory; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
+ * Fills @ret_saved; unknown fields are zero. remaining_ns is valid now, and the lease keeps running out
  * until the core gets it. Returns enum state_result or a negative errno.
  */
-int state_load(const char *dir, struct lease_saved_state *ret_memory);
+int state_load(const char *dir, struct lease_saved_state *ret_saved);
 
 /* Describes what a result of state_load() means. */
 const char *state_result_text(int result);
@@ -70,7 +70,7 @@ int state_save_deadline(const char *dir, const struct state_record *saved, const
 struct saver;
 int saver_new(const char *dir, struct saver **ret);
 struct saver *saver_free(struct saver *saver); /* finishes what is queued */
-int saver_fd(const struct saver *saver);       /* readable: call saver_take() */
+int saver_fd(const struct saver *saver);       /* readable: call saver_take_result() */
 int saver_submit(struct saver *saver, uint32_t id, const struct state_record *record, bool awaited);
 /* 1 and the result of one save that was awaited or that failed, or 0: no more. */
-int saver_take(struct saver *saver, uint32_t *ret_id, int *ret_error);
+int saver_take_result(struct saver *saver, uint32_t *ret_id, int *ret_error);

@@ -30,7 +30,7 @@ static void print_service_settings(FILE *f, const struct drop_in_settings *s, en
             "# At shutdown it ends first, while the lease is renewed.\n"
             "After=galera-lease@%s.service\n"
             "[Service]\n"
-            "EnvironmentFile=-%s/" UNIT_ENVIRONMENT "\n"
+            "EnvironmentFile=-%s/" UNIT_ENV_FILE "\n"
             "# Each new process reads the gate again, so a pending start fails once the gate is closed.\n"
             "LoadCredential=galera-lease:%s/" UNIT_GATE "\n",
             s->lease, s->run_dir, s->run_dir);
@@ -53,7 +53,7 @@ void drop_in_format_gate(const struct drop_in_settings *s, const struct unit_set
                         "# Move it with galera-lease step-down. galera-lease disable undoes this.\n"
                         "[Unit]\n"
                         "Documentation=man:galera-lease(1)\n"
-                        "ConditionPathExists=!%s/" UNIT_STARTED "/%%n\n"
+                        "ConditionPathExists=!%s/" UNIT_STARTED_DIR "/%%n\n"
                         "ConditionPathExists=%s/" UNIT_GATE "\n"
                         "%s",
             s->lease, s->run_dir, s->run_dir, s->accept_risk ? ACCEPT_RISK_LINE : "");
@@ -117,7 +117,7 @@ enum drop_in_state drop_in_state(const struct unit_info *u)
 {
     if (!strstr(u->conditions, "/" UNIT_GATE))
         return DROP_IN_NONE;
-    return strstr(u->conditions, "/" UNIT_STARTED "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
+    return strstr(u->conditions, "/" UNIT_STARTED_DIR "/") ? DROP_IN_CURRENT : DROP_IN_LEGACY;
 }
 
 bool drop_in_any_legacy(const struct unit_set *set)

@@ -13,14 +13,14 @@
 
 static bool may_be_launcher(uint64_t process)
 {
-    return pidref_start_time(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCHER_AGE_MAX_S >
+    return pidref_start_ticks(process) / (uint64_t)sysconf(_SC_CLK_TCK) + LAUNCHER_AGE_MAX_S >
            clocks_boot_ns() / NS_PER_S;
 }
 
 static void add_root_processes(struct pids *roots, const char *cgroup)
 {
-    _cleanup_(pids_free) struct pids all = {0};
-    _cleanup_(pids_free) struct pids children = {0};
+    _cleanup_(pids_deinit) struct pids all = {0};
+    _cleanup_(pids_deinit) struct pids children = {0};
 
     pids_add_cgroup(&all, cgroup);
     for (size_t i = 0; i < all.count; i++)
@@ -43,8 +43,8 @@ static void add_pids_from_files(struct pids *named, time_t written_since)
 
 uint64_t main_process_guess(const char *cgroup)
 {
-    _cleanup_(pids_free) struct pids roots = {0};
-    _cleanup_(pids_free) struct pids named = {0};
+    _cleanup_(pids_deinit) struct pids roots = {0};
+    _cleanup_(pids_deinit) struct pids named = {0};
     uint64_t oldest = 0;
 
     add_root_processes(&roots, cgroup);
@@ -61,13 +61,13 @@ uint64_t main_process_guess(const char *cgroup)
 
 bool main_process_replaced(const char *cgroup, uint64_t ended)
 {
-    _cleanup_(pids_free) struct pids roots = {0};
-    _cleanup_(pids_free) struct pids named = {0};
+    _cleanup_(pids_deinit) struct pids roots = {0};
+    _cleanup_(pids_deinit) struct pids named = {0};
 
     add_pids_from_files(&named, 0);
     if (pids_contain(&named, pidref_pid(ended))) /* a crash leaves the file */
         return false;
-    pids_free(&named);
+    pids_deinit(&named);
     add_pids_from_files(&named, time(NULL) - LAUNCHER_AGE_MAX_S);
     add_root_processes(&roots, cgroup);
     for (size_t i = 0; i < roots.count; i++)

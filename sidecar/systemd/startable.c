@@ -108,7 +108,8 @@ const char *startable_program_error(const struct unit_info *u, const char **ret_
     const char *const programs[] = {u->condition_program, u->pre_program, u->start_program};
 
     for (size_t i = 0; !has_own_paths(u) && i < ARRAY_SIZE(programs); i++) {
-        const char *error = programs[i][0] && programs[i][0] != '-' ? executable_error(programs[i]) : NULL;
+        const char *error =
+            programs[i][0] && programs[i][0] != '-' ? executable_find_problem(programs[i]) : NULL;
 
         *ret_program = programs[i];
         if (error)

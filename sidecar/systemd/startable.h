@@ -17,7 +17,7 @@ bool startable_find_load_problem(const struct unit_info *unit, struct start_prob
 bool startable_find_refusal(const struct unit_set *set, const struct unit_info *member,
                             struct start_problem *ret);
 
-/* Like executable_error(), for the first program of @unit that cannot be run. */
+/* Like executable_find_problem(), for the first program of @unit that cannot be run. */
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);
 
 /* Checks the programs of @member. Queries systemd only if one is missing. */

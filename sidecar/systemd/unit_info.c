@@ -282,7 +282,7 @@ static void append_cgroup(char path[CGROUP_PATH_MAX], const char *name, size_t l
     snprintf(stem, sizeof stem, "%.*s", (int)length, name);
     bool reserved = strchr("_.", stem[0]) || starts_with(stem, "cgroup.") || wordlist_has(controllers, stem);
 
-    strbuf_append(path, CGROUP_PATH_MAX, "/%s%s%s", reserved ? "_" : "", stem, suffix);
+    strbuf_append_or_cut(path, CGROUP_PATH_MAX, "/%s%s%s", reserved ? "_" : "", stem, suffix);
 }
 
 int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])
@@ -292,7 +292,7 @@ int unit_info_cgroup(const struct unit_info *u, char ret[CGROUP_PATH_MAX])
     ret[0] = '\0';
     if (!unit_name_has_type(u->id, "service socket slice scope"))
         return 0;
-    int r = u->control_group[0] ? cgroup_mount_point(mount) : cgroup_of_pid(1, ret);
+    int r = u->control_group[0] ? cgroup_find_mount_point(mount) : cgroup_of_pid(1, ret);
 
     if (r < 0)
         return r;

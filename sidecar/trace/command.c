@@ -83,7 +83,7 @@ int trace_command_print(const struct lease_command *c, char *buf, size_t size)
         strbuf_add(&line, " then");
         fields_print(&line, fields_of_row, &c->write.wanted);
     }
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }
 
 /* WRITE op=… kind=… if VERSION then ROW */

@@ -52,5 +52,5 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
     if (c->stall_timeout_ns != 0)
         strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / NS_PER_MS);
     add_times(&line, &c->timing);
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }

@@ -125,7 +125,7 @@ int trace_event_print(const struct lease_event *e, char *buf, size_t size)
         fields_print(&line, member_name_field, &e->members.list[i]);
         fields_print(&line, member_fields, &e->members.list[i]);
     }
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }
 
 static void parse_members(struct field_parser *p, struct trace_event *ret)

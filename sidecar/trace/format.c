@@ -86,7 +86,7 @@ int trace_segment_print(const char *lease, enum trace_segment_reason reason, uin
         return r;
     line.length += (size_t)r;
     strbuf_add(&line, "\n");
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }
 
 int trace_step_print(const struct lease_event *event, const struct lease_commands *commands, char *buf,

@@ -30,7 +30,7 @@ int trace_state_print(const struct lease *l, char *buf, size_t size)
             strbuf_add_hex(&line, bytes + i++, 1);
         }
     }
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }
 
 /* "~120~": skips that many bytes; the caller has zeroed them. */
@@ -98,5 +98,5 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
         strbuf_add(&line, " regression");
     if (l->shutting_down)
         strbuf_add(&line, " ending");
-    return strbuf_end(&line);
+    return strbuf_length_or_error(&line);
 }

@@ -131,7 +131,7 @@ static void writer_thread(void *userdata)
     thread_lock(&w->thread);
     for (;;) {
         while (w->filling->length == 0 && !w->thread.stopping)
-            thread_wait(&w->thread);
+            thread_wait_for_wake(&w->thread);
         if (w->filling->length == 0)
             break;
         struct buffer *b = w->filling;
@@ -278,6 +278,6 @@ void trace_writer_flush_and_free(struct trace_writer *w, uint64_t timeout_ns)
         w->filling->length += sizeof end_line - 1;
     }
     thread_unlock(&w->thread);
-    if (thread_end(&w->thread, timeout_ns))
+    if (thread_stop_and_join(&w->thread, timeout_ns))
         writer_free(w);
 }

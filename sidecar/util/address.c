@@ -81,7 +81,7 @@ bool address_is_local(const char *host)
            (host[first_part] == '.' || host[first_part] == '\0');
 }
 
-bool address_network_of(const char *address, char *buf, size_t size)
+bool address_format_network(const char *address, char *buf, size_t size)
 {
     char text[INET6_ADDRSTRLEN];
     struct ifaddrs *list = NULL;

@@ -24,4 +24,4 @@ bool address_find_local(const struct address *network, unsigned bits, char *buf,
 bool address_is_local(const char *host);
 
 /* Writes the network of the local @address. False: this host does not have that address. */
-bool address_network_of(const char *address, char *buf, size_t size);
+bool address_format_network(const char *address, char *buf, size_t size);

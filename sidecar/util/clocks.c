@@ -10,9 +10,9 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define START_NS      NS_PER_S
-#define BRACKET_NS    UINT64_C(100000)
-#define BRACKET_TRIES 3
+#define START_NS        NS_PER_S
+#define PAIR_GAP_MAX_NS UINT64_C(100000)
+#define PAIR_TRIES      3
 
 static uint64_t read_clock(clockid_t id)
 {
@@ -58,14 +58,14 @@ void clocks_sleep(uint64_t ns)
 /* Reads RAW between two readings of BOOTTIME. A large gap means that we were interrupted: try again. */
 static void read_pair(uint64_t *ret_boot, uint64_t *ret_raw)
 {
-    for (unsigned i = 0; i < BRACKET_TRIES; i++) {
+    for (unsigned i = 0; i < PAIR_TRIES; i++) {
         uint64_t before = read_clock(CLOCK_BOOTTIME);
         uint64_t raw = read_clock(CLOCK_MONOTONIC_RAW);
         uint64_t after = read_clock(CLOCK_BOOTTIME);
 
         *ret_boot = after;
         *ret_raw = raw;
-        if (after - before <= BRACKET_NS)
+        if (after - before <= PAIR_GAP_MAX_NS)
             break;
     }
 }
@@ -95,7 +95,7 @@ void clocks_sample(struct clocks *c)
     clocks_advance(c, boot, raw);
 }
 
-void clocks_salt(uint64_t boot_ns, uint8_t random[8])
+void clocks_mix_into_random(uint64_t boot_ns, uint8_t random[8])
 {
     for (unsigned i = 0; i < 8; i++)
         random[i] ^= (uint8_t)(boot_ns >> 8 * i);

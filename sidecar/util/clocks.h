@@ -35,7 +35,7 @@ void clocks_advance(struct clocks *c, uint64_t boot_ns, uint64_t raw_ns);
  * Mixes a reading of the clock into random bytes. Two clones of a running guest may draw the same random
  * numbers for a while, but not in the same nanosecond.
  */
-void clocks_salt(uint64_t boot_ns, uint8_t random[8]);
+void clocks_mix_into_random(uint64_t boot_ns, uint8_t random[8]);
 
 /* Plain CLOCK_BOOTTIME, for budgets and time limits, but not for the lease. Any thread. */
 uint64_t clocks_boot_ns(void);

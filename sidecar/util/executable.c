@@ -55,7 +55,7 @@ static const char *path_error(const char *given)
     return S_ISREG(st.st_mode) && (st.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) ? NULL : "is not executable";
 }
 
-const char *executable_error(const char *name)
+const char *executable_find_problem(const char *name)
 {
     char dirs[] = EXECUTABLE_PATH, path[PATH_MAX], *rest = dirs;
     const char *result = missing;

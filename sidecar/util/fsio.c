@@ -27,7 +27,7 @@ int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret)
     for (; *path; path++)
         strbuf_add(&escaped, "%s%c", strchr("*?[\\", *path) ? "\\" : "", *path);
     strbuf_add(&escaped, "%s", pattern);
-    return strbuf_end(&escaped) < 0 ? GLOB_NOSPACE : glob(buf, flags, NULL, ret);
+    return strbuf_length_or_error(&escaped) < 0 ? GLOB_NOSPACE : glob(buf, flags, NULL, ret);
 }
 
 bool fsio_exists(const char *path)
@@ -105,7 +105,7 @@ int fsio_replace(const char *path, const char *text, size_t length, unsigned mod
     return durable ? sync_parent(path) : 0;
 }
 
-int fsio_printf(const char *path, unsigned mode, const char *format, ...)
+int fsio_replace_printf(const char *path, unsigned mode, const char *format, ...)
 {
     char text[1024];
     va_list args;
@@ -117,7 +117,7 @@ int fsio_printf(const char *path, unsigned mode, const char *format, ...)
     return (size_t)length < sizeof text ? fsio_replace(path, text, (size_t)length, mode, false) : -EFBIG;
 }
 
-int fsio_overwrite(const char *path, const char *text, size_t length)
+int fsio_overwrite_in_place(const char *path, const char *text, size_t length)
 {
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
@@ -131,7 +131,7 @@ int fsio_overwrite(const char *path, const char *text, size_t length)
     return n < 0 ? -errno : (size_t)n == length ? 0 : -EIO;
 }
 
-int fsio_set(const char *path, const char *value)
+int fsio_write_kernel_file(const char *path, const char *value)
 {
     _cleanup_(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
 

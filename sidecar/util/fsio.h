@@ -26,19 +26,19 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
 int fsio_replace(const char *path, const char *text, size_t length, unsigned mode, bool durable);
 
 /* Like fsio_replace() without a sync, for a formatted text of less than 1 KB. */
-__attribute__((format(printf, 3, 4))) int fsio_printf(const char *path, unsigned mode, const char *format,
-                                                      ...);
+__attribute__((format(printf, 3, 4))) int fsio_replace_printf(const char *path, unsigned mode,
+                                                              const char *format, ...);
 
 /*
  * Overwrites a file of exactly @length bytes; any other size gives -EFBIG. Does not sync. Use it for less
  * than one disk sector: a power cut then leaves either the old or the new content.
  */
-int fsio_overwrite(const char *path, const char *text, size_t length);
+int fsio_overwrite_in_place(const char *path, const char *text, size_t length);
 
 int fsio_write_all(int fd, const char *text, size_t length);
 
 /* Writes @value to a file of the kernel, in /proc or a cgroup. */
-int fsio_set(const char *path, const char *value);
+int fsio_write_kernel_file(const char *path, const char *value);
 
 /* Removes the files in the directory @path, as far as possible. */
 void fsio_empty_dir(const char *path);

@@ -10,7 +10,7 @@
 #define ENTRY_MAX 4096 /* a message is at most 2 KB, see log.c */
 
 static char lease_name[64];
-static struct sockaddr_un journal = {.sun_family = AF_UNIX};
+static struct sockaddr_un journal_address = {.sun_family = AF_UNIX};
 static int journal_fd = -1;
 
 /* One field per line; log.c replaces newlines. Each send has the address: the journal may restart. */
@@ -24,7 +24,7 @@ static bool send_to_journal(enum log_level level, const char *event, const char 
                      event, message, priorities[level], lease_name, event);
 
     return n < (int)sizeof entry && sendto(journal_fd, entry, (size_t)n, MSG_DONTWAIT | MSG_NOSIGNAL,
-                                           (struct sockaddr *)&journal, sizeof journal) == n;
+                                           (struct sockaddr *)&journal_address, sizeof journal_address) == n;
 }
 
 void journal_init(const char *lease, const char *socket_path)
@@ -34,7 +34,7 @@ void journal_init(const char *lease, const char *socket_path)
     struct stat st;
 
     snprintf(lease_name, sizeof lease_name, "%s", lease);
-    snprintf(journal.sun_path, sizeof journal.sun_path, "%s", socket_path);
+    snprintf(journal_address.sun_path, sizeof journal_address.sun_path, "%s", socket_path);
     if (!stream || sscanf(stream, "%llu:%llu", &device, &inode) != 2 || fstat(STDERR_FILENO, &st) < 0 ||
         st.st_dev != device || st.st_ino != inode)
         return;

@@ -20,21 +20,21 @@
 #define LINE_MAX_BYTES 2048
 
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
-static atomic_int threshold = LOG_LEVEL_INFO;
+static atomic_int max_level = LOG_LEVEL_INFO;
 static log_backend_fn backend;
 static enum { SINK_PLAIN, SINK_SOCKET, SINK_POLL } sink;
 static atomic_uint lost_lines;
 
 void log_set_level(enum log_level level)
 {
-    threshold = (int)level;
+    max_level = (int)level;
 }
 
 bool log_set_level_by_name(const char *name)
 {
     for (unsigned i = 0; i < ARRAY_SIZE(level_names); i++)
         if (strcmp(name, level_names[i]) == 0) {
-            threshold = (int)i;
+            max_level = (int)i;
             return true;
         }
     return false;
@@ -106,7 +106,7 @@ void log_emit(enum log_level level, const char *event, const char *msg, const ch
     char message[LINE_MAX_BYTES], suffix[LINE_MAX_BYTES / 4];
     va_list args;
 
-    if ((int)level > threshold)
+    if ((int)level > max_level)
         return;
     if (hint)
         snprintf(suffix, sizeof suffix, " msg=\"%s\" hint=\"%s\"", msg, hint);

@@ -25,7 +25,7 @@ struct watch {
     loop_fn fn;
     loop_signal_fn signal_fn;
     void *userdata;
-    uint64_t early_ns; /* from this time on, an awake loop may fire the timer; 0: only on time */
+    uint64_t earliest_ns; /* from this time on, an awake loop may fire the timer; 0: only on time */
 };
 
 struct loop {
@@ -86,9 +86,9 @@ static void fire_early_timers(struct loop *loop)
     for (unsigned i = 0; i < LOOP_TIMERS; i++) {
         struct watch *w = &loop->timers[i];
 
-        if (w->early_ns == 0 || now < w->early_ns)
+        if (w->earliest_ns == 0 || now < w->earliest_ns)
             continue;
-        w->early_ns = 0;
+        w->earliest_ns = 0;
         sd_event_source_set_enabled(w->source, SD_EVENT_OFF);
         timed_call(w);
     }
@@ -113,7 +113,7 @@ static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
 
     (void)s;
     histogram_add(&w->loop->lateness, sub_u64(now, due));
-    w->early_ns = 0;
+    w->earliest_ns = 0;
     timed_call(w);
     fire_early_timers(w->loop);
     return 0;
@@ -166,7 +166,7 @@ struct loop *loop_free(struct loop *loop)
     return NULL;
 }
 
-void loop_after_callback(struct loop *loop, loop_fn fn, void *userdata)
+void loop_set_after_callback(struct loop *loop, loop_fn fn, void *userdata)
 {
     loop->after_fn = fn;
     loop->after_userdata = userdata;
@@ -231,7 +231,7 @@ int loop_watch_signal(struct loop *loop, int signal, loop_signal_fn fn, void *us
     return sd_event_add_signal(loop->event, &w->source, signal, on_signal, w);
 }
 
-static int set_timer(struct loop *loop, unsigned index, uint64_t at_ns, uint64_t early_ns, loop_fn fn,
+static int set_timer(struct loop *loop, unsigned index, uint64_t at_ns, uint64_t earliest_ns, loop_fn fn,
                      void *userdata)
 {
     struct watch *w = &loop->timers[index];
@@ -239,7 +239,7 @@ static int set_timer(struct loop *loop, unsigned index, uint64_t at_ns, uint64_t
 
     w->fn = fn;
     w->userdata = userdata;
-    w->early_ns = early_ns;
+    w->earliest_ns = earliest_ns;
     if (!w->source)
         return sd_event_add_time(loop->event, &w->source, CLOCK_BOOTTIME, at_us, 1, on_timer, w);
     int r = sd_event_source_set_time(w->source, at_us);

@@ -18,7 +18,7 @@ int loop_new(struct loop **ret);
 struct loop *loop_free(struct loop *loop);
 
 /* Calls @fn after each callback, before the next one. Its time counts as part of that callback. */
-void loop_after_callback(struct loop *loop, loop_fn fn, void *userdata);
+void loop_set_after_callback(struct loop *loop, loop_fn fn, void *userdata);
 
 /* Runs until loop_exit(); returns its code, or a negative errno. */
 int loop_run(struct loop *loop);

@@ -69,7 +69,7 @@ int parse_duration_ns(const char *text, uint64_t *ret_ns)
     return 0;
 }
 
-const char *parse_duration_advice(const char *text, char *buf, size_t size)
+const char *parse_suggest_duration(const char *text, char *buf, size_t size)
 {
     size_t length = strspn(text, "0123456789");
     const char *word = text + length + strspn(text + length, " ");

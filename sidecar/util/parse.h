@@ -12,7 +12,7 @@ int parse_u64(const char *text, uint64_t *ret);
 int parse_duration_ns(const char *text, uint64_t *ret_ns);
 
 /* Suggests a valid spelling for "90" or "10 min" in @buf, such as "\"10m\"". NULL: no suggestion. */
-const char *parse_duration_advice(const char *text, char *buf, size_t size);
+const char *parse_suggest_duration(const char *text, char *buf, size_t size);
 
 /* Lease and member names: 1..63 of [A-Za-z0-9._-], not beginning with '-' or '.'. They become paths and
  * identifiers. */

@@ -31,7 +31,7 @@ static bool send_variables(const char *variables)
                              (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) >= 0;
 }
 
-void service_retry(void)
+void service_send_pending(void)
 {
     if (unsent[0] && send_variables(unsent))
         unsent[0] = '\0';
@@ -44,6 +44,6 @@ void service_notify(const char *variables)
     if (starts_with(variables, "STATUS="))
         snprintf(unsent_status, sizeof unsent_status, "%s", variables);
     else
-        strbuf_append(unsent, sizeof unsent, "%s%s", unsent[0] ? "\n" : "", variables);
-    service_retry();
+        strbuf_append_or_cut(unsent, sizeof unsent, "%s%s", unsent[0] ? "\n" : "", variables);
+    service_send_pending();
 }

@@ -8,4 +8,4 @@
 void service_notify(const char *variables);
 
 /* Call it regularly. The manager's queue can be full during a boot, and the boot waits for READY=1. */
-void service_retry(void);
+void service_send_pending(void);

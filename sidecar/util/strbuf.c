@@ -40,12 +40,12 @@ void strbuf_add_hex(struct strbuf *b, const uint8_t *bytes, size_t count)
     b->length += 2 * count;
 }
 
-int strbuf_end(const struct strbuf *b)
+int strbuf_length_or_error(const struct strbuf *b)
 {
     return b->overflow ? -ENOSPC : (int)b->length;
 }
 
-void strbuf_append(char *buf, size_t size, const char *format, ...)
+void strbuf_append_or_cut(char *buf, size_t size, const char *format, ...)
 {
     size_t length = strlen(buf);
     va_list args;

@@ -17,11 +17,10 @@ __attribute__((format(printf, 2, 3))) void strbuf_add(struct strbuf *strbuf, con
 void strbuf_add_hex(struct strbuf *strbuf, const uint8_t *bytes, size_t count);
 
 /* The length, or -ENOSPC after an overflow. */
-int strbuf_end(const struct strbuf *strbuf);
+int strbuf_length_or_error(const struct strbuf *strbuf);
 
 /*
- * For messages. Appends to the string in @buf, and truncates like snprintf(). Hidden, because libconfig 1.5
- * exports a function of this name, and would call ours instead.
+ * For messages. Appends to the string in @buf, and truncates like snprintf().
  */
-__attribute__((format(printf, 3, 4), visibility("hidden"))) void strbuf_append(char *buf, size_t size,
-                                                                               const char *format, ...);
+__attribute__((format(printf, 3, 4))) void strbuf_append_or_cut(char *buf, size_t size, const char *format,
+                                                                ...);

@@ -57,7 +57,7 @@ static bool read_output(int fd, int timeout_ms, char *buf, size_t size)
     return true;
 }
 
-int subprocess_read(const char *line, int timeout_ms, char *ret_output, size_t size)
+int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size)
 {
     char *const envp[] = {(char *)"PATH=/usr/sbin:/usr/bin:/sbin:/bin", (char *)"LC_ALL=C", NULL};
     posix_spawn_file_actions_t actions;

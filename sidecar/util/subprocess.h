@@ -12,4 +12,4 @@ int subprocess_run(const char *line);
  * Reads the program's stdout, and drops its stderr. The environment is fixed, so the output does not depend
  * on the user. A program that is silent for @timeout_ms is killed: -ETIMEDOUT.
  */
-int subprocess_read(const char *line, int timeout_ms, char *ret_output, size_t size);
+int subprocess_capture(const char *line, int timeout_ms, char *ret_output, size_t size);

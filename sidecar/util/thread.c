@@ -83,7 +83,7 @@ void thread_unlock(struct thread *t)
     pthread_mutex_unlock(&t->lock);
 }
 
-void thread_wait(struct thread *t)
+void thread_wait_for_wake(struct thread *t)
 {
     pthread_cond_wait(&t->cond, &t->lock);
 }
@@ -120,16 +120,16 @@ static void request_stop(struct thread *t, thread_fn release)
     thread_unlock(t);
 }
 
-void thread_stop(struct thread *t)
+void thread_request_stop(struct thread *t)
 {
     request_stop(t, NULL);
 }
 
-bool thread_await(struct thread *t, uint64_t timeout_ns)
+bool thread_wait_for_return(struct thread *t, uint64_t timeout_ns)
 {
     thread_lock(t);
     while (timeout_ns == THREAD_FOREVER && !t->returned)
-        thread_wait(t);
+        thread_wait_for_wake(t);
     if (!t->returned)
         wait_for_flag(t, &t->returned, timeout_ns);
     bool returned = t->returned;
@@ -138,10 +138,10 @@ bool thread_await(struct thread *t, uint64_t timeout_ns)
     return returned;
 }
 
-bool thread_end(struct thread *t, uint64_t timeout_ns)
+bool thread_stop_and_join(struct thread *t, uint64_t timeout_ns)
 {
-    thread_stop(t);
-    if (!thread_await(t, timeout_ns)) {
+    thread_request_stop(t);
+    if (!thread_wait_for_return(t, timeout_ns)) {
         pthread_detach(t->id);
         return false;
     }

@@ -28,7 +28,7 @@ struct thread {
     pthread_cond_t cond;
 };
 
-/* Returns 0 or -errno. After a failure, do not call thread_end(). */
+/* Returns 0 or -errno. After a failure, do not call thread_stop_and_join(). */
 int thread_start(struct thread *thread, thread_fn run, void *userdata, size_t stack_size);
 
 /* Starts a thread for one job that is never stopped or joined. Returns 0 or -errno. */
@@ -38,16 +38,16 @@ void thread_lock(struct thread *thread);
 void thread_unlock(struct thread *thread);
 
 /* For the thread, with the lock held. */
-void thread_wait(struct thread *thread);               /* until it is woken or stopped; may return early */
+void thread_wait_for_wake(struct thread *thread);      /* until it is woken or stopped; may return early */
 void thread_sleep(struct thread *thread, uint64_t ns); /* until the time is over or it is stopped */
 
 /* For the owner. Only thread_wake() may be called with the lock held. */
 void thread_wake(struct thread *thread);
-void thread_stop(struct thread *thread);                       /* does not wait */
-bool thread_await(struct thread *thread, uint64_t timeout_ns); /* true: its function has returned */
+void thread_request_stop(struct thread *thread);                         /* does not wait */
+bool thread_wait_for_return(struct thread *thread, uint64_t timeout_ns); /* true: its function has returned */
 
 /* Stops and joins it. False: it hangs and is detached, so its memory must not be freed. */
-bool thread_end(struct thread *thread, uint64_t timeout_ns);
+bool thread_stop_and_join(struct thread *thread, uint64_t timeout_ns);
 
 /* Stops it without waiting. The thread calls @release last. Its function must not return before it is
  * stopped. */

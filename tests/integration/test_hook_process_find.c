@@ -186,7 +186,7 @@ static void test_rogue_controller_is_found(void **state)
     next_hook.role = "follower";
     next_hook.reason = "";
     assert_int_equal(run_hook(HOOK_CHECK, 5 * S), HOOK_STOPPED);
-    assert_int_equal(run_check_directly(), HOOK_CHECK_STOPPED);
+    assert_int_equal(run_check_directly(), HOOK_EXIT_STOPPED);
 }
 
 int main(void)

@@ -172,12 +172,12 @@ static void test_links_are_followed(void **state)
 {
     (void)state;
     shell("ln -s hooks near && ln -s \"$PWD/near\" far && ln -s ../far/own run/up && ln -s loop loop");
-    assert_null(executable_error(path_in_root("run/up")));
-    assert_null(executable_error(path_in_root("loop")));
-    assert_string_equal(executable_error(path_in_root("far")), "is not executable");
-    assert_string_equal(executable_error(path_in_root("far/own/below")), "is missing");
+    assert_null(executable_find_problem(path_in_root("run/up")));
+    assert_null(executable_find_problem(path_in_root("loop")));
+    assert_string_equal(executable_find_problem(path_in_root("far")), "is not executable");
+    assert_string_equal(executable_find_problem(path_in_root("far/own/below")), "is missing");
     shell("rm hooks/own");
-    assert_string_equal(executable_error(path_in_root("run/up")), "is missing");
+    assert_string_equal(executable_find_problem(path_in_root("run/up")), "is missing");
 }
 
 int main(void)

@@ -67,13 +67,13 @@ void machine_clear_page(struct world *w, unsigned i)
 bool machine_is_fencing(struct world *w, unsigned i)
 {
     load_page(&w->hosts[i]);
-    return page_fencing(&page);
+    return page_is_fencing(&page);
 }
 
 bool machine_has_stopped(struct world *w, unsigned i, uint64_t *ret_epoch)
 {
     load_page(&w->hosts[i]);
-    return page_stopped(&page, ret_epoch);
+    return page_is_stopped(&page, ret_epoch);
 }
 
 bool machine_arm(struct world *w, unsigned i, const struct lease_command *c)
@@ -233,7 +233,7 @@ static bool launch(struct world *w, unsigned i)
     struct host *h = &w->hosts[i];
 
     load_page(h);
-    bool may_start = page_may_start(&page, 1, h->promote.epoch);
+    bool may_start = page_request_start(&page, 1, h->promote.epoch);
 
     store_page(h);
     h->promote.state = may_start ? PROMOTE_RUNNING : PROMOTE_NONE;

@@ -95,7 +95,7 @@ static void run_promote(struct world *w, struct host *h)
         world_schedule(w, 2 * MS, EV_HOOK_RUN, h->index, SLOT_SIDECAR, p->gen, 0);
         return;
     }
-    bool may_start = page_may_start(&h->page, 1, p->epoch);
+    bool may_start = page_request_start(&h->page, 1, p->epoch);
 
     if (!may_start) {
         simlog(w, host_name(h->index), "the launcher refuses: epoch %" PRIu64 " may not start any more",

@@ -41,7 +41,7 @@ static void draw_entropy(struct world *w, struct host *h, uint8_t *bytes)
         memcpy(bytes, &same, 8);
         memcpy(bytes + 8, &same, 8);
     }
-    clocks_salt(h->sidecar.clocks.boot_ns, bytes);
+    clocks_mix_into_random(h->sidecar.clocks.boot_ns, bytes);
 }
 
 /* ------------------------------------------------------------------ commands */
@@ -261,13 +261,13 @@ void sidecar_on_guardian_event(struct world *w, struct host *h)
     struct lease_event e = {.type = LEASE_EVENT_GUARDIAN};
     uint64_t epoch;
 
-    if (!h->sidecar.alive || !page_fencing(&h->page))
+    if (!h->sidecar.alive || !page_is_fencing(&h->page))
         return;
     if (!h->sidecar.lease.guardian.fencing) {
         e.guardian.kind = LEASE_GUARDIAN_FENCING;
         sidecar_feed(w, h, &e);
     }
-    if (page_stopped(&h->page, &epoch)) {
+    if (page_is_stopped(&h->page, &epoch)) {
         e.guardian.kind = LEASE_GUARDIAN_STOPPED;
         e.guardian.epoch = epoch;
         sidecar_feed(w, h, &e);

@@ -55,7 +55,7 @@ void watchdog_on_poll(struct world *w, const struct event *e)
         start_countdown(w, h, plan.timeout_s);
         page_set_watchdog(&h->page, &view, 1);
     }
-    poll_later(w, h, plan.next_ns);
+    poll_later(w, h, plan.wait_ns);
 }
 
 /* When a process is killed, the kernel closes the device and feeds it once more. */

@@ -44,7 +44,7 @@ static bool child_succeeds(void)
 
     if (child_start(&request, &child) < 0)
         return false;
-    if (poll(&(struct pollfd){.fd = child_end_fd(&child), .events = POLLIN}, 1, HANG_MS) != 1)
+    if (poll(&(struct pollfd){.fd = child_exit_fd(&child), .events = POLLIN}, 1, HANG_MS) != 1)
         kill(child.pid, SIGKILL);
     waitpid(child.pid, &status, 0);
     close(child.pidfd);

@@ -21,9 +21,9 @@ static void test_salt_depends_on_time(void **state)
     (void)state;
     memcpy(same, one, sizeof one);
     memcpy(other, one, sizeof one);
-    clocks_salt(S, one);
-    clocks_salt(S, same);
-    clocks_salt(S + 1, other);
+    clocks_mix_into_random(S, one);
+    clocks_mix_into_random(S, same);
+    clocks_mix_into_random(S + 1, other);
     assert_memory_equal(one, same, sizeof one);
     assert_memory_not_equal(one, other, sizeof one);
 }

@@ -37,7 +37,7 @@ static uint64_t reset_after(const struct run *r, uint64_t fed)
 /* The shortest lease that lets a healthy leader feed the chip. */
 static uint64_t shortest_lease(const struct chip *c)
 {
-    return 2 * S_NS * c->device.min_timeout_s * c->device.expiries + FEED_EARLY_NS;
+    return 2 * S_NS * c->device.min_timeout_s * c->device.expiries + FEED_RESET_LEAD_NS;
 }
 
 /* Feeds the chip as planned, and advances to the next feeding. The guardian wakes @delay_ns late. */
@@ -49,7 +49,7 @@ static void feed_once(struct run *r, uint64_t delay_ns)
         r->timeout_s = f.timeout_s;
         r->reset_at = reset_after(r, r->now);
     }
-    r->now += f.next_ns + delay_ns;
+    r->now += f.wait_ns + delay_ns;
 }
 
 static void test_reset_comes_within_margin(void **state)

@@ -171,7 +171,7 @@ static void test_after_callback_runs_after_timers_and_signals(void **state)
 
     (void)state;
     assert_int_equal(loop_new(&ctx.loop), 0);
-    loop_after_callback(ctx.loop, count, &after);
+    loop_set_after_callback(ctx.loop, count, &after);
     assert_int_equal(loop_watch_signal(ctx.loop, SIGUSR1, on_signal, &ctx), 0);
     assert_int_equal(loop_set_timer(ctx.loop, 0, 0, send_signal, NULL), 0);
     assert_int_equal(loop_run(ctx.loop), 0);

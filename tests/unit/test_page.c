@@ -79,23 +79,23 @@ static void test_states_follow_arm_fence_and_stop(void **state)
     assert_int_equal(page_extend(page, deadline_in(10 * S), &sidecar_clock),
                      PAGE_OK); /* a deadline can come nearer */
     assert_true(read_page().until_fence_ns <= 10 * S - K - M);
-    assert_false(page_fencing(page));
+    assert_false(page_is_fencing(page));
 
     view = read_page();
     assert_true(page_begin_fence(page, &view));
     assert_int_equal(view.state, PAGE_STATE_FENCING);
-    assert_true(page_fencing(page));
+    assert_true(page_is_fencing(page));
     assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(page_disarm(page), PAGE_FENCING);
-    assert_false(page_stopped(page, &epoch));
+    assert_false(page_is_stopped(page, &epoch));
     assert_true(page_set_stopped(page, &view));
     assert_int_equal(read_page().state, PAGE_STATE_STOPPED);
-    assert_true(page_stopped(page, &epoch));
+    assert_true(page_is_stopped(page, &epoch));
     assert_int_equal(epoch, 7);
     assert_int_equal(page_extend(page, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_int_equal(page_disarm(page), PAGE_OK);
     assert_int_equal(read_page().state, PAGE_STATE_DISARMED);
-    assert_false(page_stopped(page, &epoch));
+    assert_false(page_is_stopped(page, &epoch));
 }
 
 /* The page rounds a deadline to its own unit. The result is never later than the given deadline. */
@@ -119,7 +119,7 @@ static void test_fence_is_due_without_anchor(void **state)
     page_arm(page, 1, deadline_in(20 * S), &sidecar_clock);
     atomic_store(&page->anchor_seq, 0);
     assert_int_equal(read_page().until_fence_ns, 0);
-    assert_false(page_may_start(page, getpid(), 1));
+    assert_false(page_request_start(page, getpid(), 1));
 }
 
 /* "Stopped" applies to the last arm or order before the fence began, never to a later one. */
@@ -134,18 +134,18 @@ static void test_stopped_applies_to_one_generation(void **state)
     assert_true(page_begin_fence(page, &view));
     page_order_fence(page, 8); /* the sidecar awaits 8 from now on */
     assert_false(page_set_stopped(page, &view));
-    assert_false(page_stopped(page, &epoch));
+    assert_false(page_is_stopped(page, &epoch));
     view = read_page();
     assert_int_equal(view.state, PAGE_STATE_FENCING);
     assert_int_equal(page_arm(page, 9, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
     assert_false(page_set_stopped(page, &view));
     view = read_page();
     assert_true(page_set_stopped(page, &view));
-    assert_true(page_stopped(page, &epoch));
+    assert_true(page_is_stopped(page, &epoch));
     assert_int_equal(epoch, 9);
     page_order_fence(page, 9); /* the same epoch again, before it was cleared */
     assert_int_equal(read_page().state, PAGE_STATE_FENCING);
-    assert_false(page_stopped(page, &epoch));
+    assert_false(page_is_stopped(page, &epoch));
     view = read_page();
     assert_true(page_set_stopped(page, &view));
     assert_int_equal(page_arm(page, 10, deadline_in(20 * S), &sidecar_clock), PAGE_FENCING);
@@ -162,7 +162,7 @@ static void test_extended_page_is_not_fenced(void **state)
     assert_int_equal(view.until_fence_ns, 0);
     page_extend(page, deadline_in(20 * S), &sidecar_clock); /* just in time */
     assert_false(page_begin_fence(page, &view));
-    assert_false(page_fencing(page));
+    assert_false(page_is_fencing(page));
 }
 
 static void test_only_armed_epoch_may_start(void **state)
@@ -170,26 +170,26 @@ static void test_only_armed_epoch_may_start(void **state)
     struct page_view view;
 
     (void)state;
-    assert_false(page_may_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 7));
     assert_true(atomic_load(&page->supervisors[0]) ==
                 pidref_from_pid(getpid())); /* it registers before it reads */
-    assert_false(page_may_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 7));
     assert_true(atomic_load(&page->supervisors[1]) ==
                 pidref_from_pid(getpid())); /* each part beside those before it */
     assert_true(atomic_load(&page->supervisors[2]) == 0);
     page_clear_supervisors(page);
     assert_true(atomic_load(&page->supervisors[0]) == 0 && atomic_load(&page->supervisors[1]) == 0);
     page_arm(page, 7, deadline_in(20 * S), &sidecar_clock);
-    assert_true(page_may_start(page, getpid(), 7));
-    assert_false(page_may_start(page, getpid(), 6));
+    assert_true(page_request_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 6));
     page_extend(page, deadline_in(K + M), &sidecar_clock);
-    assert_false(page_may_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 7));
     page_extend(page, deadline_in(20 * S), &sidecar_clock);
     view = read_page();
     page_begin_fence(page, &view);
-    assert_false(page_may_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 7));
     page_set_stopped(page, &view);
-    assert_false(page_may_start(page, getpid(), 7));
+    assert_false(page_request_start(page, getpid(), 7));
 }
 
 static void test_foreign_file_is_not_mapped(void **state)
@@ -245,7 +245,7 @@ static void test_anchor_is_consistent_after_writer_is_killed(void **state)
 
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].boot_ns) == 2 * S + t);
         assert_true(atomic_load(&page->anchors[clock.anchor_seq % 2].raw_ns) == S + t);
-        assert_true(page_may_start(page, getpid(), i));
+        assert_true(page_request_start(page, getpid(), i));
         page_clear_supervisors(page);
     }
 }
@@ -293,7 +293,7 @@ static void test_each_order_causes_one_fence(void **state)
         uint64_t epoch = 0;
 
         page_order_fence(page, ++orders);
-        while (!page_stopped(page, &epoch))
+        while (!page_is_stopped(page, &epoch))
             sched_yield();
         assert_true(epoch == orders);
         assert_int_equal(page_disarm(page), PAGE_OK);
@@ -348,7 +348,7 @@ static void test_extension_fails_once_fence_has_begun(void **state)
         while (!atomic_load(&fence_begun))
             sched_yield();
         atomic_store(&fence_begun, false);
-        while (!page_stopped(page, &epoch))
+        while (!page_is_stopped(page, &epoch))
             sched_yield();
         assert_true(epoch == rounds);
         assert_int_equal(page_disarm(page), PAGE_OK);

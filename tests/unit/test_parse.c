@@ -80,7 +80,7 @@ static void test_duration_needs_whole_numbers_with_units(void **state)
         assert_int_equal(ns, mixed[i].s * UINT64_C(1000000000));
     }
     for (size_t i = 0; i < sizeof advices / sizeof advices[0]; i++) {
-        const char *advice = parse_duration_advice(advices[i].text, text, sizeof text);
+        const char *advice = parse_suggest_duration(advices[i].text, text, sizeof text);
 
         assert_int_equal(advice != NULL, advices[i].advice != NULL);
         if (advice)

@@ -95,7 +95,7 @@ static void test_process_matches_only_with_all_marks(void **state)
 
         if (cases[i].found)
             snprintf(expected, sizeof expected, "%d", (int)pid);
-        assert_int_equal(scan_list(&scan, found, sizeof found), 0);
+        assert_int_equal(scan_format_pids(&scan, found, sizeof found), 0);
         kill_process(pid);
         if (strcmp(found, expected) != 0)
             fail_msg("%s: \"%s\" instead of \"%s\"", cases[i].what, found, expected);
@@ -110,8 +110,8 @@ static void test_list_has_all_matches_or_fails(void **state)
 
     (void)state;
     snprintf(expected, sizeof expected, "%d %d", (int)(one < two ? one : two), (int)(one < two ? two : one));
-    assert_int_equal(scan_list(&scan, found, sizeof found), 0);
-    int r = scan_list(&scan, found, strlen(expected)); /* too small: no partial result */
+    assert_int_equal(scan_format_pids(&scan, found, sizeof found), 0);
+    int r = scan_format_pids(&scan, found, strlen(expected)); /* too small: no partial result */
 
     kill_process(one);
     kill_process(two);
@@ -131,7 +131,7 @@ static void test_incomplete_scan_is_an_error(void **state)
     for (unsigned i = 0; i < 2; i++) { /* cannot open /proc, then cannot open a process in it */
         low_limit = (struct rlimit){.rlim_cur = (rlim_t)free_fd + i, .rlim_max = before.rlim_max};
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &low_limit), 0);
-        r[i] = scan_list(&scan, found, sizeof found);
+        r[i] = scan_format_pids(&scan, found, sizeof found);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     }
     assert_int_equal(r[0], -EMFILE);

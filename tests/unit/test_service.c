@@ -37,8 +37,8 @@ static void test_ready_is_sent_again_after_full_queue(void **state)
     service_notify("STATUS=new");
     while (receive(fd)[0])
         ;
-    service_retry();
-    service_retry();
+    service_send_pending();
+    service_send_pending();
     assert_string_equal(receive(fd), "READY=1");
     assert_string_equal(receive(fd), "STATUS=new");
     assert_string_equal(receive(fd), "");

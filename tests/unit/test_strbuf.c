@@ -17,11 +17,11 @@ static void test_overflow_drops_all_later_pieces(void **state)
     (void)state;
     strbuf_init(&b, buf, sizeof buf);
     strbuf_add(&b, "%d", 123);
-    assert_int_equal(strbuf_end(&b), 3);
+    assert_int_equal(strbuf_length_or_error(&b), 3);
     strbuf_add(&b, "456");
     strbuf_add(&b, "7");
     strbuf_add_hex(&b, (const uint8_t[]){0xab}, 1);
-    assert_int_equal(strbuf_end(&b), -ENOSPC);
+    assert_int_equal(strbuf_length_or_error(&b), -ENOSPC);
     assert_string_equal(buf, "123");
 }
 
@@ -37,7 +37,7 @@ static void test_hex_needs_room_for_the_nul(void **state)
     assert_string_equal(buf, "ab01");
     strbuf_init(&b, buf, 4);
     strbuf_add_hex(&b, bytes, 2);
-    assert_int_equal(strbuf_end(&b), -ENOSPC);
+    assert_int_equal(strbuf_length_or_error(&b), -ENOSPC);
 }
 
 static void test_append_truncates(void **state)
@@ -45,7 +45,7 @@ static void test_append_truncates(void **state)
     char buf[6] = "123";
 
     (void)state;
-    strbuf_append(buf, sizeof buf, "%d", 456);
+    strbuf_append_or_cut(buf, sizeof buf, "%d", 456);
     assert_string_equal(buf, "12345");
 }
 

@@ -23,7 +23,7 @@ static void test_only_stdout_is_read(void **state)
     char output[64];
 
     (void)state;
-    assert_int_not_equal(subprocess_read("ls -d / /nonexistent", 10000, output, sizeof output), 0);
+    assert_int_not_equal(subprocess_capture("ls -d / /nonexistent", 10000, output, sizeof output), 0);
     assert_string_equal(output, "/\n");
 }
 
@@ -32,7 +32,7 @@ static void test_program_is_killed_after_timeout(void **state)
     char output[8];
 
     (void)state;
-    assert_int_equal(subprocess_read("sleep 600", 20, output, sizeof output), -ETIMEDOUT);
+    assert_int_equal(subprocess_capture("sleep 600", 20, output, sizeof output), -ETIMEDOUT);
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
 }
 

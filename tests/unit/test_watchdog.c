@@ -149,7 +149,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    watchdog_end(watchdog);
+    watchdog_stop_and_free(watchdog);
     watchdog = NULL;
     page = page_unmap(page);
     unlink(marker_path);
@@ -419,7 +419,7 @@ static void test_driver_without_sysfs_is_refused(void **state)
     assert_int_equal(probe_with_margin(1300, &facts), DEVICE_MISSING); /* only a device file */
     driver.ipmi = true;
     assert_refused(DEVICE_UNDESCRIBED);
-    assert_int_equal(page->watchdog_driver, DEVICE_IPMI);
+    assert_int_equal(page->watchdog_driver, DEVICE_DRIVER_IPMI);
 }
 
 /* hpwdt. The guardian that stops the device need not be the one that has started it. */
@@ -432,7 +432,7 @@ static void test_pretimeout_is_restored(void **state)
     driver.timeout_s = 30;
     driver.pretimeout_s = 9;
     assert_int_equal(probe_with_margin(1300, &facts), DEVICE_USABLE);
-    assert_int_equal(close(device_open(config.watchdog_device, config.run_dir, 1, &facts, &opened)), 0);
+    assert_int_equal(close(device_start(config.watchdog_device, config.run_dir, 1, &facts, &opened)), 0);
     driver.active = true;
     arm_as_leader();
     assert_int_equal(driver.pretimeout_s, 0); /* it would panic a healthy host */

@@ -49,7 +49,7 @@ struct unit_info *add_unit(const char *id)
     struct unit_info *u = &set.units[set.count++];
     char mount[CGROUP_PATH_MAX];
 
-    assert_int_equal(cgroup_mount_point(mount), 0);
+    assert_int_equal(cgroup_find_mount_point(mount), 0);
     unit_info_init(u, id);
     u->control_group = u->text_storage = strdup(cgroup_path(id) + strlen(mount));
     u->load_state = "loaded";

@@ -58,8 +58,8 @@ static void test_advised_times_fit_the_watchdog(void **state)
     for (size_t t = 0; t < sizeof ttls / sizeof ttls[0]; t++)
         for (size_t o = 0; o < sizeof others / sizeof others[0]; o++)
             for (uint32_t min_timeout_s = 1; min_timeout_s <= 60; min_timeout_s++) {
-                assert_advised_times_fit(ttls[t], others[o], DEVICE_OTHER, min_timeout_s);
-                assert_advised_times_fit(ttls[t], others[o], DEVICE_WDAT, min_timeout_s);
+                assert_advised_times_fit(ttls[t], others[o], DEVICE_DRIVER_OTHER, min_timeout_s);
+                assert_advised_times_fit(ttls[t], others[o], DEVICE_DRIVER_WDAT, min_timeout_s);
             }
 }
 
@@ -70,14 +70,14 @@ static void test_advice_names_margin_and_ttl_that_fit(void **state)
 
     (void)state;
     load_config("");
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_ITCO, 5, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_ITCO, 5, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
     assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"3300ms\" and ttl = \"24s\""));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 2, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 2, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"6300ms\" and ttl = \"30s\""));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 3, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 3, advice, sizeof advice);
     assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
@@ -87,11 +87,11 @@ static void test_softdog_is_advised_when_no_times_fit(void **state)
 
     (void)state;
     load_config("");
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_WDAT, 1000, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1000, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
-    config_watchdog_format_advice(&config, DEVICE_UNDESCRIBED, DEVICE_IPMI, 1, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_UNDESCRIBED, DEVICE_DRIVER_IPMI, 1, advice, sizeof advice);
     assert_ptr_equal(strstr(advice, "Use softdog: blacklist ipmi_watchdog"), advice);
-    config_watchdog_format_advice(&config, DEVICE_BUSY, DEVICE_ITCO, 5, advice, sizeof advice);
+    config_watchdog_format_advice(&config, DEVICE_BUSY, DEVICE_DRIVER_ITCO, 5, advice, sizeof advice);
     assert_string_equal(advice, "");
 }
 

@@ -24,7 +24,7 @@ static void test_fence_begins_at_deadline(void **state)
     assert_true(clocks_boot_ns() - started >= 395 * MS); /* not before it is due */
     wait_until("stopped", is_stopped);
     assert_true(clocks_boot_ns() - started < 400 * MS + config.kill_budget_ns + config.margin_ns);
-    page_stopped(page, &epoch);
+    page_is_stopped(page, &epoch);
     assert_int_equal(epoch, 7);
     assert_false(exists("runs"));
     assert_string_equal(file_text("log"), "fence epoch=7 reason=deadline\n");
@@ -45,7 +45,7 @@ static void test_extended_deadline_delays_fence(void **state)
     assert_string_equal(file_text("log"), "");
     arm(7, 3600 * S);
     poll(NULL, 0, 200);
-    assert_false(page_fencing(page));
+    assert_false(page_is_fencing(page));
     arm(7, 0);
     wait_until("stopped", is_stopped);
 }
@@ -60,7 +60,7 @@ static void test_ordered_fence_runs_while_disarmed(void **state)
     page_order_fence(page, 5);
     guardian_process_wake(&guardian_process);
     wait_until("stopped", is_stopped);
-    assert_true(page_stopped(page, &epoch) && epoch == 5);
+    assert_true(page_is_stopped(page, &epoch) && epoch == 5);
     assert_string_equal(file_text("log"), "fence epoch=5 reason=ordered\n");
 }
 
@@ -81,7 +81,7 @@ static void test_stop_is_reported_for_newest_epoch(void **state)
     arm(8, 3600 * S);
     assert_int_equal(unlink(in_dir("runs")), 0);
     wait_until("stopped", is_stopped);
-    assert_true(page_stopped(page, &epoch) && epoch == 8);
+    assert_true(page_is_stopped(page, &epoch) && epoch == 8);
     assert_non_null(strstr(file_text("log"), "fence epoch=7 reason=deadline\n"));
     assert_non_null(strstr(file_text("log"), "fence epoch=8 reason=ordered\n"));
 }

@@ -127,12 +127,12 @@ bool is_stopped(void)
 {
     uint64_t epoch;
 
-    return page_stopped(page, &epoch);
+    return page_is_stopped(page, &epoch);
 }
 
 bool is_fencing(void)
 {
-    return page_fencing(page);
+    return page_is_fencing(page);
 }
 
 bool fence_tried(void)

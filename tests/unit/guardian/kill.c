@@ -223,7 +223,7 @@ static void test_running_promote_is_killed(void **state)
     assert_int_equal(hook_start(&run, &spec, &facts, NULL, NULL), 0);
     for (int i = 0; i < 1000 && !exists("promoting"); i++)
         poll(NULL, 0, 5);
-    assert_int_equal(hook_dispatch(&run), HOOK_RUNNING);
+    assert_int_equal(hook_dispatch(&run), HOOK_PENDING);
     assert_true(run.child.supervisor != 0 && atomic_load(&page->supervisors[0]) == run.child.supervisor);
     page_order_fence(page, 7);
     guardian_process_wake(&guardian_process);
@@ -235,7 +235,7 @@ static void test_running_promote_is_killed(void **state)
     assert_false(survived);
     enum hook_outcome outcome;
 
-    while ((outcome = hook_dispatch(&run)) == HOOK_RUNNING)
+    while ((outcome = hook_dispatch(&run)) == HOOK_PENDING)
         poll(NULL, 0, 5);
     assert_int_equal(outcome, HOOK_FAILED);
     hook_deinit(&run);
@@ -313,7 +313,7 @@ static void test_controller_is_killed_without_launcher(void **state)
 {
     (void)state;
     assert_guardian_kills_cgroup("/nonexistent", DEFAULT_FENCE_BODY);
-    assert_true(page_fencing(page));
+    assert_true(page_is_fencing(page));
     assert_false(is_stopped()); /* no check has confirmed the stop */
 }
 

@@ -161,7 +161,7 @@ static void test_sigterm_is_ignored_while_disarmed(void **state)
     assert_true(guardian_runs());
     arm(7, 3600 * S); /* the earlier signal is not remembered */
     poll(NULL, 0, 200);
-    assert_false(page_fencing(page));
+    assert_false(page_is_fencing(page));
 }
 
 int sidecar_tests(void)

@@ -151,7 +151,7 @@ static void test_each_part_runs_once_despite_backups(void **state)
     (void)state;
     write_hook("edited/10-a", "echo a");
     write_hook("edited/10-a.dpkg-old", "echo old; exit 3");
-    for (int i = 0; i < HOOK_STEPS_MAX; i++) {
+    for (int i = 0; i < HOOK_PARTS_MAX; i++) {
         snprintf(name, sizeof name, "edited/10-a.~%d~", i);
         write_hook(name, "echo copy; exit 3");
     }
@@ -178,11 +178,11 @@ static void test_backup_without_original_blocks_only_promote(void **state)
     assert_string_equal(output, "b|a|");
     assert_int_equal(run_as_last_run(HOOK_PROMOTE, "moved"), HOOK_NOT_RUN);
     assert_string_equal(output, "");
-    assert_string_equal(last_run.backup, "10-a~");
+    assert_string_equal(last_run.backup_name, "10-a~");
     write_hook("moved/10-a", "echo a");
     assert_int_equal(run_as_last_run(HOOK_PROMOTE, "moved"), HOOK_OK);
     assert_string_equal(output, "10-a:a|20-b:b|");
-    assert_string_equal(last_run.backup, "");
+    assert_string_equal(last_run.backup_name, "");
     hook_deinit(&last_run);
 }
 

@@ -155,9 +155,9 @@ static void test_start_does_not_wait_for_exec(void **state)
     exec_takes_ms = 1500;
     uint64_t start_ns = clocks_boot_ns();
 
-    assert_int_equal(start_or_run(HOOK_CHECK, "slow", 5 * S, &started, append_output), HOOK_RUNNING);
+    assert_int_equal(start_or_run(HOOK_CHECK, "slow", 5 * S, &started, append_output), HOOK_PENDING);
     assert_true(clocks_boot_ns() - start_ns < S);
-    while (hook_dispatch(&started) == HOOK_RUNNING)
+    while (hook_dispatch(&started) == HOOK_PENDING)
         poll(&(struct pollfd){.fd = started.child.pidfd, .events = POLLIN}, 1, 1000);
     hook_deinit(&started);
     exec_takes_ms = 0;

@@ -66,7 +66,7 @@ static void test_failed_part_is_named(void **state)
         enum hook_kind kind;
         const char *dir, *output_text, *step;
         enum hook_outcome outcome;
-        bool mixed;
+        bool parts_disagree;
     } rows[] = {
         {HOOK_PROMOTE, "named", "10-a:a|20-b:b|", "20-b", HOOK_FAILED, false},
         {HOOK_DEMOTE, "named", "30-c:c|20-b:b|10-a:a|", "20-b", HOOK_FAILED, false},
@@ -89,11 +89,11 @@ static void test_failed_part_is_named(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(run_as_last_run(rows[i].kind, rows[i].dir), rows[i].outcome);
         assert_string_equal(output, rows[i].output_text);
-        assert_string_equal(hook_step_name(&last_run), rows[i].step);
-        assert_int_equal(last_run.mixed, rows[i].mixed);
+        assert_string_equal(hook_part_name(&last_run), rows[i].step);
+        assert_int_equal(last_run.parts_disagree, rows[i].parts_disagree);
         hook_deinit(&last_run);
     }
-    assert_string_equal(hook_step_name(&last_run), "-");
+    assert_string_equal(hook_part_name(&last_run), "-");
     assert_string_equal(hook_outcome_name(HOOK_TIMED_OUT), "timed-out");
 }
 
@@ -116,7 +116,7 @@ static void test_too_many_parts_are_refused(void **state)
     char name[32], path[512], reason[512];
 
     (void)state;
-    for (int i = 0; i < HOOK_STEPS_MAX; i++) {
+    for (int i = 0; i < HOOK_PARTS_MAX; i++) {
         snprintf(name, sizeof name, "many/%02d", i);
         write_hook(name, "exit 3");
     }

@@ -22,14 +22,14 @@ void append_output(void *userdata, const char *line)
 }
 
 /*
- * Stores the line with the name of the script that printed it. After the end, hook_step_name() names the
+ * Stores the line with the name of the script that printed it. After the end, hook_part_name() names the
  * script that failed.
  */
 static void append_step_output(void *userdata, const char *line)
 {
     char text[HOOK_LINE_MAX + 64];
 
-    snprintf(text, sizeof text, "%s:%s", hook_step_name(&last_run), line);
+    snprintf(text, sizeof text, "%s:%s", hook_part_name(&last_run), line);
     append_output(userdata, text);
 }
 
@@ -71,7 +71,7 @@ enum hook_outcome start_or_run(enum hook_kind kind, const char *name, uint64_t b
     output[0] = '\0';
     output_line_count = 0;
     if (running)
-        return hook_start(running, &spec, &facts, line_fn, NULL) == 0 ? HOOK_RUNNING : HOOK_NOT_RUN;
+        return hook_start(running, &spec, &facts, line_fn, NULL) == 0 ? HOOK_PENDING : HOOK_NOT_RUN;
     return hook_run_blocking(&spec, &facts, line_fn, NULL);
 }
 
@@ -84,7 +84,7 @@ enum hook_outcome run_as_last_run(enum hook_kind kind, const char *name)
 {
     enum hook_outcome outcome = start_or_run(kind, name, 5 * S, &last_run, append_step_output);
 
-    while (outcome == HOOK_RUNNING) {
+    while (outcome == HOOK_PENDING) {
         poll(&(struct pollfd){.fd = last_run.child.pidfd, .events = POLLIN}, 1, 1000);
         outcome = hook_dispatch(&last_run);
     }

@@ -76,7 +76,7 @@ static void test_hanging_fence_part_uses_only_its_share(void **state)
 
     assert_int_equal(run_as_last_run(HOOK_FENCE, "stop"), HOOK_TIMED_OUT);
     assert_true(clocks_boot_ns() - start < 4 * S);
-    assert_string_equal(hook_step_name(&last_run), "30-hangs");
+    assert_string_equal(hook_part_name(&last_run), "30-hangs");
     hook_deinit(&last_run);
     assert_int_equal(sscanf(output, "20-stops:%ld|10-too:%ld|", &second, &last), 2);
     assert_true(second > 500 && second <= 5000 / 3); /* at most half of the remaining two thirds */
@@ -211,7 +211,7 @@ static void start_stuck_hook(const atomic_uint *count, unsigned held)
 {
     struct hook_run hook;
 
-    assert_int_equal(start_or_run(HOOK_FENCE, "hangs", 600 * S, &hook, append_output), HOOK_RUNNING);
+    assert_int_equal(start_or_run(HOOK_FENCE, "hangs", 600 * S, &hook, append_output), HOOK_PENDING);
     for (int n = 0; n < 1000 && atomic_load(count) < held; n++)
         poll(NULL, 0, 10);
     assert_int_equal(atomic_load(count), held);

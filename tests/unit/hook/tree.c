@@ -178,8 +178,8 @@ static void test_output_does_not_delay_kill(void **state)
     (void)state;
     write_hook("floods", "sleep 600 & echo $!");
     tree_remove_records(base_dir);
-    assert_int_equal(start_or_run(HOOK_PROMOTE, "floods", 5 * S, &last_run, append_output), HOOK_RUNNING);
-    while (hook_dispatch(&last_run) == HOOK_RUNNING)
+    assert_int_equal(start_or_run(HOOK_PROMOTE, "floods", 5 * S, &last_run, append_output), HOOK_PENDING);
+    while (hook_dispatch(&last_run) == HOOK_PENDING)
         poll(NULL, 0, 1);
     assert_int_equal(tree_probe(base_dir, 0, &tree), TREE_RUNNING);
     snprintf(path, sizeof path, "/proc/%d/fd/1", atoi(output));
@@ -230,7 +230,7 @@ static void test_promote_survives_kill_at_fork_as_root(void **state)
         poll(NULL, 0, 1);
     cgroup_kill(cgroup);
     freeze(cgroup, false);
-    while ((outcome = hook_dispatch(&last_run)) == HOOK_RUNNING)
+    while ((outcome = hook_dispatch(&last_run)) == HOOK_PENDING)
         poll(NULL, 0, 1);
     hook_deinit(&last_run);
     cgroup_remove(cgroup);

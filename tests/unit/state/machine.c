@@ -78,15 +78,15 @@ static void test_signed_nonce_is_recognised(void **state)
     struct lease_nonce nonce = {{0xaa, 0xbb}}, same = nonce;
 
     (void)state;
-    machine_sign(&nothing, nonce.bytes);
+    machine_mark_nonce(&nothing, nonce.bytes);
     assert_memory_equal(&nonce, &same, sizeof nonce);
-    assert_false(machine_has_signed(&nothing, &nonce));
-    assert_false(machine_has_signed(&mark, &nonce));
-    machine_sign(&mark, nonce.bytes);
-    assert_true(machine_has_signed(&mark, &nonce));
+    assert_false(machine_nonce_has_mark(&nothing, &nonce));
+    assert_false(machine_nonce_has_mark(&mark, &nonce));
+    machine_mark_nonce(&mark, nonce.bytes);
+    assert_true(machine_nonce_has_mark(&mark, &nonce));
     assert_int_equal(nonce.bytes[0], 0xaa);
     mark.bytes[7] = 9;
-    assert_false(machine_has_signed(&mark, &nonce));
+    assert_false(machine_nonce_has_mark(&mark, &nonce));
 }
 
 /* The nonce in a file from another boot is used only on the host that drew it. */
@@ -98,7 +98,7 @@ static void test_nonce_of_other_boot_counts_only_on_this_machine(void **state)
     struct lease_saved_state loaded;
 
     (void)state;
-    machine_sign(&mark, record.nonce.bytes);
+    machine_mark_nonce(&mark, record.nonce.bytes);
     size_t length = state_encode(&record, "01234567-89ab-cdef-0123-456789abcdef", text);
 
     assert_int_equal(fsio_replace(path, text, length, 0600, false), 0);

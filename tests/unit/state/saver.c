@@ -11,7 +11,7 @@ static void assert_next_result(struct saver *saver, uint32_t id, int error)
     uint32_t got = 0;
     int result = 1;
 
-    for (int i = 0; i < 100 && !saver_take(saver, &got, &result); i++)
+    for (int i = 0; i < 100 && !saver_take_result(saver, &got, &result); i++)
         poll(&event, 1, 100);
     assert_int_equal(got, id);
     assert_int_equal(result, error);
@@ -48,7 +48,7 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
     atomic_store(&disk_slow, true);
     submit(saver, 1, true, 0);
     sem_wait(&fsync_entered); /* 1 is being synced, and stays there */
-    assert_int_equal(saver_take(saver, &id, &error), 0);
+    assert_int_equal(saver_take_result(saver, &id, &error), 0);
     submit(saver, 2, false, 0); /* replaced by 3, and 3 by 4 */
     submit(saver, 3, false, 0);
     submit(saver, 4, true, 0);
@@ -57,7 +57,7 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
     sem_wait(&fsync_entered);
     assert_next_result(saver, 1, 0);
     assert_true(epoch_on_disk() == 1001);
-    assert_int_equal(saver_take(saver, &id, &error), 0);
+    assert_int_equal(saver_take_result(saver, &id, &error), 0);
     sem_post(&fsync_may_continue);
     sem_wait(&fsync_entered);
     assert_next_result(saver, 4, 0);
@@ -147,7 +147,7 @@ static void test_full_saver_refuses_save(void **state)
     assert_true(taken >= 4 && taken < 100);
     for (uint32_t i = 1; i <= taken; i++)
         assert_next_result(saver, i, 0);
-    assert_int_equal(saver_take(saver, &id, &error), 0);
+    assert_int_equal(saver_take_result(saver, &id, &error), 0);
     submit(saver, 200, true, 0);
     assert_next_result(saver, 200, 0);
     saver_free(saver);
