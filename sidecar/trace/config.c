@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "trace/fields.h"
-#include "util/macro.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 static void add_times(struct strbuf *line, const struct lease_timing *t)
 {
