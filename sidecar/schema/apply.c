@@ -81,7 +81,7 @@ static int install_log_less(struct schema_work *w)
 {
     if (!w->needs_log_less)
         return 0;
-    int r = schema_work_run(w, SCHEMA_FILE_LOG_LESS, SCHEMA_FILE_LOG_LESS);
+    int r = schema_work_run(w, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
 
     if (r == 0)
         r = schema_work_record_revision(w);

@@ -14,7 +14,7 @@ enum schema_file {
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_ROLES,
     SCHEMA_FILE_CLUSTER,
-    SCHEMA_FILE_LOG_LESS, /* the last one; optional */
+    SCHEMA_FILE_LOG, /* the last one; optional */
 };
 
 enum schema_part_kind {
@@ -39,5 +39,5 @@ struct schema_part {
     const char *const *columns; /* of a table: definitions that begin with the name; ends with NULL */
 };
 
-extern const char *const schema_files[SCHEMA_FILE_LOG_LESS + 1]; /* whole texts, with comments */
-extern const struct schema_part schema_parts[];                  /* in order; ends with a NULL sql */
+extern const char *const schema_files[SCHEMA_FILE_LOG + 1]; /* whole texts, with comments */
+extern const struct schema_part schema_parts[];             /* in order; ends with a NULL sql */

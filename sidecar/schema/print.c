@@ -53,15 +53,15 @@ int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
-    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG_LESS; i++)
+    for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
         r = print_file(file, i);
     if (r == 0)
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)
         r = print_revision_record(file, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
     if (r == 0)
-        r = print_file(file, SCHEMA_FILE_LOG_LESS);
+        r = print_file(file, SCHEMA_FILE_LOG);
     if (r == 0)
-        r = print_revision_record(file, SCHEMA_FILE_LOG_LESS, SCHEMA_FILE_LOG_LESS);
+        r = print_revision_record(file, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
     return ferror(file) ? -EIO : r;
 }

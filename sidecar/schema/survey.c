@@ -254,7 +254,7 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
         return;
     ret->older_revision = schema_survey_revision(&(struct schema_survey){.code = code}) < SCHEMA_REVISION;
     for (const struct schema_part *part = schema_parts; part->sql; part++) {
-        if (part->file == SCHEMA_FILE_LOG_LESS ||
+        if (part->file == SCHEMA_FILE_LOG ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;
         snprintf(wanted, sizeof wanted, ",%s,", part->name);

@@ -76,7 +76,7 @@ int schema_work_survey(struct schema_work *w)
         if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
             snprintf(w->role_to_grant, sizeof w->role_to_grant, "%.*s", (int)strcspn(part->name, " "),
                      part->name);
-        if (part->file == SCHEMA_FILE_LOG_LESS) {
+        if (part->file == SCHEMA_FILE_LOG) {
             w->needs_log_less |= need != SCHEMA_PRESENT && !w->skip_schema;
         } else {
             w->parts_missing |= need == SCHEMA_MISSING;

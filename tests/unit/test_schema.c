@@ -40,7 +40,7 @@ static void test_parts_are_ordered_and_within_size_limit(void **state)
     for (size_t i = 0; i <= SCHEMA_PART_ROWS; i++)
         assert_true(kinds[i] > 0);
     assert_true(kinds[SCHEMA_PART_CODE] > 25);
-    assert_int_equal(file, SCHEMA_FILE_LOG_LESS);
+    assert_int_equal(file, SCHEMA_FILE_LOG);
 }
 
 static void test_grant_is_found_in_show_grants(void **state)
