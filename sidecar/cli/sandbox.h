@@ -5,9 +5,9 @@
 
 #include "config/config.h"
 
-#define SANDBOX_DROP_IN_PATH "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf" /* %s: the lease   \
-                                                                                           */
-#define SANDBOX_TEXT_SIZE 4096
+/* %s: the lease */
+#define SANDBOX_DROP_IN_PATH "/etc/systemd/system/galera-lease@%s.service.d/sandbox.conf"
+#define SANDBOX_TEXT_SIZE    4096
 
 /* False: this configuration gets no sandbox, because it has a hook or a command of its own. */
 bool sandbox_format_drop_in(const struct config *config, char *buf, size_t size);
