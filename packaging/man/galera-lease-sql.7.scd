@@ -116,6 +116,9 @@ A procedure repeats a write that conflicts with a sidecar's. Inside your own tra
 off, it cannot. Rarely, the server also ends the whole call. Error 1213 then means that the transaction was
 rolled back, and you must repeat it. The verbs do that themselves.
 
+In scripts, _SET wsrep_retry_autocommit = 0_ first, as the verbs do. Otherwise the server may run an ended
+call again by itself, and then sends a result that the client cannot parse.
+
 # STOPPING AND RETIRING
 
 While a lease is stopped or retired, a trigger rejects every claim with error 1644. That also binds sidecars

@@ -99,9 +99,12 @@ def run_with_conflict(lab, call, write, lock=None):
 
 def call_survives_abort(lab, sql, write):
     """False if the server ended the whole call. That happens if the lock's holder is aborted first, so that
-    the call gets the row, and its own abort hits it inside a trigger."""
+    the call gets the row, and its own abort hits it inside a trigger.
+
+    Like the verbs, this turns the server's own retry off. The server would sometimes run the whole call
+    again, and then send its result without the column definitions."""
     try:
-        run_with_conflict(lab, lambda: run(lab.nodes[0], sql), write)
+        run_with_conflict(lab, lambda: run(lab.nodes[0], "SET wsrep_retry_autocommit = 0", sql), write)
     except pymysql.OperationalError as error:
         if error.args != SERVERS_DEADLOCK:
             raise
@@ -128,16 +131,18 @@ def test_procedures_retry_after_conflict(lease_name, lab):
     for call, write, proof in CALLS:
         sql = "CALL galera_lease." + call.format(lease_name)
         # The server ends about 4 in 100 calls that run triggers. Without a handler it would end all.
-        for _ in range(10 if write == RENEW else 1):
+        for ended_tries in range(10 if write == RENEW else 1):
             survived = call_survives_abort(lab, sql, write.format(lease_name, alarm))
             assert is_true(node, proof, lease_name) == survived, call
             if survived:
                 break
         assert survived, call
-    assert node.query(
+    requests = node.query(
         "SELECT action, standing FROM galera_lease.requests WHERE lease = %s AND action <> 'step_down'",
         (lease_name,),
-    ) == (("ack", "done"), ("release", "done"))
+    )
+    # release_stopped is the last call. It files its request first, so each ended try leaves one open.
+    assert requests == (("ack", "done"), *[("release", "open")] * ended_tries, ("release", "done"))
 
 
 @pytest.mark.parametrize("call", ["allow_writer('app', '{0}', 'm2')", "forget_member('{0}', 'm3', '')"])
