@@ -10,7 +10,7 @@ static int report_refusal(const struct cli_options *o, int r, const struct block
         return output_verb_fail(CLI_FAILED, "forget",
                                 "the schema in the database is from an earlier version, or this account is "
                                 "not an operator: run galera-lease init once, then repeat this");
-    if (error->answer == LEASE_RESULT_UNKNOWN)
+    if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, "forget",
                                 "%s: %s: galera-lease list shows whether %s is still there", error->endpoint,
                                 error->text, o->member);

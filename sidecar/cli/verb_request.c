@@ -124,7 +124,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
     r = blocking_submit_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;
-    if (error.answer == LEASE_RESULT_UNKNOWN)
+    if (error.outcome == LEASE_RESULT_UNKNOWN)
         return output_fail(CLI_TIMEOUT,
                            "%s: %s: it is unknown whether the request was written: check galera-lease "
                            "history before you ask again",

@@ -37,7 +37,7 @@ static int report_refusal(const struct bar_job *job, int r, const struct blockin
         return output_verb_fail(CLI_FAILED, job->verb,
                                 "nothing was changed. The schema is from an earlier version, or this account "
                                 "is not an operator: run galera-lease init once, then repeat this");
-    if (error->answer == LEASE_RESULT_UNKNOWN)
+    if (error->outcome == LEASE_RESULT_UNKNOWN)
         return output_verb_fail(CLI_TIMEOUT, job->verb,
                                 "%s: %s: it is unknown whether that took effect: repeat it", error->endpoint,
                                 error->text);

@@ -73,7 +73,7 @@ struct config {
     char tls_ca[CONFIG_PATH_MAX], tls_cert[CONFIG_PATH_MAX], tls_key[CONFIG_PATH_MAX];
     struct lease_timing timing;
     uint64_t restart_window_ns, start_timeout_ns, stop_timeout_ns, stall_timeout_ns;
-    uint64_t priority, check_failures, restarts, controller_port, history_days;
+    uint64_t priority, max_check_failures, max_restarts, controller_port, history_days;
     char controller_version[CONFIG_TEXT_MAX];
     char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     bool controller_accept_risk;

@@ -55,7 +55,7 @@ const struct option_row option_rows[] = {
     {"stop_timeout", OPTION_DURATION, OPTION_RELOADABLE, FIELD(stop_timeout_ns), "1m", 1000, 3600000,
      "time for the demote hook at a shutdown, step-down or switchover, while the database confirms the "
      "lease"},
-    {"check_failures", OPTION_NUMBER, OPTION_RELOADABLE, FIELD(check_failures), "3", 1, 100,
+    {"check_failures", OPTION_NUMBER, OPTION_RELOADABLE, FIELD(max_check_failures), "3", 1, 100,
      "unhealthy checks in a row, or answers of health_url, before the controller counts as failed"},
     {"health_url", OPTION_URL, 0, FIELD(health_url), "", 0, 0,
      "polled like the check hook while the controller leads: 200 to 299 is healthy"},
@@ -64,7 +64,7 @@ const struct option_row option_rows[] = {
     {"health_timeout", OPTION_DURATION, 0, FIELD(health_timeout_ns), "2s", 100, 60000, "time for one answer"},
     {"health_ca", OPTION_PATH, OPTION_PEM, FIELD(health_ca), "", 0, 0,
      "CA certificates for it, as PEM; empty: the system's CAs"},
-    {"restarts", OPTION_NUMBER, OPTION_RELOADABLE, FIELD(restarts), "3", 0, 100,
+    {"restarts", OPTION_NUMBER, OPTION_RELOADABLE, FIELD(max_restarts), "3", 0, 100,
      "restarts in place before the lease is released"},
     {"restart_window", OPTION_DURATION, OPTION_RELOADABLE, FIELD(restart_window_ns), "10m", 1000, 604800000,
      "the count of restarts is reset after the controller has run this long"},

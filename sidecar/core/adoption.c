@@ -70,7 +70,7 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
             return true;
         }
         if (l->hook.result == LEASE_HOOK_STOPPED ||
-            ++l->controller.check_failures >= l->config.check_failures)
+            ++l->controller.check_failures >= l->config.max_check_failures)
             return false;
     }
     if (l->hook.id == 0)

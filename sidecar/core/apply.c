@@ -179,8 +179,8 @@ static void apply_request(struct lease *l, const struct lease_event *e)
 static void apply_settings(struct lease *l, const struct lease_event *e)
 {
     l->config.priority = e->settings.priority;
-    l->config.restarts = e->settings.restarts;
-    l->config.check_failures = e->settings.check_failures;
+    l->config.max_restarts = e->settings.max_restarts;
+    l->config.max_check_failures = e->settings.max_check_failures;
     l->config.restart_window_ns = e->settings.restart_window_ns;
     l->config.start_timeout_ns = e->settings.start_timeout_ns;
     l->config.stop_timeout_ns = e->settings.stop_timeout_ns;

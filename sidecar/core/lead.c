@@ -55,7 +55,7 @@ static uint64_t restart_pause_ns(uint32_t used)
 
 static void handle_controller_failure(struct lease *l, struct lease_commands *out)
 {
-    l->restart.wanted = l->restart.used < l->config.restarts;
+    l->restart.wanted = l->restart.used < l->config.max_restarts;
     if (l->restart.wanted)
         l->restart.due_fast_ns = from_now(l, restart_pause_ns(l->restart.used++));
     else
@@ -94,7 +94,7 @@ static bool failure_limit_reached(const struct lease *l)
 {
     uint64_t failures = max_u64(l->controller.check_failures, l->controller.health_failures);
 
-    return failures > 0 && failures >= l->config.check_failures;
+    return failures > 0 && failures >= l->config.max_check_failures;
 }
 
 /* True: the controller is stopped. */
@@ -123,7 +123,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     track_startup(l, out);
     /* R15: the stall may have caused the last failure. */
     if (stall_in_grace(l) && failure_limit_reached(l)) {
-        uint32_t tolerated = l->config.check_failures - 1;
+        uint32_t tolerated = l->config.max_check_failures - 1;
 
         l->controller.check_failures = (uint32_t)min_u64(l->controller.check_failures, tolerated);
         l->controller.health_failures = (uint32_t)min_u64(l->controller.health_failures, tolerated);
@@ -133,7 +133,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     if (l->startup.active && !l->startup.ended) {
         lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
         /* A restart on this host would take just as long, so let another member try. */
-        l->restart.used = l->config.restarts;
+        l->restart.used = l->config.max_restarts;
     }
     return true;
 }

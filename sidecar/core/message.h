@@ -265,8 +265,8 @@ struct lease_event {
         } fitness;
         struct {
             uint32_t priority; /* 0: not elected again; a leader keeps leading */
-            uint32_t restarts;
-            uint32_t check_failures;
+            uint32_t max_restarts;
+            uint32_t max_check_failures;
             uint64_t restart_window_ns;
             uint64_t start_timeout_ns;
             uint64_t stop_timeout_ns;

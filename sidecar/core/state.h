@@ -7,9 +7,9 @@ struct lease_config {
     char member[LEASE_NAME_MAX + 1];
     struct lease_nonce incarnation; /* id of this sidecar start (R10); zero: no name check */
     struct lease_timing timing;
-    uint32_t priority; /* 0: never leads */
-    uint32_t restarts; /* on this host, before the lease is released */
-    uint32_t check_failures;
+    uint32_t priority;     /* 0: never leads */
+    uint32_t max_restarts; /* on this host, before the lease is released */
+    uint32_t max_check_failures;
     bool prechecked;            /* leads only after the shell has reported it fit */
     bool require_match;         /* does not lead while its files differ from the last leader's */
     uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */

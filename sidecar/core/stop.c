@@ -117,7 +117,7 @@ static bool apply_recheck_result(struct lease *l)
     if (l->hook.result == LEASE_HOOK_STOPPED)
         extend_confirmation(l);
     if (l->hook.result == LEASE_HOOK_FAILED)
-        return ++l->controller.check_failures >= l->config.check_failures;
+        return ++l->controller.check_failures >= l->config.max_check_failures;
     return l->hook.result == LEASE_HOOK_DONE;
 }
 

@@ -102,8 +102,8 @@ static void fill_lease_config(const struct config *c, struct lease_config *ret)
 {
     *ret = (struct lease_config){.timing = c->timing,
                                  .priority = (uint32_t)c->priority,
-                                 .restarts = (uint32_t)c->restarts,
-                                 .check_failures = (uint32_t)c->check_failures,
+                                 .max_restarts = (uint32_t)c->max_restarts,
+                                 .max_check_failures = (uint32_t)c->max_check_failures,
                                  .restart_window_ns = c->restart_window_ns,
                                  .start_timeout_ns = c->start_timeout_ns,
                                  .has_health_url = c->health_url[0] != '\0',

@@ -68,7 +68,7 @@ void errors_report_if_failed(struct node *n, const struct client_answer *a)
         log_warning("database", "A database statement failed", NULL,
                     "lease=%s endpoint=%s error=%u text=%s answer=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""),
-                    lease_result_name(a->answer));
+                    lease_result_name(a->outcome));
 }
 
 void errors_report_timeout(struct node *n, const char *endpoint)

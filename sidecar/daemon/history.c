@@ -20,7 +20,7 @@ void history_add(struct node *n, struct client_event *event)
 
 void history_log_if_refused(struct node *n, const struct client_answer *a)
 {
-    if (a->answer == LEASE_RESULT_REFUSED)
+    if (a->outcome == LEASE_RESULT_REFUSED)
         log_warning("history",
                     "The database refused a history entry or the outcome of a request. It is not stored",
                     NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name,
@@ -35,6 +35,6 @@ void history_prune_if_due(struct node *n)
 
 void history_continue_pruning(struct node *n, const struct client_answer *a)
 {
-    if (a->answer == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
+    if (a->outcome == LEASE_RESULT_OK) /* there may be more: the next part follows at the next tick */
         n->history.prune_ticks = 0;
 }

@@ -27,10 +27,11 @@
 
 #define REPORTS_PER_TICK_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
 #define OUTCOMES_PER_TICK_MAX 4    /* in a tick */
-#define STABLE_UPTIME_NS      (HTTP_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause */
-#define HISTORY_EVERY_NS      LEASE_NS_PER_S
-#define EXIT_WAIT_MS          200
-#define EXIT_NO_EXEC          127
+#define STABLE_UPTIME_NS      (HTTP_START_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause \
+                                                                     */
+#define HISTORY_EVERY_NS LEASE_NS_PER_S
+#define EXIT_WAIT_MS     200
+#define EXIT_NO_EXEC     127
 
 /* ---------------------------------------------------------------- reports */
 
@@ -46,7 +47,7 @@ static void log_failure(void *userdata, int error)
               "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, c->http_listen,
               error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
                                      : strerror(-error),
-              HTTP_RETRY_S);
+              HTTP_START_RETRY_S);
 }
 
 static void on_outcome(struct node *n, int error)
@@ -184,7 +185,7 @@ static void schedule_restart(struct node *n)
     if (now - h->started_ns >= STABLE_UPTIME_NS)
         h->pause_s = 0;
     h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
-    h->pause_s += h->pause_s + 1 < HTTP_RETRY_S; /* the next tick comes up to a second later */
+    h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S; /* the next tick comes up to a second later */
     h->pid = 0;
     h->serves = false;
 }

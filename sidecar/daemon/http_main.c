@@ -76,7 +76,7 @@ static void open_server_if_due(struct http_process *p)
     bool renewed = double_buffer_read(p->double_buffer, BUFFER_KEYPAIR, &p->keypair_version, &p->keypair,
                                       sizeof p->keypair);
     bool first = p->outcome > 0 && !p->view.constants.tls;
-    bool retry = p->outcome < 0 && clocks_boot_ns() - p->tried_ns >= HTTP_RETRY_S * LEASE_NS_PER_S;
+    bool retry = p->outcome < 0 && clocks_boot_ns() - p->tried_ns >= HTTP_START_RETRY_S * LEASE_NS_PER_S;
 
     if (!renewed && !first && !retry)
         return;

@@ -161,8 +161,8 @@ static void stop_if_schema_foreign(struct node *n, const struct client_answer *a
 {
     struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
 
-    if (a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_NO_ROW ||
-        a->answer == LEASE_RESULT_MISMATCH)
+    if (a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_NO_ROW ||
+        a->outcome == LEASE_RESULT_MISMATCH)
         n->schema_known = true;
     if (a->error != WORKER_ERROR_SCHEMA_VERSION || n->schema_known || n->schema_foreign)
         return;
@@ -212,7 +212,7 @@ static void on_read(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_READ,
                             .read = {.op = a->id,
-                                     .result = a->answer,
+                                     .result = a->outcome,
                                      .non_primary = a->non_primary,
                                      .instance = a->instance,
                                      .instance_up_ns = a->instance_up_ns,
@@ -224,9 +224,9 @@ static void on_read(struct node *n, const struct client_answer *a)
 static void on_write(struct node *n, const struct client_answer *a)
 {
     struct lease_event e = {.type = LEASE_EVENT_WRITE,
-                            .write = {.op = a->id, .result = a->answer, .denied = a->denied}};
+                            .write = {.op = a->id, .result = a->outcome, .denied = a->denied}};
 
-    counters_write_answered(&n->counters, a->answer, clocks_boot_ns());
+    counters_write_answered(&n->counters, a->outcome, clocks_boot_ns());
     push_and_step(n, &e);
     requests_query_if_announced(n, a);
 }
@@ -239,7 +239,7 @@ static void post_table(struct node *n, enum double_buffer_part part, const struc
 static void on_answer(const struct client_answer *a, void *userdata)
 {
     struct node *n = userdata;
-    bool ok = a->answer == LEASE_RESULT_OK;
+    bool ok = a->outcome == LEASE_RESULT_OK;
 
     if (a->kind != CLIENT_PROBE) {
         errors_report_if_failed(n, a);

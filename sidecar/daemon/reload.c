@@ -150,8 +150,8 @@ static void apply_config(struct reload *r)
     notifications_set_budget(&n->notifications, c->notify_budget_ns);
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
                             .settings = {.priority = (uint32_t)c->priority,
-                                         .restarts = (uint32_t)c->restarts,
-                                         .check_failures = (uint32_t)c->check_failures,
+                                         .max_restarts = (uint32_t)c->max_restarts,
+                                         .max_check_failures = (uint32_t)c->max_check_failures,
                                          .restart_window_ns = c->restart_window_ns,
                                          .start_timeout_ns = c->start_timeout_ns,
                                          .stop_timeout_ns = c->stop_timeout_ns,

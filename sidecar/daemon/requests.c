@@ -252,16 +252,16 @@ static void execute_request(struct node *n)
 void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
 {
     bool claim_unknown = n->requests.state == REQUEST_CLAIM_UNKNOWN;
-    bool conclusive = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH;
+    bool conclusive = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH;
 
     if (a->request != n->requests.id)
         return;
     n->requests.claim_under_way = false;
-    if (a->answer == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
+    if (a->outcome == LEASE_RESULT_UNKNOWN || (claim_unknown && !conclusive))
         n->requests.state = REQUEST_CLAIM_UNKNOWN; /* claimed once more by poll_requests() */
-    else if (a->answer == LEASE_RESULT_MISMATCH && claim_unknown)
+    else if (a->outcome == LEASE_RESULT_MISMATCH && claim_unknown)
         finish_request(n, "refused: the database did not say in time that it was claimed: ask again");
-    else if (a->answer != LEASE_RESULT_OK)
+    else if (a->outcome != LEASE_RESULT_OK)
         n->requests.id = 0; /* already claimed, or the claim was not sent: read again */
     else if (!accepts_requests(n))
         finish_request(n, "refused: this member does not lead any more");

@@ -156,8 +156,8 @@ void status_post_with_details(struct node *n)
 bool status_record_answer(struct node *n, const struct client_answer *a)
 {
     const struct view *v = &n->status.view;
-    bool answered = a->answer == LEASE_RESULT_OK || a->answer == LEASE_RESULT_MISMATCH ||
-                    a->answer == LEASE_RESULT_NO_ROW;
+    bool answered = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
+                    a->outcome == LEASE_RESULT_NO_ROW;
 
     if (!n->http_child.double_buffer || !answered)
         return false;

@@ -23,7 +23,7 @@ static void fill_error(struct blocking_error *error, const struct worker *worker
                        const struct worker_result *result)
 {
     *error = (struct blocking_error){
-        .error = result->error, .answer = result->answer, .non_primary = result->non_primary};
+        .error = result->error, .outcome = result->outcome, .non_primary = result->non_primary};
     memcpy(error->endpoint, worker_config(worker)->endpoint.text, sizeof(error->endpoint));
     memcpy(error->text, result->text, sizeof(error->text));
 }
@@ -43,7 +43,7 @@ static uint64_t deadline_after_ns(const struct blocking *db, uint64_t limit_ns)
 static int run_operation(struct blocking *db, uint64_t end_ns, enum worker_kind kind, bool causal,
                          const char *sql, struct worker_result *ret_result, struct blocking_error *ret_error)
 {
-    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
+    *ret_error = (struct blocking_error){.outcome = LEASE_RESULT_REFUSED};
     if (!db->worker)
         return BLOCKING_TIMEOUT;
     int r = worker_submit(db->worker, 0, kind, causal, sql);
@@ -150,7 +150,7 @@ static int connect_any(struct blocking *db, const struct blocking_config *config
 int blocking_open(const struct blocking_config *config, struct blocking **ret_db,
                   struct blocking_error *ret_error)
 {
-    *ret_error = (struct blocking_error){.answer = LEASE_RESULT_REFUSED};
+    *ret_error = (struct blocking_error){.outcome = LEASE_RESULT_REFUSED};
     struct blocking *db = calloc(1, sizeof(*db));
     if (!db)
         return -ENOMEM;
@@ -265,7 +265,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
     if (!*ret_found || rows_lease_decode(table, 0, ret_row))
         return BLOCKING_OK;
     *ret_error = (struct blocking_error){
-        .error = WORKER_ERROR_MALFORMED, .answer = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
+        .error = WORKER_ERROR_MALFORMED, .outcome = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
     return BLOCKING_MALFORMED;
 }
 

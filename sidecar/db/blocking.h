@@ -15,7 +15,7 @@
 
 struct blocking_error {
     unsigned error;
-    enum lease_result answer; /* REFUSED or UNKNOWN */
+    enum lease_result outcome; /* REFUSED or UNKNOWN */
     bool non_primary;
     char endpoint[ACCESS_ENDPOINT_MAX + 1];
     char text[WORKER_TEXT_MAX + 1]; /* sanitised */

@@ -71,7 +71,7 @@ static void op_end(struct client *client)
 
 static void set_malformed(struct client_answer *answer)
 {
-    answer->answer = LEASE_RESULT_REFUSED;
+    answer->outcome = LEASE_RESULT_REFUSED;
     answer->error = WORKER_ERROR_MALFORMED;
     answer->text = ROWS_MALFORMED_TEXT;
 }
@@ -84,15 +84,15 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
                                    .requests_open = result->extra_condition};
 
     route_fill_answer(&client->route, endpoint, result, &answer);
-    if (!client->op.is_write && result->answer == LEASE_RESULT_OK) {
+    if (!client->op.is_write && result->outcome == LEASE_RESULT_OK) {
         if (!result->table || result->table->rows == 0)
-            answer.answer = LEASE_RESULT_NO_ROW;
+            answer.outcome = LEASE_RESULT_NO_ROW;
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             set_malformed(&answer);
     }
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
     mark_record_answer(&client->mark, &answer, client->route.now_ns);
-    if (answer.kind == CLIENT_READ && answer.answer == LEASE_RESULT_OK) {
+    if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK) {
         client->background.has_pulse_column = answer.row.pulse != 0;
         client->has_bar_columns = rows_lease_has_bar_columns(result->table);
     }
@@ -123,7 +123,7 @@ static void op_send(struct client *client)
 
 static bool should_switch(const struct client *client, const struct worker_result *result)
 {
-    if (result->answer == LEASE_RESULT_UNKNOWN)
+    if (result->outcome == LEASE_RESULT_UNKNOWN)
         return true;
     switch (worker_error_scope(result->error)) {
     case WORKER_SCOPE_NONE: return false;
@@ -150,7 +150,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
         client->route.racing_with_spare = false;
     if (ours && client->op.sent)
-        client->outcome_unknown = result->answer == LEASE_RESULT_UNKNOWN;
+        client->outcome_unknown = result->outcome == LEASE_RESULT_UNKNOWN;
     if (ours && !client->op.sent && !result->error) {
         op_send(client); /* the statement waited for this connect, or a former spare's ping */
         return;
@@ -188,7 +188,7 @@ static bool can_switch_safely(const struct client *client)
 
 static void op_report_submit_failure(struct client *client)
 {
-    struct worker_result result = {.answer = LEASE_RESULT_REFUSED,
+    struct worker_result result = {.outcome = LEASE_RESULT_REFUSED,
                                    .error = CR_OUT_OF_MEMORY,
                                    .text = "no database thread could be started"};
     size_t endpoint = client->route.connections[client->op.role].endpoint;

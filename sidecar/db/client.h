@@ -83,7 +83,7 @@ struct client_answer {
      * heartbeat: OK, or MISMATCH if another incarnation has our name.
      * claim: OK if we got the request, or MISMATCH if it was already claimed.
      */
-    enum lease_result answer;
+    enum lease_result outcome;
     bool non_primary;
     unsigned error;   /* server, connector or WORKER_ERROR_*; 0: none */
     const char *text; /* of the error; "" */

@@ -66,7 +66,7 @@ void link_close(struct link *link)
 static bool fill_error(struct worker_result *result, enum answer_stage stage, unsigned error,
                        const char *text)
 {
-    result->answer = answer_classify(stage, error);
+    result->outcome = answer_classify(stage, error);
     result->error = error;
     result->non_primary = answer_non_primary(error);
     utf8_copy(result->text, sizeof(result->text), text);
@@ -99,7 +99,7 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
 
 bool link_ignore_error(struct worker_result *result)
 {
-    *result = (struct worker_result){.id = result->id, .kind = result->kind, .answer = LEASE_RESULT_OK};
+    *result = (struct worker_result){.id = result->id, .kind = result->kind, .outcome = LEASE_RESULT_OK};
     return true;
 }
 

@@ -15,7 +15,7 @@ void mark_record_answer(struct mark_state *mark, const struct client_answer *ans
         mark->last_accepted_ns = now_ns;
     if (answer_column_missing(answer->error))
         mark->ever_marked = false;
-    if (answer->answer != LEASE_RESULT_OK)
+    if (answer->outcome != LEASE_RESULT_OK)
         return;
     if (answer->row.version.counter != mark->counter)
         mark->counter_changed_ns = now_ns;

@@ -155,7 +155,7 @@ bool replication_confirm_write(struct link *link, struct worker_result *result)
         link_set_refused(&query, WORKER_ERROR_NOT_REPLICATED,
                          "this node does not confirm that the write reached the cluster: it does not count");
     query.changed_rows = result->changed_rows;
-    query.answer = answered && result->changed_rows == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
+    query.outcome = answered && result->changed_rows == 0 ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
     *result = query;
     return false;
 }

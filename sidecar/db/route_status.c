@@ -82,7 +82,7 @@ const struct route_unusable *route_why_unusable(const struct route *route)
 void route_fill_answer(const struct route *route, size_t endpoint, const struct worker_result *result,
                        struct client_answer *answer)
 {
-    answer->answer = result->answer;
+    answer->outcome = result->outcome;
     answer->non_primary = result->non_primary;
     answer->error = result->error;
     answer->text = result->text;

@@ -99,7 +99,7 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     char text[WORKER_TAG_SIZE + sizeof(worker->op_sql)];
     bool writes = kind == WORKER_WRITE || kind == WORKER_LEASE_WRITE, waits = writes || causal, ok;
 
-    result->answer = LEASE_RESULT_OK;
+    result->outcome = LEASE_RESULT_OK;
     if (kind == WORKER_CLOSE) {
         link_close(&worker->link);
         return;
@@ -118,8 +118,8 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     if (writes)
         admission_record_write(&worker->link, ok);
     if (ok && writes && result->changed_rows == 0)
-        result->answer = LEASE_RESULT_MISMATCH;
-    if (!ok && (result->answer == LEASE_RESULT_UNKNOWN || answer_must_close(result->error))) {
+        result->outcome = LEASE_RESULT_MISMATCH;
+    if (!ok && (result->outcome == LEASE_RESULT_UNKNOWN || answer_must_close(result->error))) {
         link_close(&worker->link);
         backoff_allow_one_try(&worker->config);
     }

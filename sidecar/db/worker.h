@@ -96,7 +96,7 @@ enum worker_kind {
 struct worker_result {
     uint32_t id;
     enum worker_kind kind;
-    enum lease_result answer; /* OK: done (a read: see @table; a write: changed rows > 0) */
+    enum lease_result outcome; /* OK: done (a read: see @table; a write: changed rows > 0) */
     bool non_primary;
     bool connected;                 /* afterwards */
     unsigned error;                 /* 0: none */
@@ -154,7 +154,7 @@ const struct worker_config *worker_config(const struct worker *worker);
 /* The result of an operation that the owner gave up on. */
 static inline struct worker_result worker_timeout_result(bool writes)
 {
-    return (struct worker_result){.answer = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
+    return (struct worker_result){.outcome = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
                                   .error = CR_SERVER_LOST,
                                   .text = WORKER_TIMEOUT_TEXT};
 }

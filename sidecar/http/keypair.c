@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/server.h"
+#include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/thread.h"
 
@@ -44,7 +44,7 @@ static void reader_thread(void *userdata)
     for (bool stopping = false; !stopping;) {
         read_and_post(k);
         thread_lock(&k->thread);
-        thread_sleep(&k->thread, HTTP_RETRY_S * LEASE_NS_PER_S);
+        thread_sleep(&k->thread, KEYPAIR_POLL_S * NS_PER_S);
         stopping = k->thread.stopping;
         thread_unlock(&k->thread);
     }

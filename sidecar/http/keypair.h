@@ -1,12 +1,13 @@
 #pragma once
 /*
- * Reads the HTTP server's certificate and key every HTTP_RETRY_S, and writes them to the double buffer when
+ * Reads the HTTP server's certificate and key every KEYPAIR_POLL_S, and writes them to the double buffer when
  * they have changed. This is the sidecar's job, because only root may be able to read them. It has a thread,
  * because a disk may hang.
  */
 #include "http/double_buffer.h"
 
 #define KEYPAIR_FILE_MAX 65536
+#define KEYPAIR_POLL_S   5
 
 struct keypair {
     char cert[KEYPAIR_FILE_MAX], key[KEYPAIR_FILE_MAX]; /* PEM */

@@ -16,7 +16,7 @@
 
 #define HTTP_CONNECTIONS_MAX 32
 #define HTTP_IDLE_TIMEOUT_NS (10 * LEASE_NS_PER_S)
-#define HTTP_RETRY_S         5
+#define HTTP_START_RETRY_S   5
 #define HTTP_BODY_MAX        262144
 
 /*

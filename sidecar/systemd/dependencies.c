@@ -45,14 +45,14 @@ static bool stopped_with_another(struct manager *m, const struct unit_set *set, 
 /* systemd does not record why a unit ended. A daemon does not end cleanly by itself; a script may. */
 static bool was_stopped(const struct unit_info *u, uint64_t since_us)
 {
-    bool daemon = wordlist_has("notify notify-reload forking", u->type) || u->remain_after_exit ||
-                  u->exec_main_code == CLD_KILLED || strcmp(u->restart, "always") == 0;
+    bool end_means_stop = wordlist_has("notify notify-reload forking", u->type) || u->remain_after_exit ||
+                          u->exec_main_code == CLD_KILLED || strcmp(u->restart, "always") == 0;
 
     if (u->job != 0)
         return wordlist_has("active deactivating", u->active_state);
     if (strcmp(u->active_state, "failed") == 0) /* the stop took too long, or ended a JVM */
-        daemon = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
-    return unit_info_inactive(u) && daemon && u->active_exit_timestamp > since_us;
+        end_means_stop = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
+    return unit_info_inactive(u) && end_means_stop && u->active_exit_timestamp > since_us;
 }
 
 int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,

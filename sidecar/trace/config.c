@@ -38,7 +38,7 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
     strbuf_add(&line,
                "config member=%s ttl=%" PRIu64
                "ms priority=%u restarts=%u check_failures=%u restart_window=%" PRIu64 "ms incarnation=",
-               c->member, c->timing.ttl_ns / NS_PER_MS, c->priority, c->restarts, c->check_failures,
+               c->member, c->timing.ttl_ns / NS_PER_MS, c->priority, c->max_restarts, c->max_check_failures,
                c->restart_window_ns / NS_PER_MS);
     strbuf_add_hex(&line, c->incarnation.bytes, LEASE_NONCE_SIZE);
     strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "", c->require_match ? " require_match" : "",

@@ -66,8 +66,8 @@ static const struct field request_fields[] = {
 static const struct field fitness_fields[] = {{"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)}, {NULL}};
 static const struct field settings_fields[] = {
     {"priority", FIELD_U32, EVENT_OFFSET(settings.priority)},
-    {"restarts", FIELD_U32, EVENT_OFFSET(settings.restarts)},
-    {"check_failures", FIELD_U32, EVENT_OFFSET(settings.check_failures)},
+    {"restarts", FIELD_U32, EVENT_OFFSET(settings.max_restarts)},
+    {"check_failures", FIELD_U32, EVENT_OFFSET(settings.max_check_failures)},
     {"restart_window", FIELD_NS, EVENT_OFFSET(settings.restart_window_ns)},
     {"start_timeout", FIELD_NS, EVENT_OFFSET(settings.start_timeout_ns)},
     {"stop_timeout", FIELD_NS, EVENT_OFFSET(settings.stop_timeout_ns)},

@@ -26,7 +26,7 @@ if not table.SHORT:  # the numbers of a short run do not matter
 # the first, the third ... begin at once.
 LONGEST_BENCHES = (
     "test_server_threads_in_long_stall",
-    "test_leader_in_each_kind_of_stall[lagging-ddl]",
+    "test_restarts_and_alarms_in_each_kind_of_stall[lagging-ddl]",
     "test_failover_time_after_host_is_cut_off[default]",
     "test_cost_by_member_count[3]",
     "test_leader_survives_death_of_another_node",

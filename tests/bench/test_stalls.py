@@ -26,7 +26,7 @@ def report(group, what, remark):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_leader_in_each_kind_of_stall(default_group, lab, kind):
+def test_restarts_and_alarms_in_each_kind_of_stall(default_group, lab, kind):
     default_group.start()
     count = math.ceil(RUNS / len(KINDS))
     for i in range(count):

@@ -177,7 +177,7 @@ static void take_settings(const struct world *w, struct input *in, struct lease_
 {
     e->type = LEASE_EVENT_SETTINGS;
     e->settings.priority = w->config.priority;
-    e->settings.check_failures = w->config.check_failures;
+    e->settings.max_check_failures = w->config.max_check_failures;
     e->settings.start_timeout_ns = w->config.start_timeout_ns;
     e->settings.stall_timeout_ns = take_duration(in, w->config.timing.ttl_ns);
 }
@@ -363,8 +363,8 @@ static void configure(struct world *w, struct input *in)
     lease_timing_defaults(ttls_s[b & 3] * LEASE_NS_PER_S, &w->config.timing);
     strcpy(w->config.member, "m1");
     w->config.priority = b & 4 ? 0 : 100;
-    w->config.restarts = b >> 3 & 3;
-    w->config.check_failures = 1 + (b >> 5 & 1);
+    w->config.max_restarts = b >> 3 & 3;
+    w->config.max_check_failures = 1 + (b >> 5 & 1);
     w->config.prechecked = b & 64;
     w->config.require_match = b & 128;
     w->config.restart_window_ns = LEASE_NS_PER_S * 30;

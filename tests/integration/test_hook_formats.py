@@ -42,7 +42,7 @@ HOOKS = {
 
 
 @pytest.mark.parametrize("form", HOOKS)
-def test_hook_file_forms_get_their_message(directory, form):
+def test_hook_file_is_accepted_or_its_error_explained(directory, form):
     data, message = HOOKS[form]
     write(directory / "hook", 0o755)
     (directory / "hook").write_bytes(data)

@@ -88,7 +88,7 @@ PEM = [  # tls_cert, tls_key, and the error of each
 
 
 @pytest.mark.parametrize("cert, key, cert_error, key_error", PEM, ids=[f"{row[0]}-{row[1]}" for row in PEM])
-def test_pem_file_forms_get_their_message(directory, pem, cert, key, cert_error, key_error):
+def test_pem_file_is_accepted_or_its_error_explained(directory, pem, cert, key, cert_error, key_error):
     text = f'tls_ca = "{pem}/own.pem";\ntls_cert = "{pem}/{cert}";\ntls_key = "{pem}/{key}";\n'
     expected = [
         f"CONF:{line}: {name}: DIR/{file} {message.format(f'DIR/{file}')}"
@@ -114,7 +114,7 @@ BUNDLES = {  # the text after a valid certificate, and the error at its first li
 
 
 @pytest.mark.parametrize("form", BUNDLES)
-def test_ca_bundle_forms_get_their_message(directory, pem, form):
+def test_ca_bundle_is_accepted_or_its_error_explained(directory, pem, form):
     transform, message = BUNDLES[form]
     own = (pem / "own.pem").read_text()
     (directory / "ca").write_bytes((own + transform(own)).encode())

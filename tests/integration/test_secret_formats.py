@@ -33,7 +33,7 @@ SECRETS = {
 
 
 @pytest.mark.parametrize("form", SECRETS)
-def test_secret_file_forms_get_their_message(directory, form):
+def test_secret_file_is_accepted_or_its_error_explained(directory, form):
     data, message = SECRETS[form]
     (directory / "p").write_bytes(data)
     (directory / "p").chmod(0o600)

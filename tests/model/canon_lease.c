@@ -84,7 +84,7 @@ static void normalise_stall_times(struct lease *l, uint64_t fast)
     l->stall.next_round_fast_ns = s.next_round_fast_ns;
     l->stall.deadline_ns = s.deadline_ns;
     canon_due_time(&s.grace_until_fast_ns, fast);
-    if (l->role == LEASE_PROMOTING || spec->checks || spec->restarts != 0)
+    if (l->role == LEASE_PROMOTING || spec->checks || spec->max_restarts != 0)
         l->stall.grace_until_fast_ns = s.grace_until_fast_ns;
     canon_age(&l->survey.sent_fast_ns, fast, ttl);
     canon_age(&l->probe.sent_fast_ns, fast, ttl);

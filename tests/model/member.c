@@ -167,8 +167,8 @@ void member_start(struct world *w, unsigned i, bool adopt)
                                              .check_interval_ns = spec->checks ? interval : 3600 * TICK_NS,
                                              .check_budget_ns = budget},
                                   .priority = 100,
-                                  .restarts = spec->restarts,
-                                  .check_failures = spec->check_failures,
+                                  .max_restarts = spec->max_restarts,
+                                  .max_check_failures = spec->max_check_failures,
                                   .restart_window_ns = TTL_TICKS * TICK_NS,
                                   .stop_timeout_ns = spec->stop_ticks * TICK_NS};
 

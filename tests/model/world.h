@@ -258,7 +258,7 @@ struct spec {
     bool deep; /* not part of the short run */
     unsigned hosts;
     uint8_t budget[FAULTS], budget_total;
-    uint32_t restarts, check_failures;
+    uint32_t max_restarts, max_check_failures;
     bool slow_demotes;                         /* they may take their whole budget */
     unsigned stop_ticks;                       /* ... which for planned stops is this, if more than D */
     bool adopts;                               /* m1 begins with a running controller (R14) */

@@ -151,8 +151,8 @@ static int verb_settings(struct play *p, char *words[], unsigned count, const ch
 
     t.event = (struct lease_event){.type = LEASE_EVENT_SETTINGS,
                                    .settings = {.priority = c->priority,
-                                                .restarts = c->restarts,
-                                                .check_failures = c->check_failures,
+                                                .max_restarts = c->max_restarts,
+                                                .max_check_failures = c->max_check_failures,
                                                 .restart_window_ns = c->restart_window_ns,
                                                 .start_timeout_ns = c->start_timeout_ns,
                                                 .stop_timeout_ns = c->stop_timeout_ns,

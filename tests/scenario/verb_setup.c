@@ -47,9 +47,9 @@ static int config_word(struct play *p, const char *word)
     else if (strncmp(word, "priority=", 9) == 0 && parse_u64(word + 9, &value) == 0)
         p->config.priority = (uint32_t)value;
     else if (strncmp(word, "restarts=", 9) == 0 && parse_u64(word + 9, &value) == 0)
-        p->config.restarts = (uint32_t)value;
+        p->config.max_restarts = (uint32_t)value;
     else if (strncmp(word, "check_failures=", 15) == 0 && parse_u64(word + 15, &value) == 0)
-        p->config.check_failures = (uint32_t)value;
+        p->config.max_check_failures = (uint32_t)value;
     else if (strncmp(word, "endpoints=", 10) == 0 && parse_u64(word + 10, &value) == 0)
         p->config.endpoint_count = (uint32_t)value;
     else if (strcmp(word, "prechecked") == 0)

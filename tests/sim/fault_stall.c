@@ -115,8 +115,8 @@ static bool reload(struct world *w, struct host *h)
     struct lease_event e = {
         .type = LEASE_EVENT_SETTINGS,
         .settings = {.priority = c->priority,
-                     .restarts = c->restarts,
-                     .check_failures = c->check_failures,
+                     .max_restarts = c->max_restarts,
+                     .max_check_failures = c->max_check_failures,
                      .restart_window_ns = c->restart_window_ns,
                      .start_timeout_ns = c->start_timeout_ns,
                      .stop_timeout_ns = c->stop_timeout_ns,

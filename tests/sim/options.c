@@ -21,7 +21,7 @@ static void use_tightest_times(uint64_t seed, struct options *o)
     o->timing.poll_ns = 50 * MS;
     for (unsigned i = 0; i < o->members; i++)
         o->priority[i] = 100;
-    o->restarts = 0;
+    o->max_restarts = 0;
     o->supervised = o->escaped = o->own_nodes = false; /* a fence takes all of its share */
     o->slew_ppm = seed % 2 ? 80000 : 0;
     o->network_ns = 500 * US;
@@ -100,8 +100,8 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->priority[draw(&r, 0, o->members - 1)] = 100;
     for (unsigned i = 0; p->duplicate_name && i < HOSTS_MAX; i++)
         o->priority[i] = 100; /* so that one of each name can lead */
-    o->restarts = (uint32_t)draw(&r, 0, 3);
-    o->check_failures = (uint32_t)draw(&r, 1, 3);
+    o->max_restarts = (uint32_t)draw(&r, 0, 3);
+    o->max_check_failures = (uint32_t)draw(&r, 1, 3);
     o->restart_window_ns = draw(&r, 10, 120) * S;
     o->drift_ppm = (uint32_t)draw(&r, p->drift_ppm_low, p->drift_ppm_high ? p->drift_ppm_high : 10000);
     o->slew_ppm = (uint32_t)(draw(&r, 0, 2) == 0 ? draw(&r, 0, 80000) : draw(&r, 0, 500));
@@ -147,8 +147,8 @@ void options_print(const struct options *o)
            "drift_ppm=%u slew_ppm=%u supervised=%d hidden=%d own_nodes=%d stall=%g..%gs network=%gms "
            "hooks=%gms answers_after=%gs start_timeout=%gs chaos=%gs fault_gap=%gs "
            "priorities=",
-           o->seed, o->profile->name, o->members, o->nodes, (double)o->timing.ttl_ns / 1e9, o->restarts,
-           o->check_failures, (double)o->restart_window_ns / 1e9, (double)o->stop_timeout_ns / 1e9,
+           o->seed, o->profile->name, o->members, o->nodes, (double)o->timing.ttl_ns / 1e9, o->max_restarts,
+           o->max_check_failures, (double)o->restart_window_ns / 1e9, (double)o->stop_timeout_ns / 1e9,
            (double)o->stop_ns / 1e9, o->drift_ppm, o->slew_ppm, o->supervised, o->escaped, o->own_nodes,
            (double)o->stall_min_ns / 1e9, (double)o->stall_max_ns / 1e9, (double)o->network_ns / 1e6,
            (double)o->hook_ns / 1e6, (double)o->answer_ns / 1e9, (double)o->start_timeout_ns / 1e9,

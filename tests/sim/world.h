@@ -205,7 +205,7 @@ struct options {
     const struct profile *profile;
     unsigned members, nodes;
     struct lease_timing timing;
-    uint32_t priority[HOSTS_MAX], restarts, check_failures;
+    uint32_t priority[HOSTS_MAX], max_restarts, max_check_failures;
     uint64_t restart_window_ns;
     uint64_t stop_timeout_ns, stop_ns; /* the limit of a planned stop; a controller's longest stop */
     uint32_t drift_ppm;                /* how far MONOTONIC_RAW may be from the truth */

@@ -64,7 +64,7 @@ def stop_restart_and_fence(group, member):
 
 @each_release
 @pytest.mark.parametrize("cgroup", ["auto", "off"])
-def test_released_sidecar_works_with_new_hook(group, release, cgroup):
+def test_old_sidecar_works_with_new_hook(group, release, cgroup):
     member = add_released(group, release, cgroup=cgroup)
     group.init().start()
     wait_start(group, 1)
@@ -73,7 +73,7 @@ def test_released_sidecar_works_with_new_hook(group, release, cgroup):
 
 
 @each_release
-def test_new_sidecar_works_with_released_hook(group, release):
+def test_new_sidecar_works_with_old_hook(group, release):
     member = group.add(1, restarts=3)
     copy = member.dir / "process"
     copy.write_text((release.tree() / PREFIX / "hooks/process").read_text())
@@ -85,7 +85,7 @@ def test_new_sidecar_works_with_released_hook(group, release):
 
 
 @each_release
-def test_new_sidecar_resumes_released_controller(group, release):
+def test_new_sidecar_resumes_controller_of_old_version(group, release):
     member = add_released(group, release, cgroup="off")
     group.init().start()
     wait_start(group, 1)
@@ -98,7 +98,7 @@ def test_new_sidecar_resumes_released_controller(group, release):
     stop_restart_and_fence(group, member)
 
 
-def test_orphan_mode_kills_released_controller_by_session(group):
+def test_orphan_mode_kills_old_versions_controller_by_session(group):
     """No record names its cgroup, so the stop is not proved."""
     member = add_released(group, released.LATEST, cgroup="off")
     member.command = f"env -i GALERA_LEASE_EPOCH=1 {TICKER} {member.ticks}"

@@ -129,7 +129,7 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, c
     group.wait_leader(3 * TTL_S)  # the follower can now take a marked row
 
 
-def test_released_member_works_on_new_schema(group, lab, mixed_members):
+def test_old_version_works_on_new_schema(group, lab, mixed_members):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
     old, new = mixed_members
     run_init(new)
@@ -164,7 +164,7 @@ def test_row_stays_unmarked_until_new_init(group, mixed_members):
 
 
 @pytest.mark.full
-def test_late_released_member_cannot_take_marked_row(group, members_with_marked_row):
+def test_old_version_takes_marked_row_only_after_release(group, members_with_marked_row):
     old, new = members_with_marked_row
     new.kill()
     old.start()

@@ -225,7 +225,7 @@ def test_init_restores_renamed_lease(editable_lease):
 
 
 @pytest.mark.full
-def test_damage_on_released_schema_needs_init(editable_lease):
+def test_damage_on_old_schema_needs_init(editable_lease):
     member = editable_lease.member
     editable_lease.node.query("DROP DATABASE galera_lease")
     released = LATEST.tree() / "usr/local/bin/galera-lease"

@@ -138,7 +138,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
 
 
 @pytest.mark.full
-def test_released_sidecars_obey_stop(group, mixed_members):
+def test_old_sidecars_obey_stop(group, mixed_members):
     old, new = mixed_members
     run_init(old)
     start_leader(old)

@@ -24,7 +24,7 @@ static bool entry_survives_hour_of_errors(unsigned error)
     background_queue_init(&queue, &route, count_answer, &answers);
     assert_int_equal(background_queue_push(&queue, CLIENT_EVENT, 0, false, "INSERT"), 0);
     for (unsigned second = 0; second < 3600 && answers == 0; second++) {
-        struct worker_result result = {.kind = WORKER_WRITE, .answer = LEASE_RESULT_REFUSED, .error = error};
+        struct worker_result result = {.kind = WORKER_WRITE, .outcome = LEASE_RESULT_REFUSED, .error = error};
 
         queue.first_sent = true;
         background_queue_on_result(&queue, &result);

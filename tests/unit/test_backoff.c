@@ -71,7 +71,7 @@ static bool try_connect(const struct worker_config *config, unsigned error)
     enum backoff_kind kind = error == CR_SSL_CONNECTION_ERROR ? BACKOFF_HANDSHAKE : BACKOFF_NONE;
 
     if (!backoff_try_begin(config, now_ns, &attempt, &result)) {
-        assert_int_equal(result.answer, LEASE_RESULT_REFUSED);
+        assert_int_equal(result.outcome, LEASE_RESULT_REFUSED);
         assert_non_null(strstr(result.text, "the cause"));
         return false;
     }

@@ -246,8 +246,8 @@ static void test_values_and_defaults_are_stored(void **state)
     assert_int_equal(config.timing.ttl_ns, 6 * LEASE_NS_PER_S);
     assert_int_equal(config.timing.poll_ns, 100 * LEASE_NS_PER_MS);
     assert_int_equal(config.timing.renew_ns, 300 * LEASE_NS_PER_MS);
-    assert_int_equal(config.restarts, 0);
-    assert_int_equal(config.check_failures, 3);
+    assert_int_equal(config.max_restarts, 0);
+    assert_int_equal(config.max_check_failures, 3);
     assert_int_equal(config.controller_port, 9501);
     assert_int_equal(config.endpoint_count, 2);
     assert_string_equal(config.endpoints[0], "unix:/s");

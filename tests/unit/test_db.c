@@ -445,7 +445,7 @@ static void test_password_needs_a_private_text_file(void **state)
 
 static void count_answer(const struct client_answer *answer, void *userdata)
 {
-    assert_int_equal(answer->answer, LEASE_RESULT_REFUSED);
+    assert_int_equal(answer->outcome, LEASE_RESULT_REFUSED);
     ++*(unsigned *)userdata;
 }
 

@@ -134,8 +134,8 @@ static void random_members(struct trace_event *t, struct lease_event *e)
 static void random_settings(struct lease_event *e)
 {
     e->settings.priority = (uint32_t)random_number();
-    e->settings.restarts = (uint32_t)random_number();
-    e->settings.check_failures = (uint32_t)random_number();
+    e->settings.max_restarts = (uint32_t)random_number();
+    e->settings.max_check_failures = (uint32_t)random_number();
     e->settings.restart_window_ns = random_number();
     e->settings.start_timeout_ns = random_number();
     e->settings.stop_timeout_ns = random_number();

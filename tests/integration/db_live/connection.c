@@ -21,12 +21,12 @@ static void test_missing_table_causes_no_switch(void **state)
     for (uint32_t id = 1; id < 10; id++) {
         assert_int_equal(client_read_lease(client, id, false, false), 0);
         wait_answer(client, &answers);
-        assert_true(answers.last.answer == LEASE_RESULT_REFUSED && answers.last.error == ER_NO_SUCH_TABLE);
+        assert_true(answers.last.outcome == LEASE_RESULT_REFUSED && answers.last.error == ER_NO_SUCH_TABLE);
     }
     exec_expect(db, "RENAME TABLE galera_lease.lease_away TO galera_lease.lease", 0);
     assert_int_equal(client_read_lease(client, 10, false, false), 0);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     client_get_status(client, &status);
     assert_int_equal(status.switches, 0);
     client_free(client);
@@ -57,7 +57,7 @@ static void test_uptime_grows_only_while_connected(void **state)
     uint64_t sent_ns = now_ns();
     assert_int_equal(worker_submit(worker, 2, WORKER_READ, false, "SELECT 1"), 0);
     wait_worker(worker, &result);
-    assert_int_equal(result.answer, LEASE_RESULT_OK);
+    assert_int_equal(result.outcome, LEASE_RESULT_OK);
     worker_result_deinit(&result);
     /* These are two clocks, so allow 10 %. */
     assert_true(result.facts.up_ns - up_ns >= (sent_ns - after_ns) / 10 * 9);
@@ -111,13 +111,13 @@ static void test_cancel_ends_a_blocked_call(void **state)
         worker_cancel(worker);
         wait_worker(worker, &result);
         assert_true(now_ns() - start_ns < 2 * LEASE_NS_PER_S);
-        assert_int_equal(result.answer, i ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
+        assert_int_equal(result.outcome, i ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED);
         assert_false(result.connected);
     }
     /* the next operation connects again; a blocked call does not delay worker_free() */
     assert_int_equal(worker_submit(worker, 4, WORKER_READ, true, "SELECT 1"), 0);
     wait_worker(worker, &result);
-    assert_int_equal(result.answer, LEASE_RESULT_OK);
+    assert_int_equal(result.outcome, LEASE_RESULT_OK);
     worker_result_deinit(&result);
     assert_int_equal(worker_submit(worker, 5, WORKER_READ, false, "SELECT SLEEP(30)"), 0);
     uint64_t start_ns = now_ns();
@@ -149,7 +149,7 @@ static void test_cancelled_statement_moves_to_the_spare(void **state)
     assert_int_equal(client_read_lease(client, 3, false, false), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.id, 3);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     client_get_status(client, &status);
     assert_int_equal(status.connections[CLIENT_LEASE].endpoint, 1);
     assert_int_equal(status.switches, 1);
@@ -188,7 +188,7 @@ static void test_heartbeats_replace_the_controller_probe(void **state)
             beat.heartbeat++;
             assert_int_equal(client_send_heartbeat(client, &beat), 0);
             wait_answer(client, &answers);
-            assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+            assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
         }
         client_tick(client, now);
         assert_null(client_unreachable_reason(client));
@@ -215,7 +215,7 @@ static void test_reads_are_refused_without_a_server(void **state)
     for (uint32_t id = 2; id < 6; id++) {
         assert_int_equal(client_read_lease(client, id, false, false), 0);
         wait_answer(client, &answers);
-        assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
+        assert_int_equal(answers.last.outcome, LEASE_RESULT_REFUSED);
         assert_int_equal(answers.last.id, id);
         assert_true(answers.last.error != 0 && answers.text[0]);
     }

@@ -228,7 +228,7 @@ struct lease_row read_row(struct client *client, struct answers *answers)
 {
     assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, answers);
-    assert_int_equal(answers->last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers->last.outcome, LEASE_RESULT_OK);
     return answers->last.row;
 }
 
@@ -237,7 +237,7 @@ enum lease_result write_row(struct client *client, struct answers *answers, enum
 {
     assert_int_equal(client_write_lease(client, 2, kind, from, to, NULL), 0);
     wait_answer(client, answers);
-    return answers->last.answer;
+    return answers->last.outcome;
 }
 
 struct lease_row take_lease(struct client *client, struct answers *answers)

@@ -77,7 +77,7 @@ static void test_write_with_wsrep_off_does_not_count(void **state)
     static const struct {
         enum worker_kind kind;
         const char *sql;
-        enum lease_result answer;
+        enum lease_result outcome;
         const char *reason;
     } steps[] = {
         {WORKER_LEASE_WRITE, ADD_ONE, LEASE_RESULT_OK, ""},
@@ -103,9 +103,9 @@ static void test_write_with_wsrep_off_does_not_count(void **state)
     for (uint32_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         assert_int_equal(worker_submit(worker, i, steps[i].kind, false, steps[i].sql), 0);
         wait_worker(worker, &result);
-        if (result.answer != steps[i].answer)
+        if (result.outcome != steps[i].outcome)
             print_error("%s: %u %s\n", steps[i].sql, result.error, result.text);
-        assert_int_equal(result.answer, steps[i].answer);
+        assert_int_equal(result.outcome, steps[i].outcome);
         assert_int_equal(strncmp(result.text, steps[i].reason, strlen(steps[i].reason)), 0);
     }
     worker_free(worker);
@@ -207,7 +207,7 @@ static void test_binlog_filter_refuses_all_writes(void **state)
         assert_claim_refused(client, &answers, "binlog_ignore_db or binlog_do_db");
         assert_int_equal(client_send_heartbeat(client, &beat), 0);
         wait_answer(client, &answers);
-        assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
+        assert_int_equal(answers.last.outcome, LEASE_RESULT_REFUSED);
         assert_int_equal(client_send_event(client, &event), 0);
         client_retry_now(client);
         client_free(client);
@@ -297,16 +297,16 @@ static void test_other_cluster_is_refused_until_accepted(void **state)
     struct client *client = client_open(&answers, 1);
     assert_int_equal(client_read_lease(client, 1, false, false), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.answer == LEASE_RESULT_REFUSED &&
+    assert_true(answers.last.outcome == LEASE_RESULT_REFUSED &&
                 answers.last.error == WORKER_ERROR_OTHER_CLUSTER);
     assert_non_null(client_unusable_reason(client)); /* shown by status */
     run_init(root);
-    for (uint32_t id = 2; id < 6 && answers.last.answer != LEASE_RESULT_OK; id++) {
+    for (uint32_t id = 2; id < 6 && answers.last.outcome != LEASE_RESULT_OK; id++) {
         assert_int_equal(client_read_lease(client, id, false, false),
                          0); /* one may have been refused before init */
         wait_answer(client, &answers);
     }
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     assert_null(client_unusable_reason(client));
     client_free(client);
     take_lease_with_new_client();

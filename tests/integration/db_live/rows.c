@@ -11,9 +11,9 @@ static void write_expect(struct client *client, struct answers *answers, enum le
 {
     assert_int_equal(client_write_lease(client, 5, kind, expected, wanted, NULL), 0);
     wait_answer(client, answers);
-    if (answers->last.answer != answer)
+    if (answers->last.outcome != answer)
         print_error("%u %s\n", answers->last.error, answers->text);
-    assert_int_equal(answers->last.answer, answer);
+    assert_int_equal(answers->last.outcome, answer);
     assert_int_equal(answers->last.kind, CLIENT_WRITE);
     assert_int_equal(answers->last.id, 5);
 }
@@ -45,7 +45,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_read_lease(client, 1, true, true), 0);
     assert_int_equal(client_read_lease(client, 2, false, false), -EBUSY);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     assert_true(answers.last.id == 1 && answers.last.instance != 0 && answers.last.row.version.counter == 0);
 
     write_expect(client, &answers, LEASE_WRITE_ACQUIRE, &free_version, &held, LEASE_RESULT_OK);
@@ -68,9 +68,9 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     beat.role = "ended";
     assert_int_equal(client_send_heartbeat(client, &beat), 0); /* ... and this comes after it */
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     struct blocking_error error;
     struct blocking *op = open_as("op", "o", true, &error);
     uint64_t request = 0;
@@ -88,10 +88,10 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_string_equal(answers.request.reason, "it's time");
     assert_int_equal(client_claim_request(client, request), 0);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     assert_int_equal(client_claim_request(client, request), 0); /* never twice */
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.request_count == 1 && answers.request.id == request);
@@ -100,10 +100,10 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_int_equal(client_abandon_requests(client, &request, 1, "unknown"),
                      0); /* the outcome has arrived after all */
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_read_unfinished(client), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.answer == LEASE_RESULT_OK && answers.last.request_count == 0);
+    assert_true(answers.last.outcome == LEASE_RESULT_OK && answers.last.request_count == 0);
     char claimed[ROWS_WORD_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
     assert_int_equal(blocking_read_outcome(op, request, LEASE_NS_PER_S, claimed, outcome, &error),
                      BLOCKING_OK);
@@ -112,10 +112,10 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     blocking_close(op);
     assert_int_equal(client_send_event(client, &acquired), 0);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     assert_int_equal(client_send_event(client, &acquired), 0); /* as after a lost answer: it is stored once */
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
     assert_int_equal(client_read_members(client, false), 0);
     wait_answer(client, &answers);
     assert_true(answers.last.member_count == 1 && answers.member.heartbeat == 1 && !answers.member.drifted);
@@ -138,11 +138,11 @@ static void test_heartbeat_keeps_the_row_of_a_twin(void **state)
     struct client_heartbeat beat = {.heartbeat = 9};
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_MISMATCH);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
     beat.take_over = true;
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
-    assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
     client_free(client);
     blocking_close(db);
 }
@@ -194,7 +194,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     exec_expect(db, "RENAME TABLE galera_lease.event TO galera_lease.event_away", 0);
     assert_int_equal(client_send_event(client, &event), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_REFUSED);
+    assert_true(answers.last.kind == CLIENT_EVENT && answers.last.outcome == LEASE_RESULT_REFUSED);
     assert_int_equal(answers.last.error, ER_NO_SUCH_TABLE);
     exec_expect(db, "RENAME TABLE galera_lease.event_away TO galera_lease.event", 0);
 
@@ -208,14 +208,14 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
     assert_int_equal(client_dispatch(client), 0); /* the first is under way */
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_HEARTBEAT && answers.last.answer == LEASE_RESULT_OK);
+    assert_true(answers.last.kind == CLIENT_HEARTBEAT && answers.last.outcome == LEASE_RESULT_OK);
     client_get_status(client, &status);
     assert_int_equal(status.queued, pushed);
     exec_expect(db, "UNLOCK TABLES", 0);
     client_tick(client, now_ns());
     for (int i = 0; i < pushed; i++) {
         wait_answer(client, &answers);
-        assert_true(answers.last.kind == CLIENT_EVENT && answers.last.answer == LEASE_RESULT_OK);
+        assert_true(answers.last.kind == CLIENT_EVENT && answers.last.outcome == LEASE_RESULT_OK);
     }
     assert_true(client_queue_is_empty(client));
     exec_expect(db, "UPDATE galera_lease.event SET at = at - INTERVAL 8 DAY LIMIT 3", 0);
@@ -228,7 +228,7 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
                 0);
     assert_int_equal(client_prune_events(client, 7), 0);
     wait_answer(client, &answers);
-    assert_true(answers.last.kind == CLIENT_PRUNE && answers.last.answer == LEASE_RESULT_OK);
+    assert_true(answers.last.kind == CLIENT_PRUNE && answers.last.outcome == LEASE_RESULT_OK);
     struct table *table = NULL;
     assert_int_equal(blocking_query(db, false, "SELECT COUNT(*) FROM galera_lease.event", &table, &error), 0);
     uint64_t left = 0;

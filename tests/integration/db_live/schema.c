@@ -40,7 +40,7 @@ static void test_init_is_repeatable(void **state)
     blocking_close(db);
     assert_null(open_as("sc", "wrong", true, &error));
     assert_int_equal(error.error, ER_ACCESS_DENIED_ERROR);
-    assert_int_equal(error.answer, LEASE_RESULT_REFUSED);
+    assert_int_equal(error.outcome, LEASE_RESULT_REFUSED);
 }
 
 static void test_unknown_schema_version_is_refused(void **state)
@@ -97,7 +97,7 @@ static uint64_t heartbeat_bytes(struct blocking *root)
         beat.heartbeat++;
         assert_int_equal(client_send_heartbeat(client, &beat), 0);
         wait_answer(client, &answers);
-        assert_int_equal(answers.last.answer, LEASE_RESULT_OK);
+        assert_int_equal(answers.last.outcome, LEASE_RESULT_OK);
         assert_int_equal(blocking_query(root, false, "SHOW STATUS LIKE 'wsrep_replicated_bytes'", &t, &error),
                          BLOCKING_OK);
         assert_true(table_u64(t, 0, 1, &sent[i]));

@@ -91,7 +91,7 @@ static void test_account_limit_is_reported_with_advice(void **state)
         write_row(client, &answers, LEASE_WRITE_ACQUIRE, &row.version, &held);
         row = answers.last.error ? row : held;
     }
-    assert_int_equal(answers.last.answer, LEASE_RESULT_REFUSED);
+    assert_int_equal(answers.last.outcome, LEASE_RESULT_REFUSED);
     assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
     assert_non_null(strstr(client_unusable_advice(client), "MAX_UPDATES_PER_HOUR 0"));
     read_row(client, &answers); /* a successful read does not clear the reason */
