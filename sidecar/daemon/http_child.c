@@ -27,8 +27,9 @@
 
 #define REPORTS_PER_TICK_MAX  1000 /* in a tick; more than the socket collects while the loop hangs */
 #define OUTCOMES_PER_TICK_MAX 4    /* in a tick */
-#define STABLE_UPTIME_NS      (HTTP_START_RETRY_S * LEASE_NS_PER_S) /* after this uptime, a restart has no pause \
-                                                                     */
+
+/* After this uptime, a restart has no pause. */
+#define STABLE_UPTIME_NS (HTTP_START_RETRY_S * LEASE_NS_PER_S)
 #define HISTORY_EVERY_NS LEASE_NS_PER_S
 #define EXIT_WAIT_MS     200
 #define EXIT_NO_EXEC     127
