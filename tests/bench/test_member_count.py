@@ -88,12 +88,13 @@ class Claims:
         for node in self.files:
             node.query("SET GLOBAL general_log = OFF")
         statement = re.compile(
-            rf"Query\tUPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'"
+            rf"Query\t.*UPDATE galera_lease\.lease SET .* WHERE name = '{re.escape(self.group.lease)}'"
         )
         self.sent = sum(
             len(statement.findall(file.read_text(errors="replace"))) for file in self.files.values()
         )
         self.failed = self.sent - succeeded
+        assert succeeded > 0 and self.failed >= 0, "the general log lacks writes that were applied"
 
 
 def report_idle_cost(group, what):
