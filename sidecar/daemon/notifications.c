@@ -13,9 +13,9 @@
 #include "util/utf8.h"
 
 #define END_TIMEOUT_NS LEASE_NS_PER_S
-#define RETRY_PAUSE_NS                                                                                       \
-    LEASE_NS_PER_S /* after a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS                      \
-                    */
+
+/* After a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS. */
+#define RETRY_PAUSE_NS     LEASE_NS_PER_S
 #define RETRY_PAUSE_MAX_NS (60 * LEASE_NS_PER_S)
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
