@@ -225,10 +225,7 @@ def test_full_trace_disk_does_not_prevent_the_start(sidecar_files):
 
 def test_exit_runs_no_exit_handlers(sidecar_files):
     """A hanging thread is left running, so exit handlers must not free what it uses."""
-    environment = os.environ | {
-        "LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so"),
-        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
-    }
+    environment = os.environ | {"LD_PRELOAD": str(BUILD / "tests/lib/libexit_probe.so")}
     done = subprocess.run([BINARY, "version"], capture_output=True, text=True, env=environment, timeout=20)
     assert "exit handlers run" in done.stderr  # the control: a verb does run exit handlers
     process = subprocess.Popen(

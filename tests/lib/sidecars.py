@@ -284,13 +284,14 @@ class Group:
     def leftovers(self):
         """The group's processes that still run: (pid, command line)."""
         found = []
-        for entry in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        for pid in filter(str.isdigit, os.listdir("/proc")):  # glob() fails if a process ends meanwhile
+            process = pathlib.Path("/proc", pid)
             try:
-                cmdline = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace")
+                cmdline = (process / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace")
             except OSError:
                 continue
-            if f"{self.dir}/" in cmdline or self._is_guardian(entry.parent, cmdline):
-                found.append((int(entry.parent.name), cmdline.strip()))
+            if f"{self.dir}/" in cmdline or self._is_guardian(process, cmdline):
+                found.append((int(pid), cmdline.strip()))
         return found
 
     def _is_guardian(self, process, cmdline):

@@ -382,7 +382,8 @@ def test_history_records_events_and_caller(group):
 def man_page_examples():
     """The statements in the examples of the man page."""
     inside, found = False, []
-    for line in (ROOT / "packaging/man/galera-lease-sql.7.scd").read_text().splitlines():
+    text = (ROOT / "packaging/man/galera-lease-sql.7.scd").read_text()
+    for line in text.replace("\n    WHERE ", " WHERE ").splitlines():
         if line == "```":
             inside = not inside
         elif inside:

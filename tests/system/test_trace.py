@@ -81,7 +81,7 @@ def test_invariant_failure_can_be_replayed(group):
     shutil.rmtree(tree, ignore_errors=True)
     copy_sources(tree)
     source = tree / "sidecar/core/invariant.c"
-    before = "    check_acting(l);\n"
+    before = "    check_promoting_or_leader(l);\n"
     wrong = (
         "    lease_assert(l->role != LEASE_LEADER ||\n"
         "                 l->now.fast_ns < add_ns(l->role_since_fast_ns, 3 * LEASE_NS_PER_S));\n"
