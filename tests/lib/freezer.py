@@ -33,7 +33,7 @@ def freeze(pid, timeout=10):
 def _state(task):
     try:
         return (task / "stat").read_text().rsplit(")", 1)[1].split()[0]
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return "X"
 
 
