@@ -512,11 +512,10 @@ slave_run_triggers_for_rbr must stay NO on every node: one with another value le
 write to a protected table. *protect_table* checks only its own node. Statement-based replication from
 elsewhere into a protected table is refused.
 
-*guard* costs a transaction about 0.25 ms and 670 replicated bytes. A protected table guards each of the first
-32 rows of a statement, at 160 bytes a row. Later rows only read a receipt in _guard_receipt_, and replicate
-nothing more. Each other commit during the statement costs up to four more guards. A large statement still
-takes 9 to 15 times as long on its own node: protect the tables in which work is claimed, not those of
-statistics.
+docs/performance.md has the cost of *guard*. A protected table guards each of the first 32 rows of a
+statement. Later rows only read a receipt in _guard_receipt_, and replicate nothing more. Each other commit
+during the statement costs up to four more guards. A large statement still takes several times as long on its
+own node: protect the tables in which work is claimed, not those of statistics.
 
 A connection with large statements leaves one receipt a day. The leader deletes it after two days. The
 triggers use the session variables *@galera_lease_*\*: do not set them.
