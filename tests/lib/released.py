@@ -8,7 +8,6 @@ import subprocess
 
 import pytest
 
-FIRST_COMMIT = "d2c9214"  # the first release; a clone with it has the later ones, too
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("GALERA_LEASE_BUILD", ROOT / "build")).resolve()
 
@@ -30,7 +29,7 @@ class Release:
         done = subprocess.run(["git", "-C", ROOT, *args], capture_output=True)
         if done.returncode != 0:
             pytest.fail(
-                f"NOT RUN: cannot read the released commit {self.commit}. In a shallow clone: "
+                f"cannot read the released commit {self.commit}. In a shallow clone: "
                 f"git fetch --unshallow\n{done.stderr.decode()}",
                 pytrace=False,
             )
@@ -67,4 +66,4 @@ class Release:
         return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-FIRST, LATEST = ALL = Release(FIRST_COMMIT), Release("d48e6b8")
+FIRST, LATEST = ALL = Release("d2c9214"), Release("d48e6b8")
