@@ -270,6 +270,10 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 *adopt*
 	The sidecar took the lease for a controller that already ran when its host was enabled.
 
+*restart*
+	An operator or the host asked for a stop or restart of the controller. It starts again on the same
+	host, with a new epoch. This is not a crash.
+
 *free*
 	The lease had no holder.
 

@@ -166,6 +166,10 @@ static void apply_request(struct lease *l, const struct lease_event *e)
 
     if (!leading || l->handover.active)
         return;
+    if (e->request.kind == LEASE_REQUEST_RESTART) {
+        l->restart.requested = true;
+        return;
+    }
     if (e->request.kind != LEASE_REQUEST_LEAVE) {
         apply_hold(l, e);
         return;
@@ -203,6 +207,8 @@ static void apply_health(struct lease *l, const struct lease_event *e)
 /* A running check may have run before the process ended, so schedule another check. */
 static void apply_part_ended(struct lease *l, const struct lease_event *e)
 {
+    if (e->ended.requested && (l->role == LEASE_LEADER || l->role == LEASE_PROMOTING))
+        l->restart.requested = true;
     if (l->role != LEASE_LEADER)
         return;
     l->controller.next_check_fast_ns = l->now.fast_ns;

@@ -63,6 +63,17 @@ static void handle_controller_failure(struct lease *l, struct lease_commands *ou
     leave_demote(l, out, LEASE_REASON_UNHEALTHY);
 }
 
+/* R9: a stop that was asked for is no failure. It uses no restart, and has no pause. */
+static void handle_requested_stop(struct lease *l, struct lease_commands *out)
+{
+    enum lease_reason reason = l->handover.active ? l->handover.reason : LEASE_REASON_RESTART;
+
+    l->handover.active = l->handover.active || !l->election.fit; /* it could not start here again */
+    l->restart.wanted = !l->handover.active;
+    l->restart.due_fast_ns = l->now.fast_ns;
+    leave_demote(l, out, reason);
+}
+
 /*
  * R9: after its promote hook, a controller may need minutes until its API answers. Until the first good
  * answer, bad answers are counted but tolerated. The answer "stopped" is never tolerated.
@@ -148,8 +159,15 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, l->handover.reason);
         return;
     }
+    if (l->restart.requested) {
+        handle_requested_stop(l, out);
+        return;
+    }
     if (detect_controller_failure(l, out)) {
-        handle_controller_failure(l, out);
+        if (l->shutting_down) /* a host that shuts down ends the sidecar and the controller together */
+            leave_demote(l, out, LEASE_REASON_SHUTDOWN);
+        else
+            handle_controller_failure(l, out);
         return;
     }
     lease_start_check_if_due(l, out);
@@ -178,6 +196,10 @@ void lead_decide_promoting(struct lease *l, struct lease_commands *out)
 
         l->handover.active = true;
         leave_demote(l, out, reason);
+        return;
+    }
+    if (l->restart.requested) {
+        handle_requested_stop(l, out);
         return;
     }
     bool hung = l->hook.id != 0 && l->now.fast_ns >= l->hook.until_fast_ns && !stall_suspected(l);

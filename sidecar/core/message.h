@@ -132,6 +132,7 @@ enum lease_reason {
     LEASE_REASON_HOLD,           /* an operator asked for a longer lease, or for its end */
     LEASE_REASON_DUPLICATE,      /* another live sidecar uses this member's name */
     LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
+    LEASE_REASON_RESTART,        /* an operator or the host asked for a stop or restart of the controller */
     LEASE_REASONS
 };
 
@@ -194,9 +195,10 @@ struct lease_saved_state {
 
 /* What an operator asks of a leader. */
 enum lease_request {
-    LEASE_REQUEST_LEAVE,  /* give the lease away: reason STEP_DOWN, or SWITCHOVER to the target */
-    LEASE_REQUEST_HOLD,   /* make the lease last for hold_ns from now (R12) */
-    LEASE_REQUEST_UNHOLD, /* ... and as long as configured again */
+    LEASE_REQUEST_LEAVE,   /* give the lease away: reason STEP_DOWN, or SWITCHOVER to the target */
+    LEASE_REQUEST_HOLD,    /* make the lease last for hold_ns from now (R12) */
+    LEASE_REQUEST_UNHOLD,  /* ... and as long as configured again */
+    LEASE_REQUEST_RESTART, /* stop the controller, and start it here with a new epoch (R9) */
 };
 
 /* One row of the member table, as read through the background queue. */
@@ -279,6 +281,7 @@ struct lease_event {
         struct {
             bool parts_left; /* other parts of the controller still run */
             bool dead;       /* the driver knows that the controller has died; repeat this while it holds */
+            bool requested;  /* the driver knows that an operator or the host has asked for this stop */
         } ended;
     };
 };

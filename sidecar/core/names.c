@@ -10,7 +10,7 @@ const char *const lease_reason_names[LEASE_REASONS + 1] = {
     "none",       "start",        "resume",         "free",       "expired",   "step-down",
     "switchover", "shutdown",     "deadline",       "lost",       "twin",      "row-missing",
     "regression", "higher-epoch", "promote-failed", "unverified", "unhealthy", "guardian",
-    "rogue",      "hold",         "double",         "adopt",
+    "rogue",      "hold",         "double",         "adopt",      "restart",
 };
 
 const char *const lease_note_names[LEASE_NOTE_LAST + 2] = {

@@ -231,7 +231,8 @@ struct lease_stop {
 
 /* A restart of the controller on this host. */
 struct lease_restart {
-    bool wanted; /* after this stop */
+    bool requested; /* by an operator or the host, in this step */
+    bool wanted;    /* after this stop */
     uint32_t used;
     uint64_t due_fast_ns;
 };

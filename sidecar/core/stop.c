@@ -12,7 +12,7 @@
 static uint64_t long_demote_budget_ns(const struct lease *l)
 {
     bool planned = l->reason == LEASE_REASON_SHUTDOWN || l->reason == LEASE_REASON_STEP_DOWN ||
-                   l->reason == LEASE_REASON_SWITCHOVER;
+                   l->reason == LEASE_REASON_SWITCHOVER || l->reason == LEASE_REASON_RESTART;
 
     if (!l->holding || deadline_demote_due(l) || deadline_unenforced(l) || l->epoch_seen > l->own.epoch)
         return 0;

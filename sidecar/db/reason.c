@@ -24,6 +24,7 @@ static const char *const explanations[LEASE_REASONS] = {
     [LEASE_REASON_HOLD] = "an operator began or ended a hold",
     [LEASE_REASON_DUPLICATE] = "another sidecar has the same name",
     [LEASE_REASON_ADOPT] = "it adopted the running controller",
+    [LEASE_REASON_RESTART] = "an operator or the host asked for a restart of the controller",
 };
 
 const char *reason_explain(enum lease_reason reason)

@@ -10,7 +10,7 @@
 
 static const char *const hook_result_words[] = {"done", "stopped", "failed", NULL};
 static const char *const guardian_words[] = {"up", "down", "fencing", "stopped", NULL};
-static const char *const request_words[] = {"leave", "hold", "unhold", NULL};
+static const char *const request_words[] = {"leave", "hold", "unhold", "restart", NULL};
 
 static const struct field common_fields[] = {{"at", FIELD_NS, EVENT_OFFSET(now.fast_ns)},
                                              {"slow", FIELD_NS, EVENT_OFFSET(now.slow_ns)},
@@ -78,6 +78,7 @@ static const struct field health_fields[] = {{"epoch", FIELD_U64, EVENT_OFFSET(h
                                              {NULL}};
 static const struct field ended_fields[] = {{"left", FIELD_BOOL, EVENT_OFFSET(ended.parts_left)},
                                             {"dead", FIELD_BOOL, EVENT_OFFSET(ended.dead)},
+                                            {"requested", FIELD_BOOL, EVENT_OFFSET(ended.requested)},
                                             {NULL}};
 static const struct field member_name_field[] = {{"name", FIELD_NAME, MEMBER_OFFSET(name)}, {NULL}};
 static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER_OFFSET(incarnation)},

@@ -237,7 +237,7 @@ static void take_request(struct world *w, struct input *in, struct lease_event *
     uint8_t what = take(in);
 
     e->type = LEASE_EVENT_REQUEST;
-    e->request.kind = (enum lease_request)(what % 3);
+    e->request.kind = what >= 0xe0 ? LEASE_REQUEST_RESTART : (enum lease_request)(what % 3);
     e->request.id = what;
     e->request.reason = what & 64 ? LEASE_REASON_SWITCHOVER : LEASE_REASON_STEP_DOWN;
     e->request.hold_ns = take_duration(in, w->config.timing.ttl_ns);
@@ -298,8 +298,9 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         break;
     case 14: e->type = what >= 0xe0 ? LEASE_EVENT_SHUTDOWN : LEASE_EVENT_TICK; break;
     case 15:
-        e->type = what >= 0xe0 ? LEASE_EVENT_PART_ENDED : LEASE_EVENT_TICK;
+        e->type = what >= 0xd0 ? LEASE_EVENT_PART_ENDED : LEASE_EVENT_TICK;
         e->ended.dead = what >= 0xf0;
+        e->ended.requested = what == 0xdf;
         break;
     default: e->type = LEASE_EVENT_TICK; break;
     }

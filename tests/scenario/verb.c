@@ -112,14 +112,14 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 
 static int verb_request(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", NULL};
-    enum { STEP_DOWN, SWITCHOVER, HOLD, UNHOLD };
+    static const char *const kinds[] = {"step-down", "switchover", "hold", "unhold", "restart", NULL};
+    enum { STEP_DOWN, SWITCHOVER, HOLD, UNHOLD, RESTART };
     int kind = count > 0 ? verb_choose(words[0], kinds) : -1;
     struct lease_event e = {.type = LEASE_EVENT_REQUEST,
                             .request = {.id = 1, .reason = LEASE_REASON_STEP_DOWN}};
 
     if (kind < 0 || count != (kind == SWITCHOVER || kind == HOLD ? 2 : 1))
-        return verb_error("step-down, switchover MEMBER, hold TIME or unhold", ret_error);
+        return verb_error("step-down, switchover MEMBER, hold TIME, unhold or restart", ret_error);
     if (kind == SWITCHOVER) {
         e.request.reason = LEASE_REASON_SWITCHOVER;
         snprintf(e.request.target, sizeof e.request.target, "%s", words[1]);
@@ -128,6 +128,8 @@ static int verb_request(struct play *p, char *words[], unsigned count, const cha
         return verb_error("hold needs a time", ret_error);
     if (kind == HOLD || kind == UNHOLD)
         e.request.kind = kind == HOLD ? LEASE_REQUEST_HOLD : LEASE_REQUEST_UNHOLD;
+    if (kind == RESTART)
+        e.request.kind = LEASE_REQUEST_RESTART;
     play_feed(p, &e);
     return 0;
 }

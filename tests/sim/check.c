@@ -210,7 +210,7 @@ void check_hook(struct world *w, struct host *h, const struct lease_command *c)
 static bool is_planned(enum lease_reason reason)
 {
     return reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
-           reason == LEASE_REASON_SHUTDOWN;
+           reason == LEASE_REASON_SHUTDOWN || reason == LEASE_REASON_RESTART;
 }
 
 void check_role(struct world *w, struct host *h, enum lease_role from, enum lease_role to,

@@ -55,6 +55,7 @@ static const char *const names[FAULTS] = {
     [FAULT_ROW_DELETED] = "row deleted and recreated",
     [FAULT_STEP_DOWN] = "step-down requested",
     [FAULT_SWITCHOVER] = "switchover requested",
+    [FAULT_RESTART] = "restart requested",
     [FAULT_HOLD] = "hold requested",
     [FAULT_UNHOLD] = "unhold requested",
     [FAULT_HOLD_RESET] = "leader reset during a hold",
@@ -300,6 +301,7 @@ bool fault_inject(struct world *w, enum fault fault)
         return true;
     case FAULT_STEP_DOWN:
     case FAULT_SWITCHOVER:
+    case FAULT_RESTART:
     case FAULT_HOLD:
     case FAULT_UNHOLD: return request_schedule(w, fault);
     default: return fault_stall_inject(w, h, fault);

@@ -16,8 +16,9 @@
     [FAULT_CLUSTER_CRASH] = 2, [FAULT_STALE_BOOTSTRAP] = 1, [FAULT_REWIND] = 3, [FAULT_ISOLATION] = 1
 #define EDIT_FAULTS                                                                                          \
     [FAULT_EDIT_TTL] = 1, [FAULT_EDIT_EPOCH] = 1, [FAULT_ROW_DELETED] = 1, [FAULT_EDIT_MARK] = 1
-#define OPERATOR_FAULTS [FAULT_STEP_DOWN] = 2, [FAULT_SWITCHOVER] = 2, [FAULT_HOLD] = 1, [FAULT_UNHOLD] = 1
-#define STALL_FAULTS    [FAULT_DDL] = 1, [FAULT_FLOW_CONTROL] = 1, [FAULT_LEASE_HANGS] = 2
+#define OPERATOR_FAULTS                                                                                      \
+    [FAULT_STEP_DOWN] = 2, [FAULT_SWITCHOVER] = 2, [FAULT_HOLD] = 1, [FAULT_UNHOLD] = 1, [FAULT_RESTART] = 2
+#define STALL_FAULTS [FAULT_DDL] = 1, [FAULT_FLOW_CONTROL] = 1, [FAULT_LEASE_HANGS] = 2
 #define PULSE_FAULTS                                                                                         \
     [FAULT_EVICTION] = 3, [FAULT_ARBITRATOR] = 3, [FAULT_DENIED] = 1, [FAULT_SLOW] = 3,                      \
     [FAULT_RECONNECTS] = 2, [FAULT_PULSE_REFUSED] = 1, [FAULT_PULSE_UNREADABLE] = 1, [FAULT_RELOAD] = 1,     \

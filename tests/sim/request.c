@@ -1,4 +1,4 @@
-/* Operator requests: step-down, switchover, hold and unhold. */
+/* Operator requests: step-down, switchover, hold, unhold and restart. */
 #include "profile.h"
 #include "world.h"
 
@@ -42,6 +42,11 @@ void request_deliver(struct world *w, const struct event *e)
             if (lease_hold_left_ns(&h->sidecar.lease) == 0)
                 return;
             event.request.kind = LEASE_REQUEST_UNHOLD;
+        } else if (e->a == FAULT_RESTART && e->arg % 2 == 0) {
+            event.request.kind = LEASE_REQUEST_RESTART;
+        } else if (e->a == FAULT_RESTART) { /* the driver sees that systemd begins to stop the controller */
+            event = (struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                         .ended = {.parts_left = true, .requested = true}};
         }
         simlog(w, host_name(i), "gets a request: %s", fault_name((enum fault)e->a));
         sidecar_feed(w, h, &event);

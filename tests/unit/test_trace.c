@@ -184,7 +184,7 @@ static void random_event(struct trace_event *t)
         break;
     case LEASE_EVENT_MEMBERS: random_members(t, e); break;
     case LEASE_EVENT_REQUEST:
-        e->request.kind = random_below(3);
+        e->request.kind = random_below(4);
         e->request.id = random_number();
         e->request.reason = random_below(LEASE_REASONS);
         e->request.hold_ns = random_number();
@@ -199,6 +199,7 @@ static void random_event(struct trace_event *t)
     case LEASE_EVENT_PART_ENDED:
         e->ended.parts_left = random_below(2);
         e->ended.dead = random_below(2);
+        e->ended.requested = random_below(2);
         break;
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_SHUTDOWN: break;
