@@ -20,7 +20,7 @@ on any node and with any client. Times are UTC and only for display: no decision
 
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: none), state, epoch, address, port, since, renewed_at,
-	ttl_ms, hold_until, hold_reason.
+	ttl_ms, hold_until, hold_reason. since is the last start of the controller.
 
 *galera_lease.stops*
 	One row for each lease that is stopped or retired: lease, leader (NULL once it has released the

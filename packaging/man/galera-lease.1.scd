@@ -132,6 +132,10 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	status. In JSON, _crash_loop_ is null, or has the number of _crashes_, and _member_, _epoch_, _reason_
 	and _age_ms_ of the last one.
 
+	In JSON, _warnings_ has each message below the table, except alarms: its _code_, _level_ (NOTE, WARN
+	or FAIL), _text_ and _action_. The codes are write-stall, stopped, stop-unconfirmed, retired,
+	blocked-by-mark, obstacle, no-leader, crash-loop and hold.
+
 *status* [*--timeout* _10s_] [*--json*]
 	Shows the status that this host's sidecar has written: role, epoch, time left, why it does not lead,
 	and what to do first. If no sidecar runs here, shows what the database knows about this member (exit

@@ -147,7 +147,7 @@ UTC. The sidecar reads the history from the database only after a request for th
    controller. "silent": it does not renew the lease. "nobody": the lease is free. "unknown": this member
    cannot tell
 |  *holder*, *epoch*, *since*
-:  who has the lease, with which epoch, and since when
+:  who has the lease, with which epoch, and when that epoch began: the last start of the controller
 |  *redirect*
 :  true: _/redirect_ leads to the leader's user interface
 |  *unwell*, *health_code*
@@ -162,8 +162,9 @@ UTC. The sidecar reads the history from the database only after a request for th
 :  null, or *until* when and the *reason*
 |  *stopped*, *retired_by*
 :  true if an operator has stopped the lease; null, or the member that has retired it
-|  *write_stall*
-:  as in *galera-lease list --json*
+|  *write_stall*, *warnings*
+:  as in *galera-lease list --json*. The banner shows the warnings and the alarms, and is green only
+   without them
 |  *alarms*
 :  alarms that are open, at most 20
 |  *events*

@@ -10,8 +10,9 @@
 
 #include "cli/output.h"
 #include "http/view_json.h"
-#include "db/bar.h"
+#include "db/lease_warning.h"
 #include "db/member_status.h"
+#include "util/format.h"
 #include "util/utf8.h"
 
 #define CELL_MAX (2 * ROWS_TEXT_MAX + 128)
@@ -64,18 +65,6 @@ void listing_format_comment(const struct listing *l, const struct rows_member *m
     member_status_comment(MEMBER_CONTEXT(l), m, buf, size);
 }
 
-void listing_format_age(uint64_t ms, char *buf, size_t size)
-{
-    if (ms < 600000)
-        snprintf(buf, size, "%" PRIu64 ".%" PRIu64 "s", ms / 1000, ms % 1000 / 100);
-    else if (ms < 120 * UINT64_C(60000))
-        snprintf(buf, size, "%" PRIu64 "m", ms / 60000);
-    else if (ms < 48 * UINT64_C(3600000))
-        snprintf(buf, size, "%" PRIu64 "h", ms / 3600000);
-    else
-        snprintf(buf, size, "%" PRIu64 "d", ms / 86400000);
-}
-
 /* The state shares its column with the version: one space between those two, two everywhere else. A port
  * has room for five digits, so that the table keeps its shape (the library takes widths as hints). */
 enum { STATE_VERSION, NAME, ADDRESS, PORT, EPOCH, SEEN, COMMENT, COLUMNS };
@@ -110,7 +99,7 @@ static int add_line(struct libscols_table *t, const struct listing *l, const str
     if (m->port != 0)
         snprintf(cell[PORT], CELL_MAX, "%u", m->port);
     snprintf(cell[EPOCH], CELL_MAX, "%" PRIu64, listing_member_epoch(l, m));
-    listing_format_age(m->seen_ms, cell[SEEN], CELL_MAX);
+    format_age(m->seen_ms, cell[SEEN]);
     listing_format_comment(l, m, cell[COMMENT], CELL_MAX);
     if (member_status_starting(MEMBER_CONTEXT(l), m))
         strcat(cell[COMMENT], " " ROWS_STARTING_TEXT);
@@ -176,49 +165,47 @@ static size_t shown_alarm_count(const struct listing *l)
     return l->alarms->rows < LISTING_ALARMS_MAX ? l->alarms->rows : LISTING_ALARMS_MAX;
 }
 
-static void print_bar(const struct listing *l, FILE *f)
+static void collect_warnings(const struct listing *l, struct lease_warnings *ret)
 {
-    char text[NOTICE_COLUMNS][CELL_MAX];
+    const struct lease_warning_facts facts = {
+        .context = *MEMBER_CONTEXT(l),
+        .members = l->members,
+        .member_count = l->count,
+        .crash_loop = &l->crash_loop,
+        .hold_until = table_text_or_null(l->hold, 0, 0),
+        .hold_reason = table_text(l->hold, 0, 1),
+        .stopped_at = table_text_or_null(l->bar, 0, 0),
+        .stopped_by = table_text(l->bar, 0, 1),
+        .stop_reason = table_text(l->bar, 0, 2),
+        .retired_at = table_text_or_null(l->bar, 0, 3),
+        .endpoint = l->endpoint,
+        .unusable_reason = l->unusable_reason,
+        .local_reason = l->local_reason,
+        .local_action = l->local_action,
+    };
 
-    copy_row(l->bar, 0, text);
-    if (l->row->stopped) {
-        fprintf(f, "Stopped since %s (UTC) by %s: %s\n", text[0], text[1], text[2]);
-        if (l->row->state != LEASE_ROW_FREE)
-            fprintf(f, "%s has not confirmed the stop: its controller may still run\n", l->row->holder);
-        fprintf(f, "      do: " BAR_START_ADVICE "\n");
+    lease_warnings_collect(&facts, ret);
+}
+
+static void print_warnings(const struct listing *l, FILE *f)
+{
+    struct lease_warnings warnings;
+
+    collect_warnings(l, &warnings);
+    for (const struct lease_warning *w = warnings.list; w < warnings.list + warnings.count; w++) {
+        if (w->level != LEASE_WARNING_NOTE)
+            fprintf(f, "%s  ", lease_warning_level_name(w->level));
+        fprintf(f, "%s\n", w->text);
+        if (w->advice[0])
+            fprintf(f, "      do: %s\n", w->advice);
     }
-    if (l->row->retired)
-        fprintf(f, "Since %s (UTC) %s\n      do: %s\n", text[3], bar_retired_text(l->row, text[0], CELL_MAX),
-                bar_retired_advice(l->row, text[1], CELL_MAX));
 }
 
 void listing_print_notices(const struct listing *l, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
 
-    if (l->freshness.stale_ms > 0) {
-        listing_format_age(l->freshness.stale_ms, text[1], sizeof text[1]);
-        fprintf(f, "WARN  %s (last write %s ago)\n      do: " FRESHNESS_ADVICE "\n",
-                freshness_describe(&l->freshness, l->row, text[0], sizeof text[0]), text[1]);
-    }
-    if (l->bar)
-        print_bar(l, f);
-    if (member_status_blocked_by_mark(MEMBER_CONTEXT(l), l->members, l->count))
-        fprintf(f, "FAIL  " MEMBER_STATUS_MARK_TEXT "\n      do: " MEMBER_STATUS_MARK_ADVICE "\n");
-    if (l->unusable_reason)
-        fprintf(f, "Nobody can lead through %s: %s\n", l->endpoint, l->unusable_reason);
-    if (l->local_reason && !l->bar)
-        fprintf(f, "Nobody leads. The sidecar of this host says: %s\n", l->local_reason);
-    if (l->local_action && l->local_action[0] && !l->bar)
-        fprintf(f, "      do: %s\n", l->local_action);
-    if (crash_loop_active(&l->crash_loop)) {
-        crash_loop_describe(&l->crash_loop, text[0], sizeof text[0]);
-        fprintf(f, "WARN  %s\n      do: " CRASH_LOOP_ADVICE "\n", text[0]);
-    }
-    if (l->hold->rows > 0) {
-        copy_row(l->hold, 0, text);
-        fprintf(f, "Held until %s (UTC), %s\n", text[0], text[1]);
-    }
+    print_warnings(l, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
         bool has_reason = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
@@ -292,6 +279,7 @@ static json_t *alarms_json(const struct listing *l)
 int listing_print_json(const struct listing *l, FILE *f)
 {
     json_t *list = json_array();
+    struct lease_warnings warnings;
 
     for (size_t i = 0; i < l->count; i++) {
         const struct rows_member *m = &l->members[i];
@@ -318,5 +306,7 @@ int listing_print_json(const struct listing *l, FILE *f)
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
+    collect_warnings(l, &warnings);
+    json_object_set_new(root, "warnings", view_json_warnings(&warnings));
     return output_json(f, root) == CLI_OK ? 0 : -EIO;
 }

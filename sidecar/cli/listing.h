@@ -52,10 +52,7 @@ void listing_format_comment(const struct listing *listing, const struct rows_mem
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
-/* "0.4s", "12m", "5h", "3d" */
-void listing_format_age(uint64_t ms, char *buf, size_t size);
-
-/* What the table does not show: a stall, a crash loop, a hold, and unacknowledged alarms. */
+/* What the table does not show: the warnings (db/lease_warning.h), and unacknowledged alarms. */
 void listing_print_notices(const struct listing *listing, FILE *file);
 
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */

@@ -105,9 +105,9 @@ static void print_last_error(const json_t *s)
 {
     const char *error = status_file_text(s, "last_error");
     long long at = number_of(s, "last_error_at"), now = (long long)time(NULL);
-    char age[32];
+    char age[FORMAT_AGE_SIZE];
 
-    listing_format_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age, sizeof age);
+    format_age(now > at ? (uint64_t)(now - at) * 1000 : 0, age);
     if (error[0] && at > 0)
         print_line("last error:", "%s (%s ago)", error, age);
     else
@@ -117,9 +117,9 @@ static void print_last_error(const json_t *s)
 /* A stale status file is no evidence that a member keeps leading. */
 static void print_stall(const json_t *stall, bool fresh)
 {
-    char age[32];
+    char age[FORMAT_AGE_SIZE];
 
-    listing_format_age((uint64_t)number_of(stall, "age_ms"), age, sizeof age);
+    format_age((uint64_t)number_of(stall, "age_ms"), age);
     if (fresh && json_is_object(stall))
         print_line("database:", "%s (last write %s ago)", status_file_text(stall, "text"), age);
 }

@@ -4,7 +4,8 @@
 
 #define BAR_TEXT_SIZE 256
 
-#define BAR_START_ADVICE "when the controller may run again: galera-lease start"
+#define BAR_START_ADVICE       "when the controller may run again: galera-lease start"
+#define BAR_UNCONFIRMED_ADVICE "repeat galera-lease stop: it waits for the confirmation, or says what to do"
 
 /* Is the lease stopped or retired? */
 static inline bool bar_is_set(const struct lease_row *row)

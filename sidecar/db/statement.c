@@ -131,7 +131,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
         strbuf_add(&s, ", pulse_ttl_ms = NULL, mark = NULL");
     }
     /* These columns are only for display. */
-    if (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_RESUME)
+    if (wanted->version.epoch != expected->epoch) /* each start of the controller has a new epoch */
         strbuf_add(&s, ", acquired_at = UTC_TIMESTAMP(3)");
     if (kind != LEASE_WRITE_RELEASE)
         strbuf_add(&s, ", renewed_at = UTC_TIMESTAMP(3)");

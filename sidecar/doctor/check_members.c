@@ -147,8 +147,7 @@ static void check_bar(const struct lease_row *row, struct findings *f)
             f, FINDING_WARN, "members", NULL, BAR_START_ADVICE,
             "the lease is stopped, so nobody leads; galera-lease list shows who stopped it, and why");
     if (row->stopped && row->state != LEASE_ROW_FREE)
-        findings_add(f, FINDING_WARN, "members", row->holder,
-                     "repeat galera-lease stop: it waits for the confirmation, or says what to do",
+        findings_add(f, FINDING_WARN, "members", row->holder, BAR_UNCONFIRMED_ADVICE,
                      "it has not confirmed the stop: its controller may still run");
     if (row->retired)
         findings_add(f, FINDING_WARN, "members", NULL, bar_retired_advice(row, advice, sizeof advice), "%s",

@@ -56,38 +56,38 @@ const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at
 
 // ---- the parts
 
+// The followers that could take over.
+const standbys = (s) => s.members.filter((m) => m.state === "f" && m.priority > 0 && m.name !== s.holder);
+
 function verdict(s) {
   const leader = s.members.find((m) => m.name === s.holder);
   const check = ["span", {}, "Run ", command(`galera-lease check --lease ${s.lease}`),
     " on any host: it says what is wrong, and what to do."];
   const began = s.since && `began at ${when(s.since, s.now)} (${between(s.since, s.now)} ago)`;
   const facts = `Epoch ${s.epoch} ${began || "is the current one"}`;
-  if (s.state === "nobody" && typeof s.retired_by === "string")
-    return ["warn", "The lease is retired", [
-      `The controller may run on ${s.retired_by}, without the lease. To use the lease again, run there: `,
-      command(`galera-lease enable --lease ${s.lease}`)]];
+  const successor = (text) => (standbys(s).length ? text : "No other member is seen that could take over.");
+  if (s.state === "nobody" && typeof s.retired_by === "string") return ["warn", "The lease is retired", []];
   if (s.stopped && ["nobody", "stopping", "silent"].includes(s.state))
-    return ["warn", "The lease is stopped", [
-      s.holder ? `${s.holder} has not confirmed that its controller has stopped. ` : null,
-      "No member leads until you run ", command(`galera-lease start --lease ${s.lease}`)]];
+    return ["warn", "The lease is stopped", []];
   switch (s.state) {
     case "leads":
-      return [leader?.starting || s.write_stall ? "warn" : "good",
-        s.write_stall ? capitalize(s.write_stall.text) : `${s.holder} leads`, [
+      return [leader?.starting ? "warn" : "good", `${s.holder} leads`, [
         facts, leader?.starting ? ". Its controller is starting." : ".",
         s.redirect ? " " : null, s.redirect ? ["a", { href: "redirect" }, "Open its user interface"] : null]];
     case "starting": return ["warn", `${s.holder} is about to lead`,
       ["It has the lease, and starts its controller."]];
-    case "stopping": return ["warn", `${s.holder} stops its controller`, ["Then another member may lead."]];
-    case "silent": return ["bad", `${s.holder} is silent`,
-      ["It leads, and does not renew its lease. Another member takes over when the lease has run out."]];
-    case "nobody": return ["bad", "Nobody leads", ["The controller runs nowhere. ", check]];
+    case "stopping": return ["warn", `${s.holder} stops its controller`,
+      [successor("Then it starts it again, or another member may lead.")]];
+    case "silent": return ["bad", `${s.holder} is silent`, [
+      "It holds the lease, and does not renew it. Its controller may still run. ",
+      successor("Another member may take over when the lease has run out.")]];
+    case "nobody": return ["bad", "Nobody leads", ["No member holds the lease. ", check]];
     default: return ["bad", "This sidecar cannot tell who leads", [
       s.health_code === "database" && s.database_heard_s !== null
         ? `The database has not answered for ${duration(s.database_heard_s)}. `
-        : capitalize(s.unwell || s.write_stall.text) + ". ",
+        : s.unwell ? capitalize(s.unwell) + ". " : null,
       s.holder ? `The last that it knows: ${s.holder} had the lease. ` : null,
-      "Look at the page of another member."]];
+      "A controller may run on another host. Look at the page of another member."]];
   }
 }
 
@@ -104,7 +104,8 @@ const ALARMS = {
 };
 
 function notices(s) {
-  const list = [];
+  const list = s.warnings.map((w) => ["p", { class: w.level === "FAIL" ? "notice bad" : "notice warn" },
+    ["strong", {}, w.text], w.action ? ["span", { class: "action" }, `do: ${w.action}`] : null]);
   for (const a of s.alarms) {
     const reason = a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`;
     list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`],
@@ -116,19 +117,15 @@ function notices(s) {
   if (s.alarms.length)
     list.push(["p", { class: "notice bad" }, ["span", {}, "When you have looked into it: "],
       command(`galera-lease alarm ack --lease ${s.lease} --reason "..."`)]);
-  if (s.write_stall)
-    list.push(["p", { class: "notice warn" },
-      ["strong", {}, `No write has arrived for ${duration(s.write_stall.age_ms / 1000)}.`],
-      ["span", {}, " If no schema change or backup is planned, run this on every database node: "],
-      command("SHOW PROCESSLIST")]);
-  if (s.hold)
-    list.push(["p", { class: "notice warn" },
-      ["strong", {}, `On hold until ${when(s.hold.until, s.now)}: no failover before.`],
-      ["span", {}, s.hold.reason ? ` ${s.hold.reason}. ` : " ", "To end it: "],
-      command(`galera-lease unhold --lease ${s.lease}`)]);
   if (s.unwell && s.state !== "unknown")
     list.push(["p", { class: "notice bad" }, ["strong", {}, `This sidecar is not well: ${s.unwell}.`]]);
   return list;
+}
+
+// The banner has the verdict and the notices. It is green only without a notice.
+function banner(s) {
+  const [kind, text, detail] = verdict(s), list = notices(s);
+  return [kind === "good" && list.length ? "warn" : kind, text, detail, list];
 }
 
 const STATES =
@@ -158,11 +155,10 @@ function showMembers(s) {
   const sorted = s.members.map((m, i) => [rank(m), i, m])
     .sort((a, b) => a[0] - b[0] || a[1] - b[1]).map((x) => x[2]);
   patch($("members"), sorted.map((m) => memberRow(s, m)));
-  const ready = s.members.filter((m) => m.state === "f" && m.priority > 0).length;
   const caveat = s.members_read_s === null ? "The database has not told this sidecar of the others yet."
     : s.state === "unknown" ? `As the database said ${duration(s.members_read_s)} ago.`
       : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
-  const takeover = s.hold ? "none takes over during the hold" : `${ready} could take over`;
+  const takeover = s.hold ? "none takes over during the hold" : `${standbys(s).length} could take over`;
   patch($("members-note"), [caveat || `${s.members.length} in all; ${takeover}.`]);
 }
 
@@ -228,13 +224,13 @@ function showHeadline(kind, text, detail) {
 }
 
 function show(s) {
-  const [kind, text, detail] = verdict(s);
+  const [kind, text, detail, list] = banner(s);
   document.title = `${text} – ${s.lease}`;
   document.body.className = s.state === "unknown" ? "old-database" : "";
   patch($("lease"), [s.lease]);
   patch($("seen-from"), [`seen from ${s.member} at ${clock(s.now)} UTC`]);
   showHeadline(kind, text, detail);
-  patch($("notices"), notices(s));
+  patch($("notices"), list);
   showMembers(s);
   showEvents(s);
   showSidecar(s);

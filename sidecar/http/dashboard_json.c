@@ -288,7 +288,7 @@ static json_t *hold_json(const struct context *s)
     return json_pack("{s:s, s:s}", "until", until, "reason", "");
 }
 
-/* When the holder took the lease. Empty unless the row that was read has the current epoch. */
+/* When the current epoch began. Empty unless the row that was read has the current epoch. */
 static json_t *held_since_json(const struct context *s)
 {
     const struct table *t = &s->dashboard->history.table;
@@ -301,6 +301,29 @@ static json_t *held_since_json(const struct context *s)
 }
 
 /* ---------------------------------------------------------------- the whole object */
+
+/* Without a current lease row, the banner says only that this sidecar cannot tell who leads. */
+static json_t *warnings_json(const struct context *s, const char *state, const json_t *hold)
+{
+    const struct view_details *d = &s->view->details;
+    bool leaderless = strcmp(state, "nobody") == 0 || strcmp(state, "silent") == 0;
+    const struct lease_warning_facts facts = {
+        .context = s->member_context,
+        .members = s->list,
+        .member_count = s->count,
+        .crash_loop = &d->crash_loop,
+        .hold_until = json_string_value(json_object_get(hold, "until")),
+        .hold_reason = json_string_value(json_object_get(hold, "reason")),
+        .local_reason = leaderless && d->why_not[0] ? d->why_not : NULL,
+        .local_action = d->action,
+    };
+    struct lease_warnings warnings = {0};
+
+    if (!view_is_stale(s->view, s->now) &&
+        (!view_database_is_silent(s->view, s->now) || view_is_leader(s->view, s->now)))
+        lease_warnings_collect(&facts, &warnings);
+    return view_json_warnings(&warnings);
+}
 
 /* The core keeps the reason of an election after the member has stopped leading. It is not shown then. */
 static const char *role_explanation(const struct view *v)
@@ -346,6 +369,7 @@ static json_t *dashboard_object(const struct context *s)
     json_object_set_new(root, "retired_by",
                         json_pack("s?", s->view->row.retired ? s->view->row.retired_by : NULL));
     json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->view->row));
+    json_object_set_new(root, "warnings", warnings_json(s, state, json_object_get(root, "hold")));
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
     json_object_set_new(root, "role_explanation", json_string(role_explanation(s->view)));

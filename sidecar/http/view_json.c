@@ -23,6 +23,17 @@ json_t *view_json_write_stall(const struct freshness *f, const struct lease_row 
                      f->evidence == EVIDENCE_PULSE, "text", freshness_describe(f, row, text, sizeof text));
 }
 
+json_t *view_json_warnings(const struct lease_warnings *warnings)
+{
+    json_t *list = json_array();
+
+    for (const struct lease_warning *w = warnings->list; w < warnings->list + warnings->count; w++)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "code", w->code, "level",
+                                              lease_warning_level_name(w->level), "text", w->text, "action",
+                                              w->advice));
+    return list;
+}
+
 /* NULL: only the holder knows. */
 static const char *protection_name(enum lease_stall_cover cover)
 {

@@ -2,6 +2,7 @@
 /* Prints a view as JSON. Pure. Each function returns a new reference. */
 #include <jansson.h>
 
+#include "db/lease_warning.h"
 #include "http/view.h"
 
 /* The content of status.json. */
@@ -12,3 +13,6 @@ json_t *view_json_for_request(const struct view *view, const struct view_now *no
 
 /* The field write_stall, also of `list` and `status`; null if the rows are current. */
 json_t *view_json_write_stall(const struct freshness *freshness, const struct lease_row *row);
+
+/* The same in `list --json` and in the data of the dashboard. */
+json_t *view_json_warnings(const struct lease_warnings *warnings);

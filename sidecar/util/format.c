@@ -69,3 +69,16 @@ void format_hex_upper(const uint8_t *bytes, size_t count, char *buf)
 {
     encode_hex("0123456789ABCDEF", bytes, count, buf);
 }
+
+const char *format_age(uint64_t ms, char ret[FORMAT_AGE_SIZE])
+{
+    if (ms < 600000)
+        snprintf(ret, FORMAT_AGE_SIZE, "%" PRIu64 ".%" PRIu64 "s", ms / 1000, ms % 1000 / 100);
+    else if (ms < 120 * UINT64_C(60000))
+        snprintf(ret, FORMAT_AGE_SIZE, "%" PRIu64 "m", ms / 60000);
+    else if (ms < 48 * UINT64_C(3600000))
+        snprintf(ret, FORMAT_AGE_SIZE, "%" PRIu64 "h", ms / 3600000);
+    else
+        snprintf(ret, FORMAT_AGE_SIZE, "%" PRIu64 "d", ms / 86400000);
+    return ret;
+}

@@ -26,3 +26,8 @@ const char *format_utc_ms(uint64_t ms, char separator, char ret[FORMAT_TIME_SIZE
 /* @buf has room for 2 * @count + 1 bytes. */
 void format_hex(const uint8_t *bytes, size_t count, char *buf);
 void format_hex_upper(const uint8_t *bytes, size_t count, char *buf);
+
+#define FORMAT_AGE_SIZE 24
+
+/* "0.4s", "12m", "5h", "3d". Returns @ret. */
+const char *format_age(uint64_t ms, char ret[FORMAT_AGE_SIZE]);

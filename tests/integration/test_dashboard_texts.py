@@ -7,7 +7,16 @@ import subprocess
 import pytest
 
 SCRIPT = (pathlib.Path(__file__).resolve().parents[2] / "sidecar/http/dashboard.js").read_text()
-LEADER_STATUS = {"state": "leads", "holder": "m1", "members": [], "epoch": 10, "now": "2026-01-02 03:09:05"}
+LEADER_STATUS = {
+    "state": "leads",
+    "holder": "m1",
+    "members": [],
+    "warnings": [],
+    "alarms": [],
+    "history_read_s": 0,
+    "epoch": 10,
+    "now": "2026-01-02 03:09:05",
+}
 
 
 def call(function, argument):
@@ -57,3 +66,19 @@ def test_alarm_name_is_not_looked_up_in_the_prototype():
     assert "function" not in json.dumps(
         call("notices", LEADER_STATUS | {"alarms": [alarm], "history_read_s": 0})
     )
+
+
+def test_banner_is_green_only_without_warnings():
+    warning = {"code": "new", "level": "WARN", "text": "some text", "action": "some advice"}
+    assert call("banner", LEADER_STATUS)[0] == "good"
+    kind, headline, _, notices = call("banner", LEADER_STATUS | {"warnings": [warning]})
+    assert (kind, headline) == ("warn", "m1 leads")
+    assert "some text" in json.dumps(notices) and "some advice" in json.dumps(notices)
+
+
+@pytest.mark.parametrize("state", ["silent", "stopping"])
+@pytest.mark.parametrize("priority", [0, 100])
+def test_takeover_is_announced_only_with_a_standby(state, priority):
+    members = [{"name": "m2", "state": "f", "priority": priority}]
+    detail = "".join(call("verdict", LEADER_STATUS | {"state": state, "members": members})[2])
+    assert ("another member may" in detail.lower()) == (priority > 0)

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from member_http import add_http_member, metrics
+from member_http import add_http_member, metrics, read_dashboard
 from member_steps import hook_script
 from sidecars import wait_for
 
@@ -68,6 +68,14 @@ def test_crash_loop_across_hosts_is_reported_and_clears(group):
         for verb in ("list", "check"):
             assert f"on {hosts[-1]} with epoch 3 ({reason})" in crash_loop_warnings(member, verb)
         assert member.cli("list").returncode == 0
+        for data in (json.loads(member.cli("list", "--json").stdout), read_dashboard(member)):
+            assert "crash-loop" in [warning["code"] for warning in data["warnings"]]
+    # The epochs 2 and 4 began with a restart on the same host.
+    ((last_crash,),) = leader.node.query(
+        "SELECT CAST(MAX(at) AS CHAR) FROM galera_lease.event WHERE lease = %s AND what = 'crashed'",
+        (group.lease,),
+    )
+    wait_for("the time of the last start", lambda: read_dashboard(leader)["since"] >= last_crash, 10)
 
     for member in members:  # instead of waiting for ten minutes
         member.options["restart_window"] = "2s"

@@ -173,7 +173,9 @@ static void test_notices_show_hold_and_alarms(void **state)
     const struct listing without_notices = {
         .lease = "cmon", .row = &held_row, .hold = &no_rows, .alarms = &no_rows};
     static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, epoch 41\n";
-    static const char first[] = "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n";
+    static const char first[] =
+        "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n"
+        "      do: there is no failover during a hold. To end it early: galera-lease unhold\n";
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);

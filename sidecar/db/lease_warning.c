@@ -1,0 +1,121 @@
+#include "db/lease_warning.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "db/bar.h"
+#include "util/format.h"
+#include "util/utf8.h"
+
+/* @advice may be NULL. */
+__attribute__((format(printf, 5, 6))) static void add(struct lease_warnings *list, const char *code,
+                                                      enum lease_warning_level level, const char *advice,
+                                                      const char *format, ...)
+{
+    va_list args;
+
+    if (list->count == LEASE_WARNINGS_MAX)
+        return;
+    struct lease_warning *w = &list->list[list->count++];
+
+    w->code = code;
+    w->level = level;
+    utf8_copy(w->advice, sizeof w->advice, advice ? advice : "");
+    va_start(args, format);
+    vsnprintf(w->text, sizeof w->text, format, args);
+    va_end(args);
+    utf8_sanitise(w->text);
+}
+
+static void warn_of_stall(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    const struct freshness *freshness = &f->context.freshness;
+    char text[FRESHNESS_TEXT_SIZE], age[FORMAT_AGE_SIZE];
+
+    if (freshness->stale_ms > 0)
+        add(list, "write-stall", LEASE_WARNING_WARN, FRESHNESS_ADVICE, "%s (last write %s ago)",
+            freshness_describe(freshness, f->context.row, text, sizeof text),
+            format_age(freshness->stale_ms, age));
+}
+
+static void warn_of_stop(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    const struct lease_row *row = f->context.row;
+
+    if (!row->stopped)
+        return;
+    if (f->stopped_at)
+        add(list, "stopped", LEASE_WARNING_NOTE, BAR_START_ADVICE, "Stopped since %s (UTC) by %s: %s",
+            f->stopped_at, f->stopped_by, f->stop_reason);
+    else
+        add(list, "stopped", LEASE_WARNING_NOTE, BAR_START_ADVICE, "An operator has stopped the lease");
+    if (row->state != LEASE_ROW_FREE)
+        add(list, "stop-unconfirmed", LEASE_WARNING_WARN, BAR_UNCONFIRMED_ADVICE,
+            "%s has not confirmed the stop: its controller may still run", row->holder);
+}
+
+static void warn_of_retirement(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
+
+    if (!f->context.row->retired)
+        return;
+    bar_retired_text(f->context.row, text, sizeof text);
+    bar_retired_advice(f->context.row, advice, sizeof advice);
+    if (f->retired_at)
+        add(list, "retired", LEASE_WARNING_NOTE, advice, "Since %s (UTC) %s", f->retired_at, text);
+    else
+        add(list, "retired", LEASE_WARNING_NOTE, advice, "%s", text);
+}
+
+/* Only a free row shows that nobody leads. A holder that is not seen may still run its controller. */
+static void warn_of_missing_leader(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    const struct lease_row *row = f->context.row;
+
+    if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
+        add(list, "blocked-by-mark", LEASE_WARNING_FAIL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
+    if (f->unusable_reason)
+        add(list, "obstacle", LEASE_WARNING_NOTE, NULL, "Nobody can lead through %s: %s", f->endpoint,
+            f->unusable_reason);
+    if (f->local_reason && !bar_is_set(row))
+        add(list, "no-leader", LEASE_WARNING_NOTE, f->local_action, "%s. The sidecar of this host says: %s",
+            row->state == LEASE_ROW_FREE && !f->unusable_reason ? "Nobody leads" : "No leader is seen",
+            f->local_reason);
+}
+
+static void warn_of_crash_loop(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    char text[CRASH_LOOP_TEXT_SIZE];
+
+    if (!f->crash_loop || !crash_loop_active(f->crash_loop))
+        return;
+    crash_loop_describe(f->crash_loop, text, sizeof text);
+    add(list, "crash-loop", LEASE_WARNING_WARN, CRASH_LOOP_ADVICE, "%s", text);
+}
+
+static void warn_of_hold(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    if (f->hold_until)
+        add(list, "hold", LEASE_WARNING_NOTE,
+            "there is no failover during a hold. To end it early: galera-lease unhold",
+            "Held until %s (UTC)%s%s", f->hold_until, f->hold_reason[0] ? ", " : "", f->hold_reason);
+}
+
+void lease_warnings_collect(const struct lease_warning_facts *facts, struct lease_warnings *ret)
+{
+    ret->count = 0;
+    warn_of_stall(facts, ret);
+    warn_of_stop(facts, ret);
+    warn_of_retirement(facts, ret);
+    warn_of_missing_leader(facts, ret);
+    warn_of_crash_loop(facts, ret);
+    warn_of_hold(facts, ret);
+}
+
+const char *lease_warning_level_name(enum lease_warning_level level)
+{
+    static const char *const names[] = {"NOTE", "WARN", "FAIL"};
+
+    return names[level];
+}
