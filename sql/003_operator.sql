@@ -303,7 +303,8 @@ BEGIN
 
     SET lease_key = LEFT(COALESCE(lease_name, ''), 63);
     CALL galera_lease.refuse_in_stall(lease_key);
-    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT epoch, IF(state = 'free', '', holder), LEAST(ttl_ms, 60000)
+    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    SELECT epoch, IF(state = 'free', '', holder), LEAST(ttl_ms, 60000)
         INTO lease_epoch, lease_holder, ttl FROM galera_lease.lease WHERE name = lease_key;
     -- Waits as long as other members do: for three lost heartbeats, or for two and the 6.5 s without writes
     -- after a database node dies.
@@ -332,7 +333,8 @@ BEGIN
         SET step_began = UTC_TIMESTAMP(6);
         DO SLEEP(0.5);
         SET wait_s = wait_s - 0.5;
-        SET STATEMENT wsrep_sync_wait = 1 FOR SELECT heartbeat INTO last_heartbeat
+        SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+        SELECT heartbeat INTO last_heartbeat
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         CALL galera_lease.refuse_in_stall(lease_key);
         IF UTC_TIMESTAMP(6) > step_began + INTERVAL 3 SECOND THEN -- the causal read has waited
@@ -372,7 +374,8 @@ PROCEDURE galera_lease.request_outcome(IN request BIGINT UNSIGNED)
     COMMENT 'what became of a request'
 BEGIN
     DECLARE request_exists BOOLEAN DEFAULT FALSE;
-    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO request_exists
+    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    SELECT COUNT(*) INTO request_exists
         FROM galera_lease.request WHERE id = request;
     IF NOT request_exists THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =

@@ -55,7 +55,8 @@ BEGIN
     DECLARE leases INT UNSIGNED;
     DECLARE error_text TEXT;
 
-    SET STATEMENT wsrep_sync_wait = 1 FOR SELECT COUNT(*) INTO leases FROM galera_lease.lease
+    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    SELECT COUNT(*) INTO leases FROM galera_lease.lease
         WHERE CAST(name AS BINARY) = CAST(lease_name AS BINARY);
     SET error_text = CASE
         WHEN leases = 0 THEN 'there is no such lease; SELECT lease FROM galera_lease.leader lists them'

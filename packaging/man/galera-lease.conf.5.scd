@@ -316,7 +316,8 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	waiting thread is not sent (error 65020). The limit relies on SHOW PROCESSLIST, and is off if that
 	lists over 1024 threads. So do not give the account the PROCESS privilege.
 
-	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions. These
+	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions, and
+	turns _wsrep_dirty_reads_ and the query cache off in them. So do the commands. These settings
 	override the server, the account and _init_connect_. *galera-lease check* reports what a session
 	cannot change: hourly limits of the account (such as _MAX_UPDATES_PER_HOUR_), _read_only_,
 	_require_secure_transport_ with *tls* = false, and an expired password.
@@ -328,10 +329,10 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 
 *controller_endpoint* (default the first one)
 	The endpoint that the controller itself uses, written as in *endpoints*. A new epoch must be visible
-	there before the controller starts. A member that cannot read there could not start its controller. So
-	it is not elected, even if it is the only one left. If this applies to all members, there is no
-	leader, and *galera-lease list* shows each member's reason. A leader keeps leading when this endpoint
-	fails.
+	there before the controller starts. A member is not elected while it cannot read there, or while that
+	node has _read_only_ on. That holds even if it is the only one left. If it applies to all members,
+	there is no leader, and *galera-lease list* shows each member's reason. A leader keeps leading in both
+	cases. _read_only_ does not count while the sidecar's own account commits on that node.
 
 *standalone* (default false)
 	true: the one endpoint may be a server without Galera, to try things out. No quorum decides then.

@@ -4,17 +4,26 @@
 #include <string.h>
 
 #include "daemon/node.h"
+#include "db/advice.h"
+#include "db/answer.h"
 #include "util/log.h"
 #include "util/utf8.h"
 
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
+
+/* The reason is empty if there is none. */
+static const struct start_problem *first_start_problem(const struct fitness *f)
+{
+    return f->start_problem.reason[0] ? &f->start_problem : &f->node_problem;
+}
 
 /* R14: an adoption starts nothing, and its refusal would stop a running controller. */
 static bool start_blocked(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
 
-    return (f->start_wait_end_ns != 0 || f->start_problem.reason[0]) && n->lease.adoption.until_fast_ns == 0;
+    return (f->start_wait_end_ns != 0 || first_start_problem(f)->reason[0]) &&
+           n->lease.adoption.until_fast_ns == 0;
 }
 
 static bool is_fit(const struct node *n)
@@ -44,12 +53,46 @@ void fitness_report_if_changed(struct node *n)
         report_fitness(n);
 }
 
+static void log_start_problem(const struct node *n)
+{
+    const struct start_problem *problem = first_start_problem(&n->fitness);
+
+    if (!problem->reason[0])
+        log_info("startable", "The controller can start on this host again", NULL,
+                 "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
+    else
+        log_warning("startable",
+                    n->lease.role == LEASE_LEADER
+                        ? "The controller could not start on this host again. This member keeps leading, but "
+                          "cannot be elected again"
+                        : "The controller cannot start on this host. This member cannot be elected",
+                    problem->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name,
+                    n->config->member, LOG_QUOTE(problem->reason));
+}
+
+static void update_read_only(struct node *n)
+{
+    struct fitness *f = &n->fitness;
+    bool read_only = client_controller_node_read_only(n->client);
+
+    if (read_only == (f->node_problem.reason[0] != '\0'))
+        return;
+    f->node_problem = (struct start_problem){0};
+    if (read_only)
+        start_problem_set(&f->node_problem, "read_only is on at its database node, %.120s\n%s",
+                          config_controller_endpoint(n->config), advice_for(ER_OPTION_PREVENTS_STATEMENT));
+    if (!f->start_problem.reason[0])
+        log_start_problem(n);
+    report_fitness(n);
+}
+
 void fitness_update_endpoint(struct node *n)
 {
     struct fitness *f = &n->fitness;
     const char *reason = client_unreachable_reason(n->client),
                *endpoint = config_controller_endpoint(n->config);
 
+    update_read_only(n);
     if (reason && !reason[0])
         return; /* not tested yet */
     if (f->endpoint_checked && f->endpoint_reachable == !reason)
@@ -96,7 +139,7 @@ void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
     else if (fitness_remedy(n))
-        snprintf(buf, size, ROWS_CANNOT_START_PREFIX "%s.", f->start_problem.reason);
+        snprintf(buf, size, ROWS_CANNOT_START_PREFIX "%s.", first_start_problem(f)->reason);
     else if (start_blocked(n))
         snprintf(buf, size, "It has not checked yet whether its controller can start.");
     else
@@ -108,8 +151,8 @@ const char *fitness_remedy(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
 
-    return f->start_problem.reason[0] && !f->watchdog_missing && !client_unreachable_reason(n->client)
-               ? f->start_problem.remedy
+    return first_start_problem(f)->reason[0] && !f->watchdog_missing && !client_unreachable_reason(n->client)
+               ? first_start_problem(f)->remedy
                : NULL;
 }
 
@@ -179,23 +222,6 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     ret->ok = !start_check_fails(&n->fitness.start_check, n->config, &problem);
     if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);
-}
-
-static void log_start_problem(const struct node *n)
-{
-    const struct start_problem *problem = &n->fitness.start_problem;
-
-    if (!problem->reason[0])
-        log_info("startable", "The controller can start on this host again", NULL,
-                 "lease=%s member=%s may_lead=yes", n->config->name, n->config->member);
-    else
-        log_warning("startable",
-                    n->lease.role == LEASE_LEADER
-                        ? "The controller could not start on this host again. This member keeps leading, but "
-                          "cannot be elected again"
-                        : "The controller cannot start on this host. This member cannot be elected",
-                    problem->remedy, "lease=%s member=%s may_lead=no why=%s", n->config->name,
-                    n->config->member, LOG_QUOTE(problem->reason));
 }
 
 static void on_start_check(void *userdata)

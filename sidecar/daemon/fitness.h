@@ -20,6 +20,7 @@ struct fitness {
     struct start_check start_check;     /* belongs to that poller */
     uint64_t start_wait_end_ns;         /* its first result is awaited until then; 0: no longer */
     struct start_problem start_problem; /* its last result */
+    struct start_problem node_problem;  /* the controller's database node has read_only on */
 };
 
 void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */

@@ -146,7 +146,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     }
     route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
-        reach_record_read(&client->reach, result);
+        reach_record_read(&client->reach, &client->route, result);
     if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
         client->route.racing_with_spare = false;
     if (ours && client->op.sent)
@@ -370,6 +370,11 @@ const char *client_unreachable_reason(const struct client *client)
     if (client->reach.reachable)
         return NULL;
     return client->reach.tested ? client->reach.reason : "";
+}
+
+bool client_controller_node_read_only(const struct client *client)
+{
+    return client->reach.read_only;
 }
 
 const char *client_unusable_reason(const struct client *client)

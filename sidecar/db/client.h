@@ -239,6 +239,9 @@ bool client_connected(const struct client *client);
  */
 const char *client_unreachable_reason(const struct client *client);
 
+/* The controller's endpoint answers, but has read_only on. */
+bool client_controller_node_read_only(const struct client *client);
+
 /*
  * Why this member cannot lead although endpoints answer: they do not replicate writes, are in another
  * cluster, or reject this account. NULL: at least one endpoint may be usable.

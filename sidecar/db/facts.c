@@ -175,6 +175,8 @@ static bool call_log_less(struct link *link, struct worker_result *result)
  * have changed them, and init_connect runs after the connection options. The first statement must work in
  * every sql_mode. completion_type CHAIN would keep a transaction open: lease writes would get OK and never
  * commit. Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
+ * With wsrep_dirty_reads a causal read would not wait. With it or the query cache, a node without a quorum
+ * would answer reads (R4).
  */
 static const char *const session_settings[] = {
     "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "
@@ -182,7 +184,8 @@ static const char *const session_settings[] = {
     "wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, "
     "innodb_lock_wait_timeout = 1, lock_wait_timeout = 2, max_statement_time = 0, foreign_key_checks = 1, "
     "sql_safe_updates = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "
-    "sql_quote_show_create = 1, time_zone = '+00:00'",
+    "sql_quote_show_create = 1, time_zone = '+00:00', unique_checks = 1, check_constraint_checks = 1, "
+    "wsrep_dirty_reads = 0, query_cache_type = OFF, group_concat_max_len = 1048576",
     /* Ends a transaction that init_connect has left open. A node without a quorum would refuse ROLLBACK. */
     "SET SESSION autocommit = 0, autocommit = 1",
     "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE",

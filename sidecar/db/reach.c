@@ -2,20 +2,28 @@
 
 #include <stdio.h>
 
+#include "db/facts.h"
 #include "db/route_stall.h"
-#include "db/version.h"
+
+#define TEST_SQL     "SELECT MAX(version), @@read_only FROM galera_lease.schema_version"
+#define TEST_COLUMNS 2 /* a read of the lease has more */
 
 #define TEST_INTERVAL_NS (3 * LEASE_NS_PER_S)  /* test interval; a failing endpoint is tested every second */
 #define COMMIT_VALID_NS  (4 * LEASE_NS_PER_S)  /* the same for committed_ns, which may be one tick early */
 #define IDLE_CLOSE_NS    (30 * LEASE_NS_PER_S) /* servers close connections that are idle for long */
 
+static bool has_recent_commit(const struct reach *reach, const struct route *route)
+{
+    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMIT_VALID_NS;
+}
+
 /*
  * A recent write replaces the test read only if the lease uses the same endpoint. Otherwise the connection
  * must stay open, because a controller start needs it.
  */
-static bool committed_recently(const struct reach *reach, const struct route *route)
+static bool commit_replaces_test(const struct reach *reach, const struct route *route)
 {
-    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMIT_VALID_NS &&
+    return has_recent_commit(reach, route) &&
            route->connections[CLIENT_LEASE].endpoint == route->config->controller;
 }
 
@@ -32,7 +40,7 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
 
     if (in_use)
         return;
-    if (committed_recently(reach, route)) {
+    if (commit_replaces_test(reach, route)) {
         if (route->now_ns - c->since_ns >= IDLE_CLOSE_NS)
             route_close_role(route, CLIENT_CONTROLLER);
         return;
@@ -49,13 +57,13 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
             record_timeout(reach);
         return;
     }
-    if (c->worker && reach->reachable && route->now_ns - c->since_ns < TEST_INTERVAL_NS)
+    if (c->worker && reach->reachable && !reach->read_only && route->now_ns - c->since_ns < TEST_INTERVAL_NS)
         return;
     c->endpoint = route->config->controller;
-    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, SCHEMA_VERSION_SQL);
+    route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, TEST_SQL);
 }
 
-void reach_record_read(struct reach *reach, const struct worker_result *result)
+void reach_record_read(struct reach *reach, const struct route *route, const struct worker_result *result)
 {
     bool conflict = result->error && worker_error_scope(result->error) == WORKER_SCOPE_NONE;
 
@@ -64,6 +72,9 @@ void reach_record_read(struct reach *reach, const struct worker_result *result)
     reach->tested = true;
     reach->reachable = !result->error;
     snprintf(reach->reason, sizeof(reach->reason), "%s", result->text);
+    if (result->table && result->table->columns == TEST_COLUMNS)
+        reach->read_only =
+            !facts_parse_writable(table_text(result->table, 0, 1)) && !has_recent_commit(reach, route);
 }
 
 void reach_record_background_result(struct reach *reach, const struct route *route,
@@ -77,5 +88,6 @@ void reach_record_background_result(struct reach *reach, const struct route *rou
         return;
     reach->committed_ns = route->now_ns;
     reach->tested = reach->reachable = true;
+    reach->read_only = false;
     reach->reason[0] = '\0';
 }

@@ -7,6 +7,8 @@
  * No extra read is needed while heartbeats use that endpoint. Galera commits in one order, so a node that has
  * committed a heartbeat has applied all earlier writes. A causal read waits for the same thing.
  *
+ * The test also reads read_only: a controller cannot work on such a node (R11). A commit there overrules it.
+ *
  * Thread: the loop's.
  */
 #include <stdbool.h>
@@ -17,6 +19,7 @@
 struct reach {
     bool tested;    /* a read was answered or timed out */
     bool reachable; /* the endpoint answers causal reads */
+    bool read_only; /* as of the last test or commit there */
     char reason[WORKER_TEXT_MAX + 1];
     uint64_t committed_ns; /* tick time of the last write committed there; 0: never */
 };
@@ -25,7 +28,7 @@ struct reach {
 void reach_tick(struct reach *reach, struct route *route, bool in_use);
 
 /* Handles a result from the connection to the controller's endpoint. */
-void reach_record_read(struct reach *reach, const struct worker_result *result);
+void reach_record_read(struct reach *reach, const struct route *route, const struct worker_result *result);
 
 /* Handles a result from the background connection. */
 void reach_record_background_result(struct reach *reach, const struct route *route,

@@ -324,15 +324,20 @@ static void tick_spare(struct route *route)
     }
 }
 
-/* The background connection follows the lease connection back to the first endpoint. */
+/*
+ * The background connection follows the lease connection back to the first endpoint. It has its own pause:
+ * a node with read_only answers a follower's reads, but each return there costs a heartbeat.
+ */
 static void tick_background(struct route *route, bool background_queue_busy)
 {
     struct route_connection *background = &route->connections[CLIENT_BACKGROUND];
 
     if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
         route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
-        route->now_ns - route->lease_moved_ns >= failback_pause_ns(route)) {
+        route->now_ns - max_u64(route->lease_moved_ns, route->background_back_ns) >=
+            failback_pause_ns(route)) {
         route_close_role(route, CLIENT_BACKGROUND);
+        route->background_back_ns = route->now_ns;
         background->endpoint = 0;
     }
 }

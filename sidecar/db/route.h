@@ -44,6 +44,7 @@ struct route {
     uint64_t now_ns;             /* as of the last tick; 0: none yet */
     uint64_t lease_moved_ns;     /* last move of the lease connection, or last try to return */
     uint64_t failback_ns;        /* when it last came back to the first endpoint; 0: never */
+    uint64_t background_back_ns; /* the same for the background connection */
     unsigned failback_doublings; /* how often the pause before a return was doubled */
     struct client_status status; /* counters and endpoints' errors */
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
