@@ -136,15 +136,24 @@ static int report_unreadable(const struct bar_job *job)
 
 /* ------------------------------------------------------------------ stop */
 
-/* Waits for the release (R6). False: the holder has not renewed for a whole ttl. */
+/* It changes while the holder's sidecar runs. After a restart that one does not renew, but will release. */
+static uint64_t sum_holder_counters(const struct snapshot *s)
+{
+    for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
+        if (strcmp(m->member.name, s->row.holder) == 0)
+            return s->row.version.counter + m->member.heartbeat;
+    return s->row.version.counter;
+}
+
+/* Waits for the release (R6). False: the holder has been silent for a whole ttl. */
 static bool await_release(struct bar_job *job)
 {
     const struct lease_row *row = &job->latest.row;
-    uint64_t counter = row->version.counter, since_ns = clocks_boot_ns();
+    uint64_t counters = sum_holder_counters(&job->latest), since_ns = clocks_boot_ns();
 
     while (!job->latest_valid || (row->stopped && row->state != LEASE_ROW_FREE)) {
-        if (!job->latest_valid || row->version.counter != counter) {
-            counter = row->version.counter;
+        if (!job->latest_valid || sum_holder_counters(&job->latest) != counters) {
+            counters = sum_holder_counters(&job->latest);
             since_ns = clocks_boot_ns();
         }
         if (clocks_boot_ns() - since_ns > lease_timing_watch_ns(job->config->timing.ttl_ns))

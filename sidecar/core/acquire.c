@@ -106,7 +106,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry_now);
-    bool overdue = (l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l);
+    bool overdue = ((l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l)) ||
+                   (l->controller.stopped && leave_start_to_others(l));
     bool guardian_unstable = l->guardian.deaths >= GUARDIAN_DEATHS_MAX;
 
     if (l->shutting_down || overdue || guardian_unstable || (l->deadline_ns != 0 && deadline_demote_due(l))) {

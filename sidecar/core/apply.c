@@ -238,7 +238,10 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_SAVED: apply_saved(l, e); break;
     case LEASE_EVENT_MEMBERS: apply_members(l, e, out); break;
     case LEASE_EVENT_REQUEST: apply_request(l, e); break;
-    case LEASE_EVENT_FITNESS: l->election.fit = e->fitness.fit; break;
+    case LEASE_EVENT_FITNESS:
+        l->election.fit = e->fitness.fit;
+        l->restart.impossible = e->fitness.cannot_start;
+        break;
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
     case LEASE_EVENT_HEALTH: apply_health(l, e); break;
     case LEASE_EVENT_PART_ENDED: apply_part_ended(l, e); break;

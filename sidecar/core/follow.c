@@ -3,6 +3,8 @@
 
 #define RELEASE_POLL_NS (2 * LEASE_NS_PER_MS)   /* while a release is expected at any moment */
 #define RANK_STEP_NS    (100 * LEASE_NS_PER_MS) /* R11: rank r waits r * 0.1 s */
+#define SPACED_RANKS    2
+#define LAST_RANK       5
 
 /* R11: the end of a bar is not announced. So the first candidate may see it a whole poll after us. */
 static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned rank)
@@ -12,14 +14,26 @@ static uint64_t rank_delay_after_bar_slow_ns(const struct lease *l, unsigned ran
     return add_ns(l->watch.unbarred_slow_ns, l->config.timing.poll_ns + rank * RANK_STEP_NS);
 }
 
+/*
+ * R11: each member counts from its own read of the last renewal, and these reads are up to a poll apart. So
+ * the first three ranks are a poll apart, too. The wait is limited, because the failover is (R17).
+ */
+static uint64_t rank_delay_after_expiry_ns(const struct lease *l, unsigned rank)
+{
+    rank += peers_other_is_target(l);
+    return min_u64(rank, SPACED_RANKS) * l->config.timing.poll_ns + min_u64(rank, LAST_RANK) * RANK_STEP_NS;
+}
+
 /* When the row may be taken, plus the wait for our turn. */
 uint64_t follow_claim_due_slow_ns(const struct lease *l)
 {
     unsigned rank = lease_rank(l);
-    uint64_t at =
-        add_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), rank * RANK_STEP_NS);
+    uint64_t at = watch_expiry_slow_ns(l);
 
-    if (l->row.state == LEASE_ROW_FREE && peers_other_is_target(l))
+    if (l->row.state != LEASE_ROW_FREE)
+        return add_ns(at, rank_delay_after_expiry_ns(l, rank));
+    at = add_ns(at, rank * RANK_STEP_NS);
+    if (peers_other_is_target(l))
         at = add_ns(at, l->config.timing.ttl_ns / 4);
     return max_u64(at, rank_delay_after_bar_slow_ns(l, rank));
 }
@@ -34,25 +48,39 @@ static bool claim_obsolete(const struct lease *l)
            l->now.slow_ns >= add_ns(l->watch.since_slow_ns, watch_lost_commit_wait_ns(l));
 }
 
+uint64_t lease_backoff_left_ns(const struct lease *l)
+{
+    return sub_ns(l->election.backoff_until_fast_ns, l->now.fast_ns);
+}
+
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
 bool follow_electable(const struct lease *l)
 {
     return l->config.priority != 0 && l->election.fit && !(l->election.drifted && l->config.require_match);
 }
 
+/*
+ * R17: a back-off lets the other members try first. It does not keep us from replacing one that is lost. That
+ * takes a ttl each time, so failing starts do not follow each other quickly.
+ */
+static bool backoff_prevents_claim(const struct lease *l)
+{
+    return lease_backoff_left_ns(l) != 0 && (l->row.state == LEASE_ROW_FREE || is_our_name(l, l->row.holder));
+}
+
 bool follow_may_compete(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER && l->watch.row_known && !l->watch.row_missing && follow_electable(l) &&
            l->guardian.up && !l->guardian.fencing && l->controller.stopped && !l->shutting_down &&
-           l->now.fast_ns >= l->election.backoff_until_fast_ns && l->disk.deadline_erased &&
-           l->name.state == LEASE_NAME_OURS && !watch_barred(l) &&
+           !backoff_prevents_claim(l) && l->disk.deadline_erased && l->name.state == LEASE_NAME_OURS &&
+           !watch_barred(l) &&
            (!l->claim.open || version_equal(&l->row.version, &l->claim.expected) || claim_obsolete(l));
 }
 
 uint32_t lease_effective_priority(const struct lease *l)
 {
     bool eligible = follow_electable(l) && l->guardian.up && !l->shutting_down &&
-                    l->now.fast_ns >= l->election.backoff_until_fast_ns && l->name.state == LEASE_NAME_OURS;
+                    lease_backoff_left_ns(l) == 0 && l->name.state == LEASE_NAME_OURS;
 
     return eligible ? l->config.priority : 0;
 }
@@ -150,6 +178,16 @@ static bool late_claim_landed(const struct lease *l)
 }
 
 /*
+ * R4: only a fresh read proves that the row is still unchanged. In a network partition, a write based on an
+ * old read could land whenever that version returns (lost commits, manual edit).
+ */
+static bool read_proves_expiry(const struct lease *l)
+{
+    return l->watch.read_fast_ns == l->now.fast_ns && !l->watch.may_lag &&
+           watch_pulse_expired(l, watch_takeable_slow_ns(l));
+}
+
+/*
  * The holder from an earlier boot of this host is dead, even if a hold (R12) makes its lease last for hours.
  * But our state file may be a copy. So we watch for an ordinary ttl: a live holder that reaches the database
  * renews within that time.
@@ -171,6 +209,17 @@ static bool abandoned_lease_in_row(const struct lease *l)
     return l->watch.row_known && l->row.state != LEASE_ROW_FREE && l->disk.deadline_erased &&
            !l->abandoned.release_sent && !nonce_is_zero(&l->abandoned.nonce) &&
            nonce_equal(&l->row.version.nonce, &l->abandoned.nonce) && abandoned_holder_gone(l);
+}
+
+/*
+ * R16: no member may claim a stopped lease, so only the holder's release confirms the stop. Its sidecar may
+ * have died, and the next one may not know the nonce. That one releases the row once it could have taken it.
+ */
+static bool stop_awaits_our_release(const struct lease *l)
+{
+    return l->watch.row_known && l->row.stopped && l->row.state != LEASE_ROW_FREE &&
+           is_our_name(l, l->row.holder) && l->name.state == LEASE_NAME_OURS && l->disk.deadline_erased &&
+           l->now.slow_ns >= watch_expiry_slow_ns(l) && read_proves_expiry(l);
 }
 
 void follow_decide(struct lease *l, struct lease_commands *out)
@@ -206,7 +255,8 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         send_read(l, out, READ_CAUSAL);
         return;
     }
-    if (send_allowed(l) && abandoned_lease_in_row(l) && stop_confirmed_recently(l)) {
+    if (send_allowed(l) && (abandoned_lease_in_row(l) || stop_awaits_our_release(l)) &&
+        stop_confirmed_recently(l)) {
         l->own = l->row.version;
         send_write(l, out, LEASE_WRITE_RELEASE);
         l->abandoned.release_sent = true; /* its answer may be lost, and a hold lasts for hours */
@@ -214,12 +264,7 @@ void follow_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     if (send_allowed(l) && follow_may_compete(l) && l->now.slow_ns >= follow_claim_due_slow_ns(l)) {
-        /*
-         * R4: only a fresh read proves that the row is still unchanged. In a network partition, a claim based
-         * on an old read could land whenever that version returns (lost commits, manual edit).
-         */
-        if (l->watch.read_fast_ns == l->now.fast_ns && !l->watch.may_lag &&
-            watch_pulse_expired(l, watch_takeable_slow_ns(l))) {
+        if (read_proves_expiry(l)) {
             begin_claim(l, out);
             return;
         }

@@ -101,6 +101,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
 
 /* peers.c */
 void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out);
+bool peers_other_can_lead(const struct lease *l);
 bool peers_other_is_target(const struct lease *l);
 
 /* send.c */
@@ -153,11 +154,11 @@ void follow_decide(struct lease *l, struct lease_commands *out);
 bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
 uint64_t watch_lost_commit_wait_ns(const struct lease *l);
-void watch_forget_held_ttl(struct lease *l);
+void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns);
 void watch_apply_read(struct lease *l, const struct lease_event *e, const struct lease_op *op);
 uint64_t watch_trusted_slow_ns(const struct lease *l);
 uint64_t watch_takeable_slow_ns(const struct lease *l);
-uint64_t watch_pulse_expiry_slow_ns(const struct lease *l);
+uint64_t watch_expiry_slow_ns(const struct lease *l);
 bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns);
 bool watch_pulse_seen_recently(const struct lease *l);
 
@@ -186,6 +187,7 @@ bool leave_keeps_saved_state(const struct lease *l);
 void leave_to_follower(struct lease *l, struct lease_commands *out);
 bool leave_may_exit_unconfirmed(const struct lease *l);
 void leave_exit(struct lease *l, struct lease_commands *out);
+bool leave_start_to_others(const struct lease *l);
 void leave_decide_demoting(struct lease *l, struct lease_commands *out);
 void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 

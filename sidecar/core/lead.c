@@ -68,7 +68,6 @@ static void handle_requested_stop(struct lease *l, struct lease_commands *out)
 {
     enum lease_reason reason = l->handover.active ? l->handover.reason : LEASE_REASON_RESTART;
 
-    l->handover.active = l->handover.active || !l->election.fit; /* it could not start here again */
     l->restart.wanted = !l->handover.active;
     l->restart.due_fast_ns = l->now.fast_ns;
     leave_demote(l, out, reason);

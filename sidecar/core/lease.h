@@ -103,6 +103,15 @@ unsigned lease_rank(const struct lease *lease);
  */
 uint32_t lease_effective_priority(const struct lease *lease);
 
+/* What is left of a back-off (R9, R11), on the fast clock; 0: none. */
+uint64_t lease_backoff_left_ns(const struct lease *lease);
+
+/*
+ * How soon this member could claim the lease if the leader were lost now, or released it (R17). The wait for
+ * its turn is not included. LEASE_NEVER: it could not, and lease_status() says why.
+ */
+uint64_t lease_takeover_ns(const struct lease *lease);
+
 /* What the next heartbeat may do to the row of our name in the member table (R10). */
 enum lease_heartbeat_mode {
     LEASE_HEARTBEAT_WAIT,      /* no heartbeat yet */

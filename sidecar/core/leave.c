@@ -146,6 +146,12 @@ void leave_exit(struct lease *l, struct lease_commands *out)
     l->exited = true;
 }
 
+/* R9: a start that cannot work only delays the next leader. Without one, we still try. */
+bool leave_start_to_others(const struct lease *l)
+{
+    return l->restart.impossible && peers_other_can_lead(l);
+}
+
 void leave_decide_demoting(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing && l->stop.phase != LEASE_STOP_CONFIRMED && l->stop.phase != LEASE_STOP_FENCE) {
@@ -154,6 +160,8 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
     }
     if (l->now.fast_ns >= l->deadline_ns) /* R4: a later renewal may hide a lost takeover */
         l->restart.wanted = false;
+    if (l->restart.wanted && leave_start_to_others(l))
+        l->handover.active = true;
     stop_drive(l, out);
     if (l->stop.phase != LEASE_STOP_CONFIRMED) {
         send_renewal_if_due(l, out); /* R6: no other member may start meanwhile */

@@ -264,6 +264,7 @@ struct lease_event {
         } request;
         struct {
             bool fit;
+            bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
         } fitness;
         struct {
             uint32_t priority; /* 0: not elected again; a leader keeps leading */

@@ -152,6 +152,8 @@ bool lease_peer_alive(const struct lease *l, const struct lease_peer *p)
 
 static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 {
+    if (lease_backoff_left_ns(l) != 0)
+        return true;
     if (m->drifted != l->election.drifted)
         return l->election.drifted;
     if (m->priority != l->config.priority)
@@ -175,6 +177,14 @@ unsigned lease_rank(const struct lease *l)
             rank++;
     }
     return rank;
+}
+
+bool peers_other_can_lead(const struct lease *l)
+{
+    for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
+        if (!is_our_name(l, p->member.name) && p->member.priority != 0 && lease_peer_alive(l, p))
+            return true;
+    return false;
 }
 
 /* Does the row name another member as its next holder, and may that member be alive? */

@@ -93,6 +93,7 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     l->pulse = (struct lease_pulse_watch){0};
     l->watch.row_known = true;
     l->watch.row_missing = false;
+    watch_set_held_ttl(l, (uint64_t)op->wanted.ttl_ms * LEASE_NS_PER_MS);
     if (op->wanted.state == LEASE_ROW_HANDOVER)
         l->handover.announced = true;
     if (!l->hold.confirmed && op->wanted.hold_ms != 0 && op->wanted.hold_request == l->hold.request) {
@@ -114,7 +115,7 @@ static void handle_release(struct lease *l, struct lease_commands *out)
     lease_emit_note(l, out, LEASE_NOTE_RELEASED, l->reason);
     l->abandoned.nonce = NO_NONCE;
     lease_clear_holding(l);
-    watch_forget_held_ttl(l);
+    watch_set_held_ttl(l, 0);
 }
 
 /*
@@ -152,7 +153,10 @@ static void settle_write(struct lease *l, struct lease_commands *out, const stru
     switch (result) {
     case LEASE_RESULT_OK:
         if (op->kind == LEASE_WRITE_RELEASE) {
+            bool stopped = l->row.stopped; /* R16: no write of ours ends that */
+
             l->row = op->wanted;
+            l->row.stopped = stopped;
             l->watch.since_slow_ns = l->now.slow_ns;
             l->watch.may_lack_commits = false;
             l->pulse = (struct lease_pulse_watch){0};

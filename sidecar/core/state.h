@@ -231,8 +231,9 @@ struct lease_stop {
 
 /* A restart of the controller on this host. */
 struct lease_restart {
-    bool requested; /* by an operator or the host, in this step */
-    bool wanted;    /* after this stop */
+    bool requested;  /* by an operator or the host, in this step */
+    bool wanted;     /* after this stop */
+    bool impossible; /* as the shell last reported */
     uint32_t used;
     uint64_t due_fast_ns;
 };

@@ -33,7 +33,7 @@ static enum lease_status follower_status(const struct lease *l)
         return LEASE_STATUS_UNFIT;
     if (l->name.state == LEASE_NAME_UNKNOWN)
         return LEASE_STATUS_NAME_UNKNOWN;
-    if (l->now.fast_ns < l->election.backoff_until_fast_ns)
+    if (lease_backoff_left_ns(l) != 0)
         return LEASE_STATUS_BACKOFF;
     if (l->row.state == LEASE_ROW_FREE)
         return l->watch.may_lack_commits ? LEASE_STATUS_MAY_LACK_COMMITS : LEASE_STATUS_FREE;
@@ -55,6 +55,20 @@ enum lease_status lease_status(const struct lease *l)
     return follower_status(l);
 }
 
+uint64_t lease_takeover_ns(const struct lease *l)
+{
+    enum lease_status status = lease_status(l);
+    bool competes = status == LEASE_STATUS_HELD || status == LEASE_STATUS_FREE ||
+                    status == LEASE_STATUS_MAY_LACK_COMMITS || status == LEASE_STATUS_BACKOFF;
+    uint64_t wait_ns = max_u64(sub_ns(watch_expiry_slow_ns(l), l->now.slow_ns), lease_backoff_left_ns(l));
+
+    if (!competes || (l->row.marked && l->row.pulse == 0))
+        return LEASE_NEVER;
+    if (l->row.state == LEASE_ROW_FREE)
+        return wait_ns;
+    return max_u64(wait_ns, l->config.timing.poll_ns + lease_timing_watch_ns(l->watch.ttl_ns));
+}
+
 bool lease_controller_starting(const struct lease *l)
 {
     return l->role == LEASE_LEADER && l->startup.active && l->startup.failure_noted;
@@ -65,7 +79,7 @@ bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, u
     uint64_t now = l->now.slow_ns;
 
     *ret_unchanged_ns = sub_ns(now, l->watch.since_slow_ns);
-    *ret_left_ns = sub_ns(max_u64(watch_takeable_slow_ns(l), watch_pulse_expiry_slow_ns(l)), now);
+    *ret_left_ns = sub_ns(watch_expiry_slow_ns(l), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
            *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen_recently(l) &&
            !watch_barred(l);

@@ -102,6 +102,11 @@ uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t)
     return t->demote_budget_ns + lease_timing_fence_lead_ns(t);
 }
 
+uint64_t lease_timing_failover_ns(const struct lease_timing *t)
+{
+    return t->ttl_ns + t->ttl_ns / 10 + 3 * t->poll_ns + LEASE_NS_PER_S;
+}
+
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t)
 {
     return max_u64(min_u64(t->ttl_ns / 5, 2 * LEASE_NS_PER_S), t->renew_ns);

@@ -65,6 +65,13 @@ uint64_t lease_timing_watch_ns(uint64_t ttl_ns);
 uint64_t lease_timing_fence_lead_ns(const struct lease_timing *t);
 uint64_t lease_timing_demote_lead_ns(const struct lease_timing *t);
 
+/*
+ * The promised failover (R17): from the loss of the leader until the next promote hook begins. The first read
+ * takes a poll, the watch 1.02 ttl with a slow clock, the wait for a turn two polls and half a second, and
+ * the wait for a roster ttl/20. The rest is for the statements and the disk.
+ */
+uint64_t lease_timing_failover_ns(const struct lease_timing *t);
+
 /* The heartbeat interval. Heartbeats are rarer than renewals, because each write goes to every node. */
 uint64_t lease_timing_heartbeat_ns(const struct lease_timing *t);
 

@@ -87,6 +87,15 @@ static bool row_changed(const struct lease *l, const struct lease_row *row)
     return row->epoch_table > max_u64(l->row.epoch_table, l->row.version.epoch);
 }
 
+/* Is @row a later write than the last one that we saw? A claim on a row that went back has a lower counter.
+ */
+static bool row_advanced(const struct lease *l, const struct lease_row *row)
+{
+    return l->watch.row_known && row->version.epoch >= l->epoch_seen &&
+           (row->version.counter > l->row.version.counter ||
+            (row->version.epoch > l->row.version.epoch && row->state != LEASE_ROW_FREE));
+}
+
 /* True if this member backs off because an operator asked for another leader. */
 static bool stepped_down(const struct lease *l)
 {
@@ -104,12 +113,12 @@ static bool other_member_led(const struct lease *l, const struct lease_row *row)
 }
 
 /*
- * The lease was released, so its controller is stopped. The last holder no longer relies on a hold (R12). If
- * commits may be lost, watching for an ordinary ttl is now enough.
+ * The row has moved on to a write with @ttl_ns; 0: to a release. No holder relies on an earlier, longer ttl
+ * any more (R1, R6). So a wait for lost commits must not outlast the end of a hold (R17).
  */
-void watch_forget_held_ttl(struct lease *l)
+void watch_set_held_ttl(struct lease *l, uint64_t ttl_ns)
 {
-    l->watch.held_ttl_ns = 0;
+    l->watch.held_ttl_ns = ttl_ns;
     uint64_t watch_end_ns = add_ns(l->now.slow_ns, watch_lost_commit_wait_ns(l));
 
     l->watch.instance_ok_slow_ns = min_u64(l->watch.instance_ok_slow_ns, watch_end_ns);
@@ -131,8 +140,8 @@ static void update_election(struct lease *l, const struct lease_row *row)
     }
     if (stepped_down(l) && other_member_led(l, row))
         l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
-    /* We set ourselves as the target, because no other member could lead. */
-    if (stepped_down(l) && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
+    /* An operator has named us. Or we have, because no other member could lead. */
+    if (l->role == LEASE_FOLLOWER && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))
         l->election.backoff_until_fast_ns = 0;
 }
 
@@ -162,9 +171,8 @@ static void apply_row(struct lease *l, const struct lease_event *e, const struct
         if (row_recreated(l, row))
             l->watch.quorum_ok_slow_ns =
                 max_u64(l->watch.quorum_ok_slow_ns, add_ns(now, watch_lost_commit_wait_ns(l)));
-        else if (l->watch.row_known && row->state == LEASE_ROW_FREE && row->version.epoch >= l->epoch_seen &&
-                 row->version.counter > l->row.version.counter)
-            watch_forget_held_ttl(l);
+        else if (row_advanced(l, row))
+            watch_set_held_ttl(l, row->state == LEASE_ROW_FREE ? 0 : row_ttl_ns(row));
         l->watch.since_slow_ns = now;
         l->watch.ttl_ns = l->config.timing.ttl_ns; /* at least: a ttl edited by hand may be too short */
     }
@@ -245,7 +253,7 @@ static void track_pulse(struct lease *l, const struct lease_event *e, const stru
 }
 
 /* When the last possible pulse has run out, on the slow clock. 0: the row is not marked. */
-uint64_t watch_pulse_expiry_slow_ns(const struct lease *l)
+static uint64_t pulse_expiry_slow_ns(const struct lease *l)
 {
     uint64_t ttl_ns = l->row.pulse_ttl_ms != 0 ? l->row.pulse_ttl_ms * LEASE_NS_PER_MS : l->watch.ttl_ns;
 
@@ -255,6 +263,12 @@ uint64_t watch_pulse_expiry_slow_ns(const struct lease *l)
     return add_ns(l->pulse.since_slow_ns, lease_timing_watch_ns(ttl_ns));
 }
 
+/* When neither a renewal nor a pulse can extend the holder's lease any more, on the slow clock. */
+uint64_t watch_expiry_slow_ns(const struct lease *l)
+{
+    return max_u64(watch_takeable_slow_ns(l), pulse_expiry_slow_ns(l));
+}
+
 /*
  * Does the last read prove that no pulse has extended a lease which ended by @ended_slow_ns? A write does not
  * compare the pulse, so that read must have been sent after the whole watch.
@@ -262,7 +276,7 @@ uint64_t watch_pulse_expiry_slow_ns(const struct lease *l)
 bool watch_pulse_expired(const struct lease *l, uint64_t ended_slow_ns)
 {
     return l->pulse.since_slow_ns == 0 ||
-           l->pulse.sent_slow_ns >= max_u64(watch_pulse_expiry_slow_ns(l), ended_slow_ns);
+           l->pulse.sent_slow_ns >= max_u64(pulse_expiry_slow_ns(l), ended_slow_ns);
 }
 
 /* For display: the holder has pulsed lately. */

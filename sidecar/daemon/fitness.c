@@ -34,10 +34,20 @@ static bool is_fit(const struct node *n)
     return precheck_ok && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n);
 }
 
+/* R9: a failing precheck prevents only an election. */
+static bool cannot_start(const struct node *n)
+{
+    const struct fitness *f = &n->fitness;
+
+    return !is_fit(n) && ((f->endpoint_checked && !f->endpoint_reachable) || f->watchdog_missing ||
+                          f->start_problem.reason[0]);
+}
+
 /* Tells the core whether this member may be elected. */
 static void report_fitness(struct node *n)
 {
-    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = is_fit(n)}};
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS,
+                            .fitness = {.fit = is_fit(n), .cannot_start = cannot_start(n)}};
 
     n->fitness.reported_fit = e.fitness.fit;
     event_queue_push(&n->events, &e);

@@ -63,7 +63,10 @@ static const struct field request_fields[] = {
     {"hold", FIELD_NS, EVENT_OFFSET(request.hold_ns)},
     {"target", FIELD_NAME, EVENT_OFFSET(request.target)},
     {NULL}};
-static const struct field fitness_fields[] = {{"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)}, {NULL}};
+static const struct field fitness_fields[] = {
+    {"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)},
+    {"cannot_start", FIELD_BOOL, EVENT_OFFSET(fitness.cannot_start)},
+    {NULL}};
 static const struct field settings_fields[] = {
     {"priority", FIELD_U32, EVENT_OFFSET(settings.priority)},
     {"restarts", FIELD_U32, EVENT_OFFSET(settings.max_restarts)},

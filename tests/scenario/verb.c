@@ -136,12 +136,12 @@ static int verb_request(struct play *p, char *words[], unsigned count, const cha
 
 static int verb_precheck(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
-    static const char *const values[] = {"no", "yes", NULL};
+    static const char *const values[] = {"no", "yes", "cannot-start", NULL};
     int n = count == 1 ? verb_choose(words[0], values) : -1;
-    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = n == 1}};
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = n == 1, .cannot_start = n == 2}};
 
     if (n < 0)
-        return verb_error("yes or no", ret_error);
+        return verb_error("yes, no or cannot-start", ret_error);
     play_feed(p, &e);
     return 0;
 }

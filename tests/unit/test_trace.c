@@ -190,7 +190,10 @@ static void random_event(struct trace_event *t)
         e->request.hold_ns = random_number();
         random_name(e->request.target);
         break;
-    case LEASE_EVENT_FITNESS: e->fitness.fit = random_below(2); break;
+    case LEASE_EVENT_FITNESS:
+        e->fitness.fit = random_below(2);
+        e->fitness.cannot_start = random_below(2);
+        break;
     case LEASE_EVENT_SETTINGS: random_settings(e); break;
     case LEASE_EVENT_HEALTH:
         e->health.epoch = random_below(100);
