@@ -35,6 +35,8 @@ foreach name, args : {
   'bars': ['--profile', 'bars', '--seeds', '50'],
   'deaths': ['--profile', 'deaths', '--seeds', '50'],
   'failover': ['--profile', 'failover', '--seeds', '50'],
+  'maintenance': ['--profile', 'maintenance', '--seeds', '50'],
+  'retirements': ['--profile', 'retirements', '--seeds', '50'],
   'pulse-edge': ['--profile', 'pulse-edge', '--seeds', '50'],
   'watchdog': ['--profile', 'watchdog', '--seeds', '200'],
 }

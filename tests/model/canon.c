@@ -90,7 +90,7 @@ static void put_row(const struct lease_row *r)
 {
     put_version(&r->version);
     put(r->epoch_table << 32 | (uint64_t)r->ttl_ms << 8 | r->state);
-    put(r->pulse << 1 | r->marked);
+    put(r->pulse << 2 | r->stopped << 1 | r->marked);
     put((uint64_t)(uint8_t)r->holder[1] << 8 | (uint8_t)r->target[1]); /* m1, m2, m3 */
 }
 
@@ -106,7 +106,7 @@ static void put_host(const struct host *h, bool wakes)
     const struct guardian *g = &h->guardian;
 
     put(wakes | (unsigned)h->unattended << 1 | s->slow << 2 | h->hook.migrates << 3 | h->probe.pulse << 4 |
-        h->node << 5 | h->cut << 8 | h->probe.nonce.bytes[0] << 16);
+        h->node << 5 | h->cut << 8 | h->probe.nonce.bytes[0] << 16 | h->lost << 24);
     put_bytes(h->probe.parts, sizeof h->probe.parts);
     put(h->alive | h->paused << 1 | h->silent << 2 | h->restarts_at_once << 3 | h->save.pending << 4 |
         h->hook.active << 5 | h->hook.slow << 6 | h->hook.kind << 7 | (unsigned)h->promote.state << 11 |

@@ -23,6 +23,7 @@ static void clean_row(struct lease_row *row)
     r.marked = row->marked;
     r.pulse_ttl_ms = row->pulse_ttl_ms;
     r.pulse = row->pulse;
+    r.stopped = row->stopped;
     *row = r;
 }
 
@@ -118,6 +119,7 @@ static void normalise_lease_times(struct lease *l, const struct host *h)
         canon_due_time(fast_due[i], fast);
     canon_due_time(&l->watch.instance_ok_slow_ns, slow);
     canon_due_time(&l->watch.quorum_ok_slow_ns, slow);
+    l->watch.unbarred_slow_ns = 0; /* only for ranks */
     canon_deadline(&l->deadline_ns, fast);
     canon_deadline(&l->writes.retry_limit_ns, fast);
     canon_deadline(&l->adoption.until_fast_ns, fast);

@@ -8,8 +8,8 @@ struct verdict verdict;
 
 const char *check_rule_name(enum rule rule)
 {
-    static const char *const names[RULES] = {"S1", "S2", "S4",    "S5",    "R3",  "R9",
-                                             "L1", "L2", "REACH", "STUCK", "CORE"};
+    static const char *const names[RULES] = {"S1", "S2", "S4", "S5",    "R3",    "R9",
+                                             "L1", "L2", "L6", "REACH", "STUCK", "CORE"};
 
     return names[rule];
 }
@@ -172,6 +172,21 @@ bool check_has_leader(const struct world *w)
         if (w->hosts[i].alive && w->leases[i].role == LEASE_LEADER && w->hosts[i].controller.alive)
             return true;
     return false;
+}
+
+/* R17: a member leads (L1), or the stop of the lease is confirmed (L6). */
+bool check_reached_goal(const struct world *w)
+{
+    return w->head.stopped ? w->head.state == LEASE_ROW_FREE : check_has_leader(w);
+}
+
+/* Time does not count while the database is silent, or while a failed start may hold back a free lease. */
+bool check_excuses_tick(const struct world *w)
+{
+    for (unsigned i = 0; i < spec->hosts; i++)
+        if (w->hosts[i].silent)
+            return true;
+    return spec->budget[FAULT_PROMOTE] != 0 && w->head.state == LEASE_ROW_FREE;
 }
 
 /* True if a controller runs, and its guardian lets it, although the last write has run out (R15). */

@@ -17,12 +17,19 @@ static bool violates_check(const struct world *w, unsigned i)
     return is_old_sidecar(i) && w->head.marked;
 }
 
+/* The trigger of R16. */
+static bool is_barred(const struct world *w, enum lease_write kind)
+{
+    return w->head.stopped && (kind == LEASE_WRITE_ACQUIRE || kind == LEASE_WRITE_BUMP);
+}
+
 static void commit(struct world *w, const struct lease_row *wanted)
 {
     uint64_t epoch = w->head.epoch_table;
 
     w->before = w->head;
     w->head = *wanted;
+    w->head.stopped = w->before.stopped;
     w->row_age = 0;
     /* R14: a running controller counts for S1 and S4 from the commit of its claim. */
     if (spec->adopts && w->hosts[0].controller.alive && strcmp(wanted->holder, host_name(0)) == 0)
@@ -94,7 +101,7 @@ static void execute(struct world *w, unsigned i)
         s->row = cluster_row(w, h->node);
     } else if (!version_equal(&s->expected, &w->head.version)) {
         s->answer = LEASE_RESULT_MISMATCH;
-    } else if (violates_check(w, i)) {
+    } else if (violates_check(w, i) || is_barred(w, s->kind)) {
         s->answer = LEASE_RESULT_REFUSED;
     } else {
         commit(w, &s->row);
@@ -110,6 +117,7 @@ static void deliver(struct world *w, unsigned i)
     if (s->is_write) {
         e.write.op = s->op;
         e.write.result = s->answer;
+        e.write.denied = s->answer == LEASE_RESULT_REFUSED && is_barred(w, s->kind);
     } else {
         e.read.op = s->op;
         e.read.result = s->answer;
@@ -269,7 +277,8 @@ static bool lose_last_write(struct world *w)
 
 static bool commit_late_write(struct world *w, struct action a)
 {
-    if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used || w->cluster.stalled)
+    if (a.host >= LATE_MAX || a.variant != 0 || !w->late[a.host].used || w->cluster.stalled ||
+        is_barred(w, w->late[a.host].kind))
         return false;
     struct lease_row wanted = w->late[a.host].wanted;
 
@@ -277,8 +286,19 @@ static bool commit_late_write(struct world *w, struct action a)
     return true;
 }
 
+/* A stop and a start change no version. */
+static bool set_stopped(struct world *w, bool stopped)
+{
+    if (stopped ? !world_spend_fault(w, FAULT_STOP_LEASE) : !w->head.stopped || !check_reached_goal(w))
+        return false;
+    w->head.stopped = stopped;
+    return true;
+}
+
 bool database_act(struct world *w, struct action a)
 {
+    if (a.move == MOVE_FAULT + FAULT_STOP_LEASE || a.move == MOVE_START_LEASE)
+        return a.host == 0 && a.variant == 0 && set_stopped(w, a.move != MOVE_START_LEASE);
     if (a.move == MOVE_LATE_COMMIT)
         return commit_late_write(w, a);
     if (a.move == MOVE_FAULT + FAULT_LOSS)

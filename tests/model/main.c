@@ -63,6 +63,8 @@ static int run(const char *program, const struct spec *world_spec, const char *s
            " MiB, %.1f s: %s\n",
            r.out_of_memory ? "FAIL" : "ok  ", world_spec->name, r.states, r.moves, r.depth, r.ticks,
            r.memory >> 20, cpu_seconds() - began, world_spec->description);
+    printf("  without further faults, a leader or a confirmed stop takes %u ticks at most\n",
+           r.ticks_to_goal);
     if (world_spec->nodes != 0)
         printf("  in %" PRIu64 " states a member leads beyond its written deadline\n", r.led_by_pulses);
     if (r.out_of_memory) {

@@ -149,23 +149,29 @@ static void feed_members(struct world *w, unsigned i, bool with_old_sidecar)
     w->leases[i].peer_count = 0;
 }
 
-void member_start(struct world *w, unsigned i, bool adopt)
+struct lease_timing member_timing(void)
 {
     static const uint64_t budget = TICK_NS, interval = TICK_NS / 10 * 9;
     /* A renewal is still due in every tick. This value allows enough silence for an answer that is one
      * tick late. */
     static const uint64_t renew = TICK_NS / 10 * 4;
+
+    return (struct lease_timing){.ttl_ns = ttl_ticks() * TICK_NS,
+                                 .renew_ns = renew,
+                                 .demote_budget_ns = budget,
+                                 .kill_budget_ns = budget,
+                                 .margin_ns = budget,
+                                 .promote_budget_ns = 2 * budget,
+                                 .poll_ns = interval,
+                                 .check_interval_ns = spec->checks ? interval : 3600 * TICK_NS,
+                                 .check_budget_ns = budget};
+}
+
+void member_start(struct world *w, unsigned i, bool adopt)
+{
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_START, .start = {.adopt = adopt}};
-    struct lease_config config = {.timing = {.ttl_ns = ttl_ticks() * TICK_NS,
-                                             .renew_ns = renew,
-                                             .demote_budget_ns = budget,
-                                             .kill_budget_ns = budget,
-                                             .margin_ns = budget,
-                                             .promote_budget_ns = 2 * budget,
-                                             .poll_ns = interval,
-                                             .check_interval_ns = spec->checks ? interval : 3600 * TICK_NS,
-                                             .check_budget_ns = budget},
+    struct lease_config config = {.timing = member_timing(),
                                   .priority = 100,
                                   .max_restarts = spec->max_restarts,
                                   .max_check_failures = spec->max_check_failures,
@@ -257,6 +263,20 @@ static bool operator_request(struct world *w, unsigned i, enum fault fault)
     return true;
 }
 
+static bool deliver_stop_request(struct world *w, unsigned i)
+{
+    const struct lease *l = &w->leases[i];
+
+    if (!w->head.stopped || w->head.state != LEASE_ROW_HELD || w->hosts[i].silent || l->handover.active ||
+        (l->role != LEASE_LEADER && l->role != LEASE_PROMOTING))
+        return false;
+    member_feed(
+        w, i,
+        &(struct lease_event){.type = LEASE_EVENT_REQUEST,
+                              .request = {.kind = LEASE_REQUEST_LEAVE, .reason = LEASE_REASON_STEP_DOWN}});
+    return true;
+}
+
 /* Clears the state that a host loses in a power cut. */
 static void power_off(struct host *h, bool disk_lost)
 {
@@ -284,6 +304,7 @@ static bool kill_sidecar(struct world *w, unsigned i, enum fault fault)
     memset(&h->guardian, 0, sizeof h->guardian);
     h->restarts_at_once = fault == FAULT_BOTH;
     h->unattended = fault == FAULT_BOTH_PERMANENT;
+    h->lost = fault == FAULT_HOST_LOST;
     if (!h->restarts_at_once && !h->unattended)
         power_off(h, fault == FAULT_DISK_LOST);
     return true;
@@ -323,6 +344,7 @@ static bool inject_fault(struct world *w, unsigned i, enum fault fault)
     case FAULT_BOTH:
     case FAULT_BOTH_PERMANENT:
     case FAULT_REBOOT:
+    case FAULT_HOST_LOST:
     case FAULT_DISK_LOST: return h->alive && kill_sidecar(w, i, fault);
     default: return false;
     }
@@ -358,13 +380,14 @@ bool member_act(struct world *w, struct action a)
         member_feed(w, i, &(struct lease_event){.type = LEASE_EVENT_TICK});
         return true;
     case MOVE_MEMBERS: return discover_old_sidecar(w, i);
+    case MOVE_STOP_REQUEST: return runnable && deliver_stop_request(w, i);
     case MOVE_UNPAUSE:
         if (!h->paused)
             return false;
         h->paused = false;
         return true;
     case MOVE_START:
-        if (h->alive || h->guardian.alive || h->unattended)
+        if (h->alive || h->guardian.alive || h->unattended || h->lost)
             return false;
         member_start(w, i, false);
         return true;

@@ -9,14 +9,16 @@
 
 #include "search.h"
 
-#define NO_STATE   UINT32_MAX
-#define HAS_LEADER (UINT32_MAX - 1)
+#define NO_STATE UINT32_MAX
+#define AT_GOAL  (UINT32_MAX - 1)
 
 struct node {
     struct fingerprint fingerprint;
     uint32_t parent;
-    uint32_t fault_free_next; /* the next state without a fault, or HAS_LEADER if a member leads */
+    uint32_t fault_free_next; /* the next state without a fault, or AT_GOAL */
     struct action action;
+    bool ticks : 1;   /* the step to fault_free_next takes time that counts */
+    bool stopped : 1; /* the lease is */
 };
 
 static struct {
@@ -144,8 +146,10 @@ static bool add_successor(uint32_t number, struct action a, unsigned into, struc
 
     if (is_new)
         enqueue(into, &next, to);
-    if (seen.nodes[number].fault_free_next == NO_STATE && a.move < MOVE_FAULT)
+    if (seen.nodes[number].fault_free_next == NO_STATE && a.move < MOVE_FAULT) {
         seen.nodes[number].fault_free_next = to;
+        seen.nodes[number].ticks = a.move == MOVE_TICK && !check_excuses_tick(&current);
+    }
     if (next.ticks > ret->ticks)
         ret->ticks = next.ticks;
     world_copy(&next, &current);
@@ -156,8 +160,9 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
 {
     world_copy(&next, &current);
     ret->led_by_pulses += check_leads_by_pulses(&current);
-    if (check_has_leader(&current))
-        seen.nodes[number].fault_free_next = HAS_LEADER;
+    seen.nodes[number].stopped = current.head.stopped;
+    if (check_reached_goal(&current))
+        seen.nodes[number].fault_free_next = AT_GOAL;
     for (unsigned move = 0; move < MOVES; move++) {
         unsigned variants = world_variants(&current, move);
 
@@ -174,31 +179,59 @@ static bool expand(uint32_t number, unsigned into, struct search_result *ret)
     return !verdict.failed;
 }
 
-/* ------------------------------------------------------------------ L1 */
+/* ------------------------------------------------------------------ L1, L6 */
 
-/* From every state, the fault-free successors (`fault_free_next`) must reach a state with a leader. */
-static uint32_t find_leaderless(void)
+enum { UNVISITED = UINT8_MAX, ON_PATH = UINT8_MAX - 1 };
+
+/* The ticks from @from to the goal without a fault; ON_PATH: it is never reached. @ticks keeps the results.
+ */
+static unsigned count_ticks(uint32_t from, uint8_t *ticks)
 {
-    uint8_t *mark = grow(NULL, 0, seen.count);
-    uint32_t failing_state = NO_STATE;
+    unsigned sum = 0;
+    uint32_t k = from;
 
-    memset(mark, 0, seen.count);
-    for (uint32_t i = 0; i < seen.count && failing_state == NO_STATE; i++) {
-        uint32_t k = i;
-
-        while (mark[k] == 0 && seen.nodes[k].fault_free_next != HAS_LEADER) {
-            mark[k] = 1;
-            k = seen.nodes[k].fault_free_next;
-        }
-        if (mark[k] == 1)
-            failing_state = i;
-        mark[k] = 2;
-        for (k = i; failing_state == NO_STATE && mark[k] == 1; k = seen.nodes[k].fault_free_next)
-            mark[k] = 2;
+    for (; k != AT_GOAL && ticks[k] == UNVISITED; k = seen.nodes[k].fault_free_next) {
+        ticks[k] = ON_PATH;
+        sum += seen.nodes[k].ticks;
     }
-    free(mark);
+    if (k != AT_GOAL)
+        sum += ticks[k];
+    if (sum >= ON_PATH)
+        return ON_PATH;
+    unsigned left = sum;
+
+    for (k = from; k != AT_GOAL && ticks[k] == ON_PATH; k = seen.nodes[k].fault_free_next) {
+        ticks[k] = (uint8_t)left;
+        left -= seen.nodes[k].ticks;
+    }
+    return sum;
+}
+
+/* R17: from every state, the fault-free successors must reach the goal within the promised time. */
+static uint32_t find_late_goal(struct search_result *ret)
+{
+    const struct lease_timing timing = member_timing();
+    const uint64_t limit = lease_timing_failover_ns(&timing) / TICK_NS;
+    uint8_t *ticks = grow(NULL, 0, seen.count);
+    uint32_t i = 0;
+
+    memset(ticks, UNVISITED, seen.count);
+    for (; i < seen.count; i++) {
+        unsigned needed = count_ticks(i, ticks);
+
+        ret->ticks_to_goal = needed > ret->ticks_to_goal ? needed : ret->ticks_to_goal;
+        if (needed > limit)
+            break;
+    }
+    free(ticks);
     memory -= seen.count;
-    return failing_state;
+    if (i == seen.count)
+        return NO_STATE;
+    bool stopped = seen.nodes[i].stopped;
+
+    check_fail(stopped ? RULE_L6 : RULE_L1, 0, "without further faults, %s within %" PRIu64 " ticks",
+               stopped ? "the stop is not confirmed" : "no member leads", limit);
+    return i;
 }
 
 /* ------------------------------------------------------------------ all */
@@ -271,10 +304,8 @@ void search_run(const struct world *first, uint64_t bytes_max, bool verbose, str
     uint32_t failing_state = verdict.failed ? 0 : search_levels(ret);
 
     if (failing_state == NO_STATE && !ret->out_of_memory) {
-        failing_state = find_leaderless();
-        if (failing_state != NO_STATE)
-            check_fail(RULE_L1, 0, "without further faults, no member ever leads");
-        else if (spec->nodes != 0 && ret->led_by_pulses == 0)
+        failing_state = find_late_goal(ret);
+        if (failing_state == NO_STATE && spec->nodes != 0 && ret->led_by_pulses == 0)
             check_fail(RULE_REACH, 0, "no member ever leads beyond its written deadline");
     }
     ret->states = seen.count;

@@ -124,6 +124,15 @@ static void exercise_l1(struct world *w, bool broken)
     search_all(w);
 }
 
+static void exercise_l6(struct world *w, bool broken)
+{
+    w->head.stopped = true;
+    w->head.state = LEASE_ROW_HELD;
+    w->head.version = (struct lease_version){.epoch = 1, .counter = 1, .nonce = {{0xaa}}};
+    strcpy(w->head.holder, broken ? "m2" : "m1");
+    search_all(w);
+}
+
 static void exercise_stuck(struct world *w, bool broken)
 {
     if (broken) {
@@ -174,6 +183,7 @@ unsigned selftest_run(void)
         {RULE_R9, "an epoch that was not shown", exercise_r9, &two_hosts},
         {RULE_L1, "no member ever leads", exercise_l1, &one_host},
         {RULE_L2, "a leader stops", exercise_l2, &two_hosts},
+        {RULE_L6, "a stop is never confirmed", exercise_l6, &one_host},
         {RULE_REACH, "no pulse extends a lease", exercise_reach, &with_leader},
         {RULE_STUCK, "nothing can happen", exercise_stuck, &one_host},
         {RULE_CORE, "an assertion", exercise_core_assertion, &two_hosts},

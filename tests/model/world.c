@@ -110,6 +110,8 @@ static bool act(struct world *w, struct action a)
     case MOVE_FAULT + FAULT_LOSS:
     case MOVE_FAULT + FAULT_SILENCE:
     case MOVE_FAULT + FAULT_SLOW_READ:
+    case MOVE_FAULT + FAULT_STOP_LEASE:
+    case MOVE_START_LEASE:
     case MOVE_HEAL: return database_act(w, a);
     case MOVE_PROBE:
     case MOVE_UNSTALL:
@@ -150,6 +152,8 @@ unsigned world_variants(const struct world *w, unsigned move)
         return w->budget[move - MOVE_FAULT] > 0 ? VARIANTS : 0;
     if (move == MOVE_PROBE || move == MOVE_UNBLOCK)
         return spec->nodes + spec->budget[FAULT_JOIN];
+    if (move == MOVE_STOP_REQUEST || move == MOVE_START_LEASE)
+        return w->head.stopped;
     if (move == MOVE_UNSTALL || move == MOVE_RECONNECT || move == MOVE_MEMBERS)
         return spec->nodes != 0;
     return 1;

@@ -22,6 +22,7 @@
  * - R15 is on only in the worlds stall*, and some of them have a longer ttl. They have no stall_timeout, no
  *   restart of a server, no proxy and no arbitrator.
  * - A loss takes back one write.
+ * - A lease can be stopped, but not retired.
  * - No ttl changes and there are no holds, so R12 and the shorter ttl of R1 are not covered.
  *
  * Other tests cover:
@@ -65,6 +66,7 @@ enum fault {
     FAULT_PAUSE,           /* the sidecar is paused for any time */
     FAULT_REBOOT,          /* the host loses its power */
     FAULT_DISK_LOST,       /* ... and the state file too */
+    FAULT_HOST_LOST,       /* ... and never returns */
     FAULT_DISK,            /* a save fails */
     FAULT_PROMOTE,         /* [launched late, hangs, fails with a controller left, fails] */
     FAULT_DEMOTE,          /* [hangs, fails, claims to have stopped it] */
@@ -74,6 +76,7 @@ enum fault {
     FAULT_STEP_DOWN,       /* an operator asks */
     FAULT_SWITCHOVER,      /* ... and names the next host */
     FAULT_STOP,            /* SIGTERM */
+    FAULT_STOP_LEASE,      /* an operator stops the lease (R16) */
     FAULT_STALL,           /* no write commits and no causal read returns, for any time */
     FAULT_MIGRATION,       /* ... because of a starting controller, whose promote hook waits as long */
     FAULT_BLOCK,           /* the applier of a node is blocked for any time: [node] */
@@ -103,7 +106,9 @@ enum move {
     MOVE_UNSTALL,
     MOVE_UNBLOCK, /* [node] */
     MOVE_RECONNECT,
-    MOVE_MEMBERS, /* a sidecar sees the old one in the member table */
+    MOVE_MEMBERS,      /* a sidecar sees the old one in the member table */
+    MOVE_STOP_REQUEST, /* the leader gets the step-down that its renewal of a stopped lease has filed */
+    MOVE_START_LEASE,  /* the operator starts the lease, once the stop is confirmed */
     MOVE_UNPAUSE,
     MOVE_START,       /* of a sidecar */
     MOVE_RESET,       /* the watchdog resets the host */
@@ -217,6 +222,7 @@ struct host {
     uint64_t instant_ns;                          /* ... and this much into it */
     bool alive, paused, silent, restarts_at_once; /* restarts_at_once: before the next tick */
     bool unattended;                              /* only its watchdog is left */
+    bool lost;                                    /* for good */
     uint8_t node;                                 /* that its statements use */
     uint8_t cut;                                  /* one bit for each node */
     struct statement statement;
@@ -294,6 +300,7 @@ enum rule {
     RULE_R9,
     RULE_L1,
     RULE_L2,
+    RULE_L6,
     RULE_REACH,
     RULE_STUCK,
     RULE_CORE,
@@ -316,6 +323,8 @@ void check_start(struct world *w, unsigned host);
 void check_command(struct world *w, unsigned host, const struct lease_command *c);
 void check_event(struct world *w, unsigned host, const struct lease_event *e);
 bool check_has_leader(const struct world *w);
+bool check_reached_goal(const struct world *w);
+bool check_excuses_tick(const struct world *w);
 bool check_leads_by_pulses(const struct world *w);
 
 /* world.c */
@@ -329,6 +338,7 @@ bool world_act_fault_free(struct world *w, struct action *ret_action);
 bool world_spend_fault(struct world *w, enum fault fault);
 
 /* member.c: the sidecar around the core */
+struct lease_timing member_timing(void);
 void member_start(struct world *w, unsigned host, bool adopt);
 void member_feed(struct world *w, unsigned host, struct lease_event *e);
 bool member_due(const struct world *w, unsigned host);

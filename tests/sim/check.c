@@ -8,7 +8,8 @@
 
 #define HEAL_DELAY_MAX_NS (86400 * S) /* without a limit, a bug in a fault would hang the run */
 
-static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5", "CORE"};
+static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1",  "L2",
+                                         "L3", "L4", "L5", "L6", "L7", "CORE"};
 
 const char *check_rule_name(enum rule rule)
 {
@@ -51,6 +52,10 @@ void check_acting(struct world *w)
             check_fail(w->check, RULE_S1, (int)i,
                        "the controllers of %s (epoch %" PRIu64 ") and %s (epoch %" PRIu64 ") act at once",
                        host_name(first->index), first->controller.epoch, host_name(i), h->controller.epoch);
+        if (h != w->retirement.host && bar_retired_controller_runs(w))
+            check_fail(w->check, RULE_S1, (int)i,
+                       "the controller of %s acts, and so does the retired one of %s", host_name(i),
+                       host_name(w->retirement.host->index));
         first = h;
     }
 }
@@ -167,6 +172,11 @@ static void check_promote(struct world *w, struct host *h, const struct lease_co
     struct check *k = w->check;
 
     check_failover(w);
+    if (k->leader_lost_at != 0 && k->first_candidate) {
+        stats.failovers++;
+        stats.failover_ns += w->now - k->leader_lost_at;
+        stats.upsets += h != k->first_candidate;
+    }
     k->leader_lost_at = 0;
     k->demoted_by[h->index] = 0; /* a failed adoption may have been stopped under the same epoch */
     if (h->controller.alive && h->controller.adoptable)
@@ -205,7 +215,7 @@ void check_hook(struct world *w, struct host *h, const struct lease_command *c)
     k->demote_budget_ns[h->index] = c->hook.budget_ns;
 }
 
-/* ------------------------------------------------------------------ L1, L2 */
+/* ------------------------------------------------------------------ L1, L2, L6 */
 
 static bool is_planned(enum lease_reason reason)
 {
@@ -224,8 +234,8 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
         h->controller.epoch = h->sidecar.lease.own.epoch;
         check_start(w, h);
     }
-    if (to == LEASE_LEADER && w->healed && c->led_at == 0)
-        c->led_at = w->now;
+    if (to == LEASE_FOLLOWER && reason == LEASE_REASON_PROMOTE_FAILED)
+        c->promote_failed_at[h->index] = w->now;
     bool stops = from == LEASE_LEADER || (from == LEASE_PROMOTING && to != LEASE_LEADER);
 
     if (stops && w->options.profile && w->options.profile->stable_leader && !is_planned(reason))
@@ -233,25 +243,14 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
                    lease_reason_name(reason));
 }
 
-static bool has_leader(const struct world *w)
+struct host *check_leader(struct world *w)
 {
-    for (unsigned i = 0; i < w->options.members; i++) {
-        const struct host *h = &w->hosts[i];
-
+    for (struct host *h = w->hosts; h < w->hosts + w->options.members; h++)
         /* Any controller counts: a resumed sidecar knows only that its check reports "running". */
         if (h->sidecar.alive && h->sidecar.lease.role == LEASE_LEADER && controller_acts(h, w->now) &&
             !h->controller.dead)
-            return true;
-    }
-    return false;
-}
-
-void check_healed(struct world *w, uint64_t bound_ns)
-{
-    w->check->healed_at = w->now;
-    if (has_leader(w))
-        w->check->led_at = w->now;
-    world_schedule(w, bound_ns, EV_END, 0, 0, 0, 0);
+            return h;
+    return NULL;
 }
 
 /* If no member acted, blame the member that was first in line. */
@@ -267,14 +266,19 @@ static int highest_priority_host(const struct world *w)
 
 void check_liveness(struct world *w)
 {
-    struct check *c = w->check;
+    if (!check_leader(w))
+        check_fail(w->check, RULE_L1, highest_priority_host(w), "no member leads %.1f s after healing",
+                   (double)(w->now - w->check->healed_at) / 1e9);
+}
 
-    if (c->led_at == 0 && !has_leader(w))
-        check_fail(c, RULE_L1, highest_priority_host(w), "no member leads %.1f s after healing",
-                   (double)(w->now - c->healed_at) / 1e9);
-    if (c->led_at != 0 && c->led_at - c->healed_at > stats.heal_ns_max)
-        stats.heal_ns_max = c->led_at - c->healed_at;
-    w->ended = true;
+void check_stop_confirmed(struct world *w)
+{
+    const struct lease_row *row = &database_head(w)->row;
+
+    if (row->state != LEASE_ROW_FREE)
+        check_fail(w->check, RULE_L6, row->holder[1] - '1',
+                   "%s has not confirmed the stop %.1f s after healing", row->holder,
+                   (double)(w->now - w->check->healed_at) / 1e9);
 }
 
 void check_end_on_failure(struct world *w)
@@ -287,7 +291,7 @@ void check_end_on_failure(struct world *w)
         w->ended = true;
 }
 
-/* ------------------------------------------------------------------ L3, L4, L5 */
+/* ------------------------------------------------------------------ L3, L4, L5, L7 */
 
 void check_stall_timeout(struct world *w, const struct host *h)
 {
@@ -298,18 +302,39 @@ void check_stall_timeout(struct world *w, const struct host *h)
                    host_name(h->index), (double)(w->now - until) / 1e9);
 }
 
-/*
- * Counts from the loss, or from a renewal that commits after it. The limit is a ttl with 3 % for clocks, two
- * polls, the wait for a roster, and a second for ranks and a returning node.
- */
+uint64_t check_slewed_ns(const struct world *w, uint64_t ns)
+{
+    return ns + ns / (1000000 - w->options.slew_ppm) * w->options.slew_ppm;
+}
+
+/* Where only leaders fail, all priorities are equal. The first candidate then has the lowest name. */
+void check_leader_lost(struct world *w, const struct host *leader)
+{
+    w->check->leader_lost_at = w->now;
+    w->check->first_candidate = NULL;
+    for (unsigned i = w->options.members; w->options.profile->weight[FAULT_LEADER_LOST] != 0 && i-- > 0;) {
+        bool loses_node = !w->healed && w->options.own_nodes && i % w->db.count == leader->index;
+
+        if (i != leader->index && w->hosts[i].sidecar.alive && !loses_node)
+            w->check->first_candidate = &w->hosts[i];
+    }
+}
+
+/* Counts from the loss, or from a renewal that commits after it. */
 void check_failover(struct world *w)
 {
-    const struct lease_timing *t = &w->options.timing;
     uint64_t lost_at = w->check->leader_lost_at;
 
-    if (lost_at != 0 && w->now - lost_at > t->ttl_ns / 100 * 103 + 2 * t->poll_ns + t->ttl_ns / 20 + S)
+    if (lost_at != 0 && w->now - lost_at > check_slewed_ns(w, lease_timing_failover_ns(&w->options.timing)))
         check_fail(w->check, RULE_L4, highest_priority_host(w),
                    "the lost leader is not replaced after %.1f s", (double)(w->now - lost_at) / 1e9);
+}
+
+void check_priority(struct check *c)
+{
+    if (stats.failovers >= 100 && stats.upsets * 100 > stats.failovers)
+        check_fail(c, RULE_L7, 0, "the first candidate has lost %" PRIu64 " of %" PRIu64 " failovers",
+                   stats.upsets, stats.failovers);
 }
 
 void check_regression_alarm(struct world *w, const struct host *h)

@@ -10,8 +10,10 @@
  *   L1  after healing a member leads in time
  *   L2  no leader change without a cause; a twin is never seen where there is none
  *   L3  a leader that cannot write ends its pulses after stall_timeout, or at once if its writes are denied
- *   L4  a lost leader is replaced after one ttl
+ *   L4  a lost leader is replaced in the promised time
  *   L5  no regression alarm unless the row went back
+ *   L6  after healing a stop gets confirmed in time
+ *   L7  the first candidate replaces at least 99 % of the lost leaders
  *   CORE an assertion inside the core
  */
 #include "profile.h"
@@ -28,6 +30,8 @@ enum rule {
     RULE_L3,
     RULE_L4,
     RULE_L5,
+    RULE_L6,
+    RULE_L7,
     RULE_CORE,
     RULES
 };
@@ -52,9 +56,11 @@ struct check {
     unsigned promoted_count;
     bool cloned;          /* there has been a clone */
     uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
-    uint64_t healed_at, led_at;
-    uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
-    uint64_t leader_lost_at;          /* 0: no failover is timed */
+    uint64_t healed_at;
+    uint64_t promote_failed_at[HOSTS_MAX]; /* when the member last gave the lease up for that reason */
+    uint64_t pulses_until[HOSTS_MAX];      /* no round may extend its lease after this */
+    uint64_t leader_lost_at;               /* 0: no failover is timed */
+    const struct host *first_candidate;
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];
     uint64_t demote_budget_ns[HOSTS_MAX];
@@ -77,10 +83,18 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
                 enum lease_reason reason);
 void check_guarded_commit(struct world *w, const struct statement *s);
 void check_stall_timeout(struct world *w, const struct host *h);
+/* How long @ns on the slowest clock may really take while NTP slews it. */
+uint64_t check_slewed_ns(const struct world *w, uint64_t ns);
+void check_leader_lost(struct world *w, const struct host *leader);
 void check_failover(struct world *w);
+/* Over all seeds of a run. */
+void check_priority(struct check *c);
 void check_regression_alarm(struct world *w, const struct host *h);
-void check_healed(struct world *w, uint64_t bound_ns);
+/* NULL: no member leads with a running controller. */
+struct host *check_leader(struct world *w);
+/* Called when the time for a leader, or for the confirmation of a stop, is over. */
 void check_liveness(struct world *w);
+void check_stop_confirmed(struct world *w);
 void check_end_on_failure(struct world *w);
 
 /* Names the host whose core runs next, for the report of a failed assertion. */

@@ -68,6 +68,7 @@ void database_write_locally(struct world *w, unsigned node, const struct lease_r
 
     simlog(w, "db", "epoch %" PRIu64 " counter %" PRIu64 " stays on node %u", row->version.epoch,
            row->version.counter, node);
+    w->db.longest_ttl_ns = max_u64(w->db.longest_ttl_ns, row->ttl_ms * MS);
     n->local_row = *row;
     n->local_row.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
     n->local_row_until = database_applied(w, node)->commit + 1;
@@ -77,10 +78,8 @@ void database_write_locally(struct world *w, unsigned node, const struct lease_r
 struct lease_row database_row(struct world *w, unsigned node, const struct write_set *view)
 {
     const struct node *n = &w->db.nodes[node];
-    struct lease_row row = n->local_row_until == view->commit + 1 ? n->local_row : view->row;
 
-    row.stopped = row.stopped && !w->healed; /* an operator repeats a start that was lost */
-    return row;
+    return n->local_row_until == view->commit + 1 ? n->local_row : view->row;
 }
 
 /* How long a commit or a causal read on @node waits before it tries again; 0: it need not wait. */
@@ -118,6 +117,7 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     e->moves_epoch = e->row.epoch_table != before.row.epoch_table;
     e->takeover = is_takeover ? ++w->next_id : before.takeover;
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
+    db->longest_ttl_ns = max_u64(db->longest_ttl_ns, row->ttl_ms * MS);
     stats.takeovers += is_takeover;
     if (is_takeover)
         enable_claim_committed(w, row);
@@ -137,6 +137,20 @@ static bool loses_hold(struct world *w, uint64_t entries)
         const struct write_set *e = entry(db, db->head - i);
 
         if (e->row.ttl_ms > kept_ms && e->at + e->row.ttl_ms * MS > w->now)
+            return true;
+    }
+    return false;
+}
+
+/* Likewise not promised: the loss of a retirement, or of its end. */
+static bool loses_retirement(struct database *db, uint64_t entries)
+{
+    const struct lease_row *kept = &entry(db, db->head - entries)->row;
+
+    for (uint64_t i = 0; i < entries; i++) {
+        const struct lease_row *lost = &entry(db, db->head - i)->row;
+
+        if (lost->retired != kept->retired || lost->reviving != kept->reviving)
             return true;
     }
     return false;
@@ -170,7 +184,7 @@ void database_lose_commits(struct world *w, uint64_t entries)
     while (entries > 0 && database_head(w)->row.version.epoch != 0 &&
            entry(db, db->head - entries)->row.version.epoch == 0)
         entries--;
-    while (entries > 0 && loses_hold(w, entries))
+    while (entries > 0 && (loses_hold(w, entries) || loses_retirement(db, entries)))
         entries--;
     uint64_t from = entry(db, db->head - entries)->at;
     uint64_t highest = database_head(w)->highest;

@@ -69,5 +69,6 @@ enum fault {
     FAULT_RELOAD,
     FAULT_LEADER_LOST,
     FAULT_BAR,
+    FAULT_RETIRE,
     FAULTS
 };

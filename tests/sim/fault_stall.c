@@ -135,7 +135,7 @@ static bool lose_leader(struct world *w, struct host *h)
         return false;
     w->recovered_at = w->now + 4 * w->options.timing.ttl_ns + 20 * S;
     w->db.paused_until = w->db.write_stall_until = 0;
-    w->check->leader_lost_at = w->now;
+    check_leader_lost(w, h);
     w->target = h;
     return fault_inject(w, FAULT_HOST_CRASH);
 }

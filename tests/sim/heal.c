@@ -1,55 +1,25 @@
-/* The end of all faults, and how long it may then take until a member leads. */
+/*
+ * The end of a run: all faults end, and the promises of R17 are tried one after the other.
+ *
+ * 1. If the lease is stopped, the stop must get confirmed (L6). Then the operator starts it.
+ * 2. A member must lead (L1).
+ * 3. The operator ends a hold, and the leader's host is lost. Another member must replace it (L4).
+ *
+ * The limits come from the configured times and from what the world has seen, never from a core's state.
+ */
 #include "check.h"
 #include "profile.h"
 #include "world.h"
 
-#define FAULTS_MIN 10
-
-static bool hung_promote(const struct host *h)
-{
-    return h->sidecar.alive && h->hooks[SLOT_SIDECAR].active &&
-           h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_PROMOTE;
-}
-
-/* A planned stop is running or announced. It may take its full time while renewals succeed. */
-static bool stops_slowly(const struct host *h)
-{
-    const struct lease *l = &h->sidecar.lease;
-
-    return h->sidecar.alive && l->holding && (l->handover.active || l->shutting_down);
-}
+#define FAULTS_MIN       10
+#define STEP_NS          (50 * MS)
+#define SIDECARS_BACK_NS S
+#define BACKOFF_MAX_TTLS 16
 
 /* A sidecar from before R15 cannot take a marked row. */
 static bool surely_competes(const struct world *w, unsigned host)
 {
     return w->options.priority[w->hosts[host].name] != 0 && (w->options.downgraded & 1u << host) == 0;
-}
-
-/* The shortest remaining back-off among the members that can lead. */
-static uint64_t shortest_backoff(const struct world *w)
-{
-    uint64_t shortest = UINT64_MAX, cap = 16 * w->options.timing.ttl_ns;
-
-    for (unsigned i = 0; i < w->options.members; i++) {
-        const struct lease *l = &w->hosts[i].sidecar.lease;
-        uint64_t left = 0;
-
-        if (!surely_competes(w, i))
-            continue;
-        if (hung_promote(&w->hosts[i]))
-            left = w->options.timing.ttl_ns
-                   << (l->controller.promote_failures < 3 ? l->controller.promote_failures + 1 : 4);
-        if (w->hosts[i].sidecar.alive && l->election.backoff_until_fast_ns > l->now.fast_ns)
-            left = l->election.backoff_until_fast_ns - l->now.fast_ns;
-        if (w->hosts[i].sidecar.alive && l->role == LEASE_DEMOTING &&
-            l->reason == LEASE_REASON_PROMOTE_FAILED)
-            left = w->options.timing.ttl_ns
-                   << (l->controller.promote_failures < 4 ? l->controller.promote_failures
-                                                          : 4); /* counts from the end of the stop */
-        if (left < shortest)
-            shortest = left;
-    }
-    return shortest < cap ? shortest : cap;
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
@@ -61,6 +31,8 @@ static bool has_duplicate_name(const struct world *w, const struct host *h)
     return false;
 }
 
+/* ------------------------------------------------------------------ what excuses a wait */
+
 /* A member remembers a higher epoch than the row has. Then even a free row is watched first (R8). */
 static bool row_went_back(const struct world *w)
 {
@@ -70,81 +42,184 @@ static bool row_went_back(const struct world *w)
     return false;
 }
 
-/* The holder has rebooted and will recognize the row as its own, so it will release the lease. */
+/* The holder's host is about to boot. It will recognize the row as its own, and release it (R7). */
 static bool releases_after_reboot(const struct world *w)
 {
-    const struct lease_nonce *nonce = &database_head(w)->row.version.nonce;
-
-    if (row_went_back(w))
-        return false;
-    for (unsigned i = 0; i < w->options.members; i++) {
+    for (unsigned i = 0; i < w->options.members && !row_went_back(w); i++) {
         const struct host *h = &w->hosts[i];
         const struct state_file *f = &h->cache;
-        bool has_saved_nonce =
-            f->exists && f->boot != h->boot && f->machine == i && nonces_equal(&f->nonce, nonce);
 
-        if (has_saved_nonce && (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) &&
-            database_head(w)->row.state != LEASE_ROW_FREE &&
-            (!h->sidecar.alive || nonces_equal(&h->sidecar.lease.abandoned.nonce, nonce)))
+        if (!h->up && f->exists && f->machine == i && !nonce_is_zero(&f->nonce) &&
+            nonces_equal(&f->nonce, &database_head(w)->row.version.nonce) &&
+            (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h))
             return true;
     }
     return false;
 }
 
-/* The longest lease that the row, or a statement on its way to it, may still show. */
-static uint64_t longest_ttl(const struct world *w)
+static bool hold_lasts(const struct world *w)
 {
-    uint64_t longest_ns = releases_after_reboot(w) ? 0 : (uint64_t)database_head(w)->row.ttl_ms * MS;
+    const struct lease_row *row = &database_head(w)->row;
 
-    for (unsigned i = 0; i < w->options.members; i++)
-        if (w->hosts[i].sidecar.alive && w->hosts[i].sidecar.lease.writes.ttl_ns > longest_ns)
-            longest_ns = w->hosts[i].sidecar.lease.writes.ttl_ns;
-    for (unsigned i = 0; i < STMTS_MAX; i++)
-        if (w->db.stmts[i].used && w->db.stmts[i].is_write &&
-            (uint64_t)w->db.stmts[i].row.ttl_ms * MS > longest_ns)
-            longest_ns = (uint64_t)w->db.stmts[i].row.ttl_ms * MS;
-    return longest_ns;
+    return row->ttl_ms * MS > w->options.timing.ttl_ns;
+}
+
+/* Members wait for the ttl that the row names. If the row has lost a hold, they wait for the one they saw. */
+static uint64_t hold_wait_ns(const struct world *w)
+{
+    if (w->ending.reboot_ends_hold)
+        return 0;
+    if (w->db.went_back && w->db.longest_ttl_ns > w->options.timing.ttl_ns)
+        return w->db.longest_ttl_ns;
+    return hold_lasts(w) ? database_head(w)->row.ttl_ms * MS : 0;
+}
+
+/* Until when every member that can lead may back off, because its promote hook has failed (R9). */
+static uint64_t backoff_end(const struct world *w)
+{
+    uint64_t first = UINT64_MAX;
+
+    for (unsigned i = 0; i < w->options.members; i++) {
+        uint64_t failed_at = w->check->promote_failed_at[i];
+
+        if (surely_competes(w, i))
+            first = min_u64(
+                first,
+                failed_at ? failed_at + check_slewed_ns(w, BACKOFF_MAX_TTLS * w->options.timing.ttl_ns) : 0);
+    }
+    return first;
+}
+
+static bool controller_runs_starts_or_stops(const struct world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
+        const struct sim_hook *hook = &h->hooks[SLOT_SIDECAR];
+
+        if (h->controller.alive || h->promote.alive || (hook->active && hook->kind == LEASE_HOOK_DEMOTE))
+            return true;
+    }
+    return false;
 }
 
 /*
- * After a restart or a loss of quorum, a member waits for the longest ttl that it saw (R4). Returns the
- * shortest remaining wait among the members that may lead. The L1 limit already includes one ttl.
+ * The limit of L1 and L6: twice the promised failover, because a fault may have left a start half done. It
+ * counts while nothing runs. A hook that hung before the healing may use its budget, but only once.
  */
-static uint64_t shortest_watch_ns(const struct world *w)
+static bool overdue(struct world *w)
 {
-    uint64_t shortest = UINT64_MAX, ttl = w->options.timing.ttl_ns;
+    struct ending *e = &w->ending;
+    const struct lease_timing *t = &w->options.timing;
+    uint64_t hooks_ns = t->promote_budget_ns + w->options.stop_timeout_ns + w->options.start_timeout_ns;
+    uint64_t from = max_u64(e->began_at, backoff_end(w));
 
-    for (unsigned i = 0; i < w->options.members; i++) {
-        const struct lease *l = &w->hosts[i].sidecar.lease;
-        uint64_t until = l->watch.instance_ok_slow_ns > l->watch.quorum_ok_slow_ns
-                             ? l->watch.instance_ok_slow_ns
-                             : l->watch.quorum_ok_slow_ns;
-        uint64_t left = until > l->now.slow_ns ? until - l->now.slow_ns : 0;
-
-        if (!surely_competes(w, i) || !w->hosts[i].sidecar.alive || l->name.state != LEASE_NAME_OURS)
-            continue;
-        const struct node *n = &w->db.nodes[i % w->db.count];
-
-        if ((n->state != NODE_UP || n->instance != l->watch.instance) && l->watch.held_ttl_ns > left)
-            left = l->watch.held_ttl_ns; /* the member will soon see a restart of its node */
-        if (left < shortest)
-            shortest = left;
-    }
-    return shortest == UINT64_MAX || shortest < ttl ? 0 : shortest - ttl;
+    e->hold_ns = max_u64(e->hold_ns, hold_wait_ns(w));
+    if (controller_runs_starts_or_stops(w) &&
+        w->now < e->began_at + check_slewed_ns(w, e->hold_ns + hooks_ns))
+        e->busy_at = w->now;
+    return w->now > max_u64(from, e->busy_at) +
+                        check_slewed_ns(w, 2 * lease_timing_failover_ns(t) + e->hold_ns + e->hold_ns / 50);
 }
+
+/* ------------------------------------------------------------------ the steps */
+
+static void begin_step(struct world *w, enum ending_step step)
+{
+    w->ending.step = step;
+    w->ending.began_at = w->now;
+}
+
+/* Only the holder confirms a stop, and a released sidecar does not do so in every case. */
+static bool holder_can_confirm(const struct world *w)
+{
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (strcmp(host_name(w->hosts[i].name), database_head(w)->row.holder) == 0)
+            return (w->options.downgraded & 1u << i) == 0;
+    return false;
+}
+
+static void await_stop(struct world *w)
+{
+    if (database_head(w)->row.state != LEASE_ROW_FREE && holder_can_confirm(w)) {
+        if (overdue(w))
+            check_stop_confirmed(w);
+        return;
+    }
+    stats.confirmed_stops += database_head(w)->row.state == LEASE_ROW_FREE;
+    bar_start(w);
+    begin_step(w, ENDING_LEADER);
+}
+
+static void await_leader(struct world *w)
+{
+    const struct lease_timing *t = &w->options.timing;
+
+    if (check_leader(w)) {
+        stats.heal_ns_max = max_u64(stats.heal_ns_max, w->now - w->check->healed_at);
+        begin_step(w, ENDING_UNHOLD);
+        /* Members read again only when a statement that a fault has swallowed is out of time. */
+        w->ending.loss_at =
+            w->now + random_below(w, t->ttl_ns) + check_slewed_ns(w, lease_timing_endpoint_timeout_ns(t));
+    } else if (overdue(w)) {
+        check_liveness(w);
+    }
+}
+
+static bool has_successor(const struct world *w, const struct host *leader)
+{
+    for (unsigned i = 0; i < w->options.members; i++)
+        if (i != leader->index && surely_competes(w, i) && w->hosts[i].sidecar.alive &&
+            !has_duplicate_name(w, &w->hosts[i]))
+            return true;
+    return false;
+}
+
+/* A leader that was told to leave may be gone again by now. The run then ends without this test. */
+static void lose_leader(struct world *w)
+{
+    struct host *h = check_leader(w);
+
+    request_unhold(w);
+    if (!h || !has_successor(w, h)) {
+        w->ended = true;
+    } else if (hold_lasts(w)) {
+        if (w->now > w->ending.loss_at + 2 * lease_timing_failover_ns(&w->options.timing))
+            check_fail(w->check, RULE_L1, (int)h->index, "%s does not end its hold", host_name(h->index));
+    } else if (w->now >= w->ending.loss_at) {
+        check_leader_lost(w, h);
+        h->no_restart = true;
+        host_crash(w, h, false);
+        begin_step(w, ENDING_FAILOVER);
+    }
+}
+
+void heal_step(struct world *w)
+{
+    switch (w->ending.step) {
+    case ENDING_HEALTHY:
+        if (random_chance(w, 25))
+            bar_stop(w);
+        begin_step(w, database_head(w)->row.stopped ? ENDING_STOP : ENDING_LEADER);
+        break;
+    case ENDING_STOP: await_stop(w); break;
+    case ENDING_LEADER: await_leader(w); break;
+    case ENDING_UNHOLD: lose_leader(w); break;
+    case ENDING_FAILOVER:
+        w->ended = w->check->leader_lost_at == 0 || hold_lasts(w); /* its last write may begin a hold */
+        check_failover(w);
+        break;
+    }
+    w->ended |= (w->check->fired & (RULE(L1) | RULE(L4) | RULE(L6))) != 0;
+    world_schedule(w, STEP_NS, EV_ENDING, 0, 0, 0, 0);
+}
+
+/* ------------------------------------------------------------------ the end of all faults */
 
 static uint64_t longest_pause(const struct world *w)
 {
     uint64_t until = 0;
 
-    for (unsigned i = 0; i < w->options.members; i++) {
-        const struct host *h = &w->hosts[i];
-
-        if (h->sidecar.paused_until > until)
-            until = h->sidecar.paused_until;
-        if (h->guardian.paused_until > until)
-            until = h->guardian.paused_until;
-    }
+    for (unsigned i = 0; i < w->options.members; i++)
+        until = max_u64(until, max_u64(w->hosts[i].sidecar.paused_until, w->hosts[i].guardian.paused_until));
     return until;
 }
 
@@ -164,35 +239,16 @@ static void heal_hosts(struct world *w)
             host_thaw(w, h);
         }
         if (!h->up)
-            world_schedule(w, random_below(w, S), EV_HOST_UP, i, 0, 0, 0);
+            world_schedule(w, random_below(w, SIDECARS_BACK_NS), EV_HOST_UP, i, 0, 0, 0);
         else if (!h->sidecar.alive)
-            world_schedule(w, random_below(w, S), EV_SIDECAR_UP, i, 0, 0, 0);
+            world_schedule(w, random_below(w, SIDECARS_BACK_NS), EV_SIDECAR_UP, i, 0, 0, 0);
     }
 }
 
-void heal_all(struct world *w)
+static void heal_database(struct world *w)
 {
-    const struct lease_timing *t = &w->options.timing;
     struct database *db = &w->db;
 
-    if (w->healed)
-        return;
-    if (w->faults_done < FAULTS_MIN) { /* a run needs enough faults to be useful */
-        world_schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
-        return;
-    }
-    uint64_t paused_until = longest_pause(w);
-
-    if (w->options.profile->stable_leader && db->write_stall_until > paused_until)
-        paused_until = db->write_stall_until; /* starting controllers count on its length */
-    if (paused_until > w->now) {              /* a paused process gets its events when it continues */
-        world_schedule(w, paused_until - w->now, EV_HEAL, 0, 0, 0, 0);
-        return;
-    }
-    uint64_t watch = shortest_watch_ns(w);
-
-    w->healed = true;
-    simlog(w, "fault", "all faults are healed");
     memset(w->to_node, true, sizeof w->to_node);
     memset(w->from_node, true, sizeof w->from_node);
     memset(db->cut, 0, sizeof db->cut);
@@ -210,26 +266,30 @@ void heal_all(struct world *w)
     }
     database_members_changed(w, 200 * MS);
     database_recreate_row(w);
+}
+
+void heal_all(struct world *w)
+{
+    if (w->healed)
+        return;
+    if (w->faults_done < FAULTS_MIN || w->retirement.host) { /* a run needs enough faults to be useful */
+        world_schedule(w, w->options.fault_gap_ns, EV_HEAL, 0, 0, 0, 0);
+        return;
+    }
+    uint64_t paused_until = longest_pause(w);
+
+    if (w->options.profile->stable_leader) /* starting controllers count on the length of a stall */
+        paused_until = max_u64(paused_until, w->db.write_stall_until);
+    if (paused_until > w->now) { /* a paused process gets its events when it continues */
+        world_schedule(w, paused_until - w->now, EV_HEAL, 0, 0, 0, 0);
+        return;
+    }
+    w->healed = true;
+    w->check->healed_at = w->now;
+    w->check->leader_lost_at = 0;
+    w->ending.reboot_ends_hold = releases_after_reboot(w);
+    simlog(w, "fault", "all faults are healed");
+    heal_database(w);
     heal_hosts(w);
-    uint64_t longest = longest_ttl(w);
-    uint64_t extra_ns = longest > t->ttl_ns ? longest - t->ttl_ns : 0;
-
-    if (watch > extra_ns)
-        extra_ns = watch;
-    for (unsigned i = 0; i < w->options.members; i++)
-        if (hung_promote(&w->hosts[i])) { /* it may hang for its whole budget */
-            extra_ns += t->promote_budget_ns + lease_timing_demote_lead_ns(t);
-            break;
-        }
-    for (unsigned i = 0; i < w->options.members; i++)
-        if (stops_slowly(&w->hosts[i])) {
-            extra_ns += w->options.stop_timeout_ns + lease_timing_demote_lead_ns(t);
-            break;
-        }
-
-    /* The bound is 2 ttl and a promote, plus the rest of a longer lease and the backoff after a failed start.
-     * Another 10 % covers clock drift (1 %) and slew (8 %). */
-    uint64_t bound = 2 * t->ttl_ns + t->promote_budget_ns + extra_ns + shortest_backoff(w);
-
-    check_healed(w, bound + bound / 10);
+    world_schedule(w, w->db.stall_until - w->now + SIDECARS_BACK_NS, EV_ENDING, 0, 0, 0, 0);
 }

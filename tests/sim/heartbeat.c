@@ -40,7 +40,8 @@ void heartbeat_on_arrival(struct world *w, const struct event *e)
     if (h->sidecar.gen != e->gen)
         return;
     if (!works) {
-        h->sidecar.heartbeat_endpoint = (h->sidecar.heartbeat_endpoint + 1) % w->db.count;
+        if (!w->options.local_only)
+            h->sidecar.heartbeat_endpoint = (h->sidecar.heartbeat_endpoint + 1) % w->db.count;
         return;
     }
     if (w->now < w->db.stall_until) {

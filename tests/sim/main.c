@@ -124,6 +124,11 @@ static unsigned print_stats(double cpu)
            " guarded refused=%" PRIu64 " longest time to a leader after healing=%.1f s\n",
            stats.starts, stats.takeovers, stats.guarded, stats.refused_guarded,
            (double)stats.heal_ns_max / 1e9);
+    printf("stops confirmed after healing=%" PRIu64 "\n", stats.confirmed_stops);
+    if (stats.failovers != 0)
+        printf("failovers=%" PRIu64 " won by the first candidate=%.2f %% mean=%.3f s\n", stats.failovers,
+               100 - 100 * (double)stats.upsets / (double)stats.failovers,
+               (double)stats.failover_ns / (double)stats.failovers / 1e9);
     printf("%" PRIu64 " seeds, %.0f simulated s, %" PRIu64 " events, %" PRIu64
            " steps of the core, %.2f s of one core: "
            "%.0f simulated s per s\n",
@@ -166,7 +171,7 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
                      bool verbose, bool edges)
 {
     double began = cpu_seconds();
-    struct check c;
+    struct check c = {0};
 
     for (uint64_t seed = first; seed < first + seeds; seed++) {
         const struct profile *p = only ? only : profile_of_seed(seed);
@@ -184,6 +189,11 @@ static int run_seeds(const char *program, uint64_t first, uint64_t seeds, const 
     }
     unsigned missing = print_stats(cpu_seconds() - began);
 
+    check_priority(&c);
+    if (c.failed) {
+        printf("FAIL %s: %s\n", check_rule_name(c.rule), c.text);
+        return 1;
+    }
     if (edges && missing > 0) {
         printf("FAIL edges: %u legal role changes were never taken\n", missing);
         return 1;

@@ -137,6 +137,9 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
     choose_aim(&r, o);
     choose_stall_options(&r, o);
+    o->local_only = draw(&r, 0, 7) == 0 && !p->stable_leader;
+    if (o->local_only)
+        o->endpoints = 1;
 }
 
 void options_print(const struct options *o)
@@ -155,7 +158,8 @@ void options_print(const struct options *o)
            (double)o->chaos_ns / 1e9, (double)o->fault_gap_ns / 1e9);
     for (unsigned i = 0; i < o->members; i++)
         printf("%s%u", i ? "," : "", o->priority[i]);
-    printf(" aim=%u%% stall_timeout=%gs endpoints=%u proxy=%d garbd=%d downgraded=%x mixed_ttl=%d\n",
+    printf(" aim=%u%% stall_timeout=%gs endpoints=%u proxy=%d garbd=%d downgraded=%x mixed_ttl=%d "
+           "local_only=%d\n",
            o->aim_percent, (double)o->stall_timeout_ns / 1e9, o->endpoints, o->proxy, o->arbitrator,
-           o->downgraded, o->mixed_ttl);
+           o->downgraded, o->mixed_ttl, o->local_only);
 }

@@ -2,6 +2,8 @@
 
 #include "check.h"
 
+#define LIVENESS (RULE(L1) | RULE(L4) | RULE(L6))
+
 #define PROCESS_FAULTS                                                                                       \
     [FAULT_SIDECAR_KILL] = 3, [FAULT_SIDECAR_PAUSE] = 3, [FAULT_BOTH_PAUSE] = 2, [FAULT_HOST_FREEZE] = 2,    \
     [FAULT_HOST_SUSPEND] = 2, [FAULT_HOST_CRASH] = 2, [FAULT_DISK_LOST] = 1, [FAULT_GUARDIAN_KILL] = 3,      \
@@ -251,44 +253,59 @@ const struct profile profiles[] = {
      .purpose = "R16: the lease is stopped and started, also during claims, restarts and adoptions",
      .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, LOSS_FAULTS, OPERATOR_FAULTS,
                 STALL_FAULTS, [FAULT_ENABLE] = 10, [FAULT_BAR] = 40}},
+    {.name = "retirements",
+     .purpose = "R16: a member retires the lease and revives it, while the others compete",
+     .weight = {PROCESS_FAULTS, NETWORK_FAULTS, NODE_FAULTS, OPERATOR_FAULTS,
+                STALL_FAULTS, [FAULT_BAR] = 4, [FAULT_RETIRE] = 30}},
+    {.name = "maintenance",
+     .purpose = "R12, R17: the cluster restarts or loses its quorum during long holds",
+     .weight = {[FAULT_HOLD] = 8,
+                [FAULT_UNHOLD] = 3,
+                [FAULT_HOLD_RESET] = 1,
+                [FAULT_CLUSTER_CRASH] = 5,
+                [FAULT_PARTITION] = 4,
+                [FAULT_NODE_STOP] = 4,
+                [FAULT_SIDECAR_KILL] = 1,
+                [FAULT_STEP_DOWN] = 1},
+     .members_min = 2},
     /* controls: outside the promised limits, a rule must break */
     {.name = "control-drift",
      .purpose = "clocks far beyond epsilon",
      .weight = {[FAULT_CLOCK] = 3, [FAULT_CUT_OFF] = 6, [FAULT_HOOKS] = 6, [FAULT_SIDECAR_PAUSE] = 4},
      .drift_ppm_low = 150000,
      .drift_ppm_high = 250000,
-     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-both-killed",
      .purpose = "sidecar and guardian killed, no watchdog",
      .weight = {[FAULT_BOTH_KILL] = 3, [FAULT_STEP_DOWN] = 1},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | RULE(S2) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-unkillable",
      .purpose = "a controller that can't be killed",
      .weight = {[FAULT_CONTROLLER_STUCK] = 3, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_KILL] = 3},
-     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-supervisors",
      .purpose = "both supervisors killed from outside, of a controller that no hook finds",
      .weight = {[FAULT_SUPERVISORS_KILL] = 3, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_KILL] = 3},
-     .not_promised = RULE(S1) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2,
      .escaped = true},
     {.name = "control-hypervisor",
      .purpose = "a hypervisor stops a guest and all its clocks",
      .weight = {[FAULT_HOST_HYPERVISOR] = 3, [FAULT_STEP_DOWN] = 1},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | RULE(S2) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-one-machine",
      .purpose = "during a hold, a copy of the leader's disk boots with the same machine identity",
      .weight = {[FAULT_DISK_COPY] = 6, [FAULT_HOLD] = 6, [FAULT_CUT_OFF] = 6},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | RULE(S2) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2,
      .one_machine = true},
@@ -296,13 +313,13 @@ const struct profile profiles[] = {
      .purpose = "acknowledged commits are lost, and no server reports a restart",
      .weight =
          {[FAULT_SILENT_LOSS] = 4, [FAULT_STEP_DOWN] = 6, [FAULT_CUT_OFF] = 3, [FAULT_SIDECAR_PAUSE] = 2},
-     .not_promised = RULE(S1) | RULE(S2) | RULE(S5) | RULE(L1) | RULE(L5),
+     .not_promised = RULE(S1) | RULE(S2) | RULE(S5) | LIVENESS | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
 };
 const unsigned profile_count = sizeof profiles / sizeof profiles[0];
 const unsigned profile_random_count = 16;
-const unsigned profile_first_control = 24;
+const unsigned profile_first_control = 26;
 
 const struct profile *profile_find(const char *name)
 {

@@ -13,12 +13,18 @@ bool request_schedule(struct world *w, enum fault fault)
     return true;
 }
 
+void request_unhold(struct world *w)
+{
+    request_deliver(w, &(struct event){.a = FAULT_UNHOLD, .gen = 1});
+}
+
 /* The leader claims the request. Without a leader, the request is repeated a little later. */
 void request_deliver(struct world *w, const struct event *e)
 {
     struct lease_event event = {.type = LEASE_EVENT_REQUEST};
+    bool ends_run = e->a == FAULT_BAR || e->a == FAULT_UNHOLD;
 
-    if (w->healed || e->gen == 0)
+    if ((w->healed && !ends_run) || e->gen == 0 || (e->a == FAULT_BAR && !database_head(w)->row.stopped))
         return;
     for (unsigned i = 0; i < w->options.members; i++) {
         struct host *h = &w->hosts[i];

@@ -101,7 +101,7 @@ static void exercise_l3(struct world *w, bool broken)
 static void exercise_l4(struct world *w, bool broken)
 {
     w->check->leader_lost_at = w->now;
-    w->now += w->options.timing.ttl_ns / 2 * (broken ? 3 : 2);
+    w->now += check_slewed_ns(w, lease_timing_failover_ns(&w->options.timing)) + broken;
     check_failover(w);
 }
 
@@ -113,6 +113,22 @@ static void exercise_l5(struct world *w, bool broken)
     database_append(w, &row, true, false);
     database_lose_commits(w, broken ? 0 : 1);
     check_regression_alarm(w, &w->hosts[0]);
+}
+
+static void exercise_l6(struct world *w, bool broken)
+{
+    struct lease_row row = {
+        .state = broken ? LEASE_ROW_HELD : LEASE_ROW_FREE, .holder = "m1", .stopped = true};
+
+    database_append(w, &row, true, false);
+    check_stop_confirmed(w);
+}
+
+static void exercise_l7(struct world *w, bool broken)
+{
+    stats.failovers = 100;
+    stats.upsets = broken ? 2 : 1;
+    check_priority(w->check);
 }
 
 /* Corrupts the role in the real core. The core's own invariant must end the step and the run. */
@@ -143,6 +159,8 @@ unsigned selftest_run(void)
         [RULE_L3] = exercise_l3,
         [RULE_L4] = exercise_l4,
         [RULE_L5] = exercise_l5,
+        [RULE_L6] = exercise_l6,
+        [RULE_L7] = exercise_l7,
         [RULE_CORE] = exercise_core_assertion,
     };
     unsigned failures = 0;

@@ -294,7 +294,7 @@ static void poll_health(struct world *w, struct host *h)
 static void check_local_node(struct world *w, struct host *h)
 {
     bool fit = w->db.nodes[h->index % w->db.count].primary;
-    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = fit}};
+    struct lease_event e = {.type = LEASE_EVENT_FITNESS, .fitness = {.fit = fit, .cannot_start = !fit}};
 
     if (w->options.profile->weight[FAULT_LEADER_LOST] != 0 && fit != h->sidecar.lease.election.fit)
         sidecar_feed(w, h, &e);

@@ -53,6 +53,8 @@ static void next_endpoint(struct world *w, struct host *h)
     unsigned spare = (s->endpoint + 1) % w->db.count, other = (s->endpoint + 2) % w->db.count;
 
     s->connected[s->endpoint] = 0; /* it is closed, and another one opened */
+    if (w->options.local_only)
+        return;
     s->endpoint = answers_pings(w, h->index, spare) || !answers_pings(w, h->index, other) ? spare : other;
     s->preferred_at = w->now;
 }

@@ -122,7 +122,7 @@ static void read_row(struct world *w, unsigned id, const struct write_set *view)
     s->row.pulse =
         fault_active(w, &w->hosts[s->host], FAULT_PULSE_UNREADABLE) ? 0 : w->db.nodes[s->node].pulse;
     if (s->old_version) {
-        s->row.marked = s->row.stopped = false;
+        s->row.marked = s->row.stopped = s->row.retired = s->row.reviving = false;
         s->row.pulse = s->row.pulse_ttl_ms = 0;
     }
     if (s->row.state == LEASE_ROW_FREE && !nonce_is_zero(&s->row.version.nonce))
@@ -172,7 +172,7 @@ void statement_on_arrival(struct world *w, unsigned id)
         send_answer(w, id, LEASE_RESULT_REFUSED);
         return;
     }
-    s->row.stopped = seen.stopped; /* no write of a sidecar changes it */
+    bar_carry_over(&s->row, &seen);
     if (!s->guarded && w->db.nodes[s->node].skips_replication) {
         database_write_locally(w, s->node, &s->row);
         send_answer(w, id, LEASE_RESULT_OK);
@@ -232,6 +232,7 @@ static void commit(struct world *w, unsigned id)
     database_append(w, &s->row, true, is_takeover);
     w->db.nodes[s->node].locked = w->db.head;
     s->replicated = true;
+    bar_on_commit(w, &s->row);
     record_last_row(w, s, w->db.head);
     if (is_takeover)
         aim_at(w, h, 2 * w->options.aim_percent);

@@ -108,7 +108,7 @@ static uint64_t blocked_until(const struct world *w, const struct event *e)
     case EV_HEAL:
     case EV_RECREATE_ROW:
     case EV_TWINS:
-    case EV_END: break;
+    case EV_ENDING: break;
     }
     return 0;
 }
@@ -205,7 +205,7 @@ static void dispatch(struct world *w, const struct event *e)
     case EV_HEAL: heal_all(w); break;
     case EV_RECREATE_ROW: database_recreate_row(w); break;
     case EV_TWINS: check_acting(w); break;
-    case EV_END: check_liveness(w); break;
+    case EV_ENDING: heal_step(w); break;
     default: dispatch_host(w, e);
     }
 }

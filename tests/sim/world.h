@@ -18,6 +18,7 @@
 #include "guardian/page.h"
 #include "role_coverage.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 #define MS LEASE_NS_PER_MS
 #define S  LEASE_NS_PER_S
@@ -60,7 +61,7 @@ enum event_kind {
     EV_HEAL,
     EV_RECREATE_ROW, /* a deleted row is recreated */
     EV_TWINS,        /* two clones have had time to notice each other */
-    EV_END
+    EV_ENDING        /* the next look at a healed world */
 };
 
 struct event {
@@ -222,8 +223,26 @@ struct options {
     uint64_t stall_timeout_ns;
     unsigned endpoints; /* that are probed */
     bool proxy, arbitrator;
+    bool local_only;     /* each member has only its own node as an endpoint */
     uint32_t downgraded; /* hosts that may start a sidecar from before R15, one bit each */
     bool mixed_ttl;      /* some members have a shorter one; no commit or row is lost then (docs/limits.md) */
+};
+
+enum ending_step { ENDING_HEALTHY, ENDING_STOP, ENDING_LEADER, ENDING_UNHOLD, ENDING_FAILOVER };
+
+/* What is tried after all faults have ended (heal.c). */
+struct ending {
+    enum ending_step step;
+    uint64_t began_at; /* this step */
+    uint64_t busy_at;  /* a controller, a promote hook or a demote hook ran until then */
+    uint64_t hold_ns;  /* the longest hold that members may wait for */
+    bool reboot_ends_hold;
+    uint64_t loss_at; /* of the leader's host */
+};
+
+struct retirement {
+    struct host *host; /* NULL: the lease is not retired */
+    bool detached;     /* its controller runs, and its sidecar does not know */
 };
 
 struct world {
@@ -241,6 +260,8 @@ struct world {
     bool delay_answers[HOSTS_MAX];
     uint64_t refuse_until;
     uint64_t recovered_at; /* from the last FAULT_LEADER_LOST */
+    struct ending ending;
+    struct retirement retirement;
     uint64_t next_id, request_id;
     unsigned faults_done;
     struct host *target; /* of the fault that is being injected; NULL: any */
@@ -255,6 +276,9 @@ struct stats {
     struct role_coverage coverage; /* changes of role */
     uint64_t answers[LEASE_RESULT_UNKNOWN + 1], late_commits, non_primary, lost_commits;
     uint64_t pulses, stalls, stalls_survived, stall_timeouts, marked_refusals;
+    uint64_t failovers, failover_ns,
+        upsets; /* lost leaders; those that the first candidate did not replace */
+    uint64_t confirmed_stops;
 };
 extern struct stats stats;
 
@@ -415,9 +439,11 @@ void fault_database_crash_cluster(struct world *w, uint64_t lost, bool stale);
 /* request.c */
 bool request_schedule(struct world *w, enum fault fault);
 void request_deliver(struct world *w, const struct event *e);
+void request_unhold(struct world *w);
 
 /* heal.c */
 void heal_all(struct world *w);
+void heal_step(struct world *w);
 
 /* aim.c */
 void aim_at(struct world *w, const struct host *h, unsigned percent);
@@ -437,6 +463,11 @@ bool clone_host(struct world *w, struct host *from);
 bool clone_disk(struct world *w, struct host *from);
 
 /* bar.c */
-bool bar_begin(struct world *w);
-void bar_end(struct world *w);
 bool bar_rejects(const struct statement *s, const struct lease_row *seen);
+void bar_carry_over(struct lease_row *wanted, const struct lease_row *seen);
+void bar_on_commit(struct world *w, const struct lease_row *row);
+bool bar_stop(struct world *w);
+void bar_start(struct world *w);
+bool bar_retire(struct world *w, struct host *h);
+void bar_revive(struct world *w, struct host *h);
+bool bar_retired_controller_runs(const struct world *w);
