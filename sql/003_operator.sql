@@ -84,6 +84,11 @@ BEGIN
             ': ', error_text);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
+    -- A new action would block the requests of a released leader. So a restart is a step_down whose epoch has
+    -- bit 63 set. No leader has that epoch: one that does not know restarts refuses the request.
+    IF action_name = 'restart' THEN
+        SET action_name = 'step_down', lease_epoch = lease_epoch | 1 << 63;
+    END IF;
     INSERT INTO galera_lease.request (lease, action, target, hold_ms, epoch, who, why, asked_at)
         VALUES (lease_key, action_name, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
                 LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
@@ -102,7 +107,7 @@ FUNCTION galera_lease.file_drift(mine TEXT, leaders TEXT)
     COMMENT 'which files of a member differ from the leader''s'
 BEGIN
     DECLARE summary TEXT DEFAULT '';
-    DECLARE entry, path, name, own_hash, leader_hash TEXT;
+    DECLARE entry, file_path, name, own_hash, leader_hash TEXT;
     DECLARE rest TEXT DEFAULT mine;
     DECLARE leader_at INT UNSIGNED;
 
@@ -115,15 +120,15 @@ BEGIN
     WHILE rest <> '' DO
         SET entry = SUBSTRING_INDEX(rest, ',', 1);
         SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
-        SET path = SUBSTRING_INDEX(entry, ':', 1), own_hash = SUBSTRING_INDEX(entry, ':', -1);
+        SET file_path = SUBSTRING_INDEX(entry, ':', 1), own_hash = SUBSTRING_INDEX(entry, ':', -1);
         -- The file name, or the whole path if two files have that name.
-        SET name = SUBSTRING_INDEX(path, '/', -1);
+        SET name = SUBSTRING_INDEX(file_path, '/', -1);
         IF LOCATE(CONCAT('/', name, ':'), mine, LOCATE(CONCAT('/', name, ':'), mine) + 1) > 0 THEN
-            SET name = path;
+            SET name = file_path;
         END IF;
-        SET leader_at = LOCATE(CONCAT(',', path, ':'), CONCAT(',', leaders));
+        SET leader_at = LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', leaders));
         SET leader_hash = IF(leader_at = 0, 'unlisted',
-            SUBSTRING_INDEX(SUBSTRING(leaders, leader_at + CHAR_LENGTH(path) + 1), ',', 1));
+            SUBSTRING_INDEX(SUBSTRING(leaders, leader_at + CHAR_LENGTH(file_path) + 1), ',', 1));
         IF own_hash <> leader_hash THEN
             SET summary = CONCAT_WS(' ', NULLIF(summary, ''), CONCAT(name, CASE
                 WHEN leader_hash = 'unlisted' THEN ' is not among the leader''s files.'
@@ -139,10 +144,10 @@ BEGIN
     WHILE rest <> '' DO
         SET entry = SUBSTRING_INDEX(rest, ',', 1);
         SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
-        SET path = SUBSTRING_INDEX(entry, ':', 1);
-        IF LOCATE(CONCAT(',', path, ':'), CONCAT(',', mine)) = 0 THEN
+        SET file_path = SUBSTRING_INDEX(entry, ':', 1);
+        IF LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', mine)) = 0 THEN
             SET summary = CONCAT_WS(' ', NULLIF(summary, ''),
-                CONCAT(SUBSTRING_INDEX(path, '/', -1), ' is among the leader''s files only.'));
+                CONCAT(SUBSTRING_INDEX(file_path, '/', -1), ' is among the leader''s files only.'));
         END IF;
     END WHILE;
     RETURN LEFT(summary, 255);
@@ -183,6 +188,15 @@ PROCEDURE galera_lease.switchover(IN lease_name TEXT, IN to_member TEXT, IN reas
     COMMENT 'asks the leader to hand the lease to the member named'
 BEGIN
     CALL galera_lease.ask('switchover', lease_name, to_member, NULL, reason);
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.restart(IN lease_name TEXT, IN reason TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'asks the leader to stop its controller and start it again'
+BEGIN
+    CALL galera_lease.ask('restart', lease_name, NULL, NULL, reason);
 END$$
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
@@ -449,6 +463,16 @@ FROM galera_lease.lease l
 LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 
+-- Internal: the table request with its restarts decoded (see ask). The same rules as sidecar/db/action.h.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.decoded_requests AS
+SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,
+       IF(action = 'step_down', epoch << 1 >> 1, epoch) AS epoch, who, why, asked_at, claimed_by,
+       IF(action = 'step_down' AND epoch >> 63 AND outcome = 'refused: it was meant for another epoch',
+          'refused: the sidecar of this leader is too old for a restart. Nothing was stopped; upgrade it',
+          outcome) AS outcome, finished_at
+FROM galera_lease.request;
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.requests AS
 SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, who, why AS reason,
@@ -458,7 +482,7 @@ SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, wh
             WHEN claimed_by <> '' THEN 'claimed'
             ELSE 'open' END AS standing,
        claimed_by AS member, outcome, finished_at
-FROM galera_lease.request
+FROM galera_lease.decoded_requests
 ORDER BY id;
 
 -- Events and requests, in order of time.
@@ -470,10 +494,10 @@ FROM galera_lease.event
 UNION ALL
 SELECT asked_at, lease, epoch, target,
        CONCAT('asked: ', action, IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0
-FROM galera_lease.request
+FROM galera_lease.decoded_requests
 UNION ALL
 SELECT finished_at, lease, epoch, claimed_by, CONCAT('answered: ', action), outcome, who, 0
-FROM galera_lease.request WHERE finished_at IS NOT NULL
+FROM galera_lease.decoded_requests WHERE finished_at IS NOT NULL
 ORDER BY at, number;
 
 -- Alarms stay open until CALL alarm_ack(lease, reason).

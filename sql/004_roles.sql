@@ -30,6 +30,7 @@ GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
 GRANT galera_lease_reader TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.step_down TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.switchover TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.restart TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.hold TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.unhold TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.alarm_ack TO galera_lease_operator;

@@ -73,6 +73,12 @@ a transaction, the leader sees the request only after COMMIT.
 	switchover, this also aborts a start: it kills a running or hanging promote hook. If no other member
 	can lead, the leader takes the lease again at once.
 
+*restart(*_lease_*,* _reason_*)*
+	The leader stops its controller, and starts it again on the same host with a new epoch. The request
+	waits while a promote hook runs. It is done when the new start begins. Refused if the leader may not
+	start its controller now, or if its sidecar is too old. The table _request_ stores it as a *step_down*
+	with an impossible epoch, so read the views.
+
 *hold(*_lease_*,* _seconds_*,* _reason_*)*
 	The leader lengthens its lease for maintenance: 1 to 86400 whole seconds, with a reason. *hold* and
 	*unhold* wait while its promote hook runs.
@@ -102,6 +108,7 @@ a transaction, the leader sees the request only after COMMIT.
 
 ```
 CALL galera_lease.switchover('cmon', 'node2', 'new kernel on node1');
+CALL galera_lease.restart('cmon', 'new settings');
 CALL galera_lease.hold('cmon', 600, 'new disks');
 CALL galera_lease.unhold('cmon');
 CALL galera_lease.request_outcome(1);

@@ -189,6 +189,18 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	seen, and who could lead instead. The old leader waits until another one leads, for half a ttl at
 	most; then it may lead again.
 
+*restart* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
+	Asks the leader to stop its controller, and to start it again at once on the same host, with a new
+	epoch. The leader keeps the lease, and the controller has *stop_timeout* to stop. This is no crash,
+	and uses none of the *restarts*. It waits and answers like *switchover*.
+
+	Exit code 0 means that the promote hook has succeeded on that host. The exit code is 1 if the start
+	failed and another member leads, and 5 if no member leads in time.
+
+	Refused (exit 1) if the leader may not start its controller now, for example after a failed
+	*precheck*: the message has the reason. Also refused if the leader's sidecar is too old for this verb.
+	In both cases the controller keeps running.
+
 *stop* *--reason* _TEXT_ [*--timeout* _30s_] [*--json*] [*--wait*] [*--no-wait*]
 	Stops the controller, and keeps it stopped on all hosts until *start*. The stop is
 	stored in the database, so it survives reboots. It ends a hold. You can repeat the command.

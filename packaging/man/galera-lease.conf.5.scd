@@ -474,11 +474,11 @@ ttl. *galera-lease run --print-config* shows the values and the calculation for 
 	Time for one check; at most *kill_budget* or ttl/5.
 
 *stop_timeout* (default "1m"; reload)
-	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*), 1s
-	to 1h. The leader keeps renewing the lease. So this time does not depend on *ttl*, and no other
-	controller starts before this one has stopped. The hook is aborted if the database stops answering,
-	the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*. Set this
-	above the vendor's stop timeout: the shipped _hooks/process_ kills after 70 % of it, and
+	Time for the demote hook in a planned stop (a shutdown of the sidecar, *step-down*, *switchover*,
+	*restart*), 1s to 1h. The leader keeps renewing the lease. So this time does not depend on *ttl*, and
+	no other controller starts before this one has stopped. The hook is aborted if the database stops
+	answering, the guardian is gone, or a higher epoch appears. It then runs again with *demote_budget*.
+	Set this above the vendor's stop timeout: the shipped _hooks/process_ kills after 70 % of it, and
 	_hooks/systemd_ in its last 2 s. Your own unit for the sidecar needs a longer *TimeoutStopSec*, or
 	*Type=notify* (*galera-lease*(1), *UNDER SYSTEMD*).
 
@@ -607,7 +607,8 @@ demote and fence hooks that find the program itself.
 
 *restarts* (default 3; reload)
 	Restarts in place before another host leads, 0 to 100. The first follows at once, the second after a
-	second, each further one after five.
+	second, each further one after five. Only crashes count: not *galera-lease restart*, and not a
+	*systemctl restart* of *controller_unit*.
 
 *restart_window* (default "10m"; reload)
 	The count of restarts is reset after the controller has run this long, 1s to 168h.

@@ -90,7 +90,7 @@ static void progress_show(struct progress *p, const struct outcome_wait *w, cons
 {
     uint64_t now = clocks_boot_ns();
 
-    if (!w->hands_over || !member[0] || now < p->next_ns || !isatty(STDERR_FILENO))
+    if (!w->action->stops_controller || !member[0] || now < p->next_ns || !isatty(STDERR_FILENO))
         return;
     if (p->started_ns == 0)
         p->started_ns = now;
@@ -150,6 +150,18 @@ static void report_successor(const struct outcome_wait *w, const char *previous,
         output_error("%s leads, not %s: galera-lease history shows what happened", ret->member, to);
 }
 
+/* A handover has succeeded once the old controller is stopped. A restart needs the new one, on that host. */
+static int restart_exit_code(const char *previous, const struct blocking_successor *s)
+{
+    if (!s->member[0])
+        return CLI_TIMEOUT;
+    if (strcmp(s->member, previous) == 0)
+        return CLI_OK;
+    return output_fail(
+        CLI_FAILED, "the controller did not start on %s again, and %s leads: galera-lease history shows why",
+        previous, s->member);
+}
+
 static int report_outcome(const struct outcome_wait *w, const char *claimed_by, const char *outcome)
 {
     bool done = is_done(outcome);
@@ -160,10 +172,13 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
         printf("%s%s%s\n", claimed_by, claimed_by[0] ? ": " : "", outcome);
         fflush(stdout); /* the rest may take a while */
     }
-    if (done && w->hands_over)
+    if (done && w->action->stops_controller)
         report_successor(w, claimed_by, &successor);
     if (w->options->json)
-        r = print_json(w->request_id, claimed_by, outcome, done && w->hands_over ? &successor : NULL);
+        r = print_json(w->request_id, claimed_by, outcome,
+                       done && w->action->stops_controller ? &successor : NULL);
+    if (done && r == CLI_OK && w->action->stops_controller && !w->action->hands_over)
+        return restart_exit_code(claimed_by, &successor);
     return done ? r : CLI_FAILED;
 }
 

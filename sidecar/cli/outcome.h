@@ -10,8 +10,8 @@ struct outcome_wait {
     struct config *config; /* its endpoints change their order */
     struct blocking **db;
     uint64_t request_id;
-    uint64_t requested_ns, until_ns; /* CLOCK_BOOTTIME */
-    bool hands_over;                 /* step-down or switchover: also wait for a new leader */
+    uint64_t requested_ns, until_ns;  /* CLOCK_BOOTTIME */
+    const struct action_spec *action; /* if it stops the controller, also wait for the next one */
 };
 
 /* The exit code. */

@@ -1,6 +1,7 @@
 /*
- * step-down, switchover, hold, unhold: a request in the database, from any host; the leader claims it, acts,
- * and writes the outcome. alarm ack and release are requests too, which the database itself acts on.
+ * step-down, switchover, restart, hold, unhold: a request in the database, from any host; the leader claims
+ * it, acts, and writes the outcome. alarm ack and release are requests too, which the database itself acts
+ * on.
  */
 #include <mysqld_error.h>
 #include <poll.h>
@@ -161,7 +162,7 @@ static int send_request_and_report(const struct cli_options *o, enum action acti
                                 .requested_ns = now,
                                 /* Keep 10 % for a last read. */
                                 .until_ns = now + o->timeout_ns - o->timeout_ns / 10,
-                                .hands_over = action_specs[action].hands_over};
+                                .action = &action_specs[action]};
     int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK && action == ACTION_RELEASE)
@@ -179,7 +180,8 @@ static int send_request_and_report(const struct cli_options *o, enum action acti
     r = send_request(db, &request, &config, o, &wait.request_id);
     if (r != CLI_OK)
         return r;
-    if (wait.hands_over && !o->timeout_given) { /* the controller may take its own time to end */
+    if (wait.action->stops_controller &&
+        !o->timeout_given) { /* the controller may take its own time to end */
         wait.until_ns += config.stop_timeout_ns;
         blocking_set_timeout(db, o->timeout_ns + config.stop_timeout_ns);
     }

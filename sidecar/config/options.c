@@ -53,7 +53,8 @@ const struct option_row option_rows[] = {
     {"check_budget", OPTION_DURATION, OPTION_TIMING, FIELD(timing.check_budget_ns), NULL, 0, 0,
      "time for one check", "from ttl"},
     {"stop_timeout", OPTION_DURATION, OPTION_RELOADABLE, FIELD(stop_timeout_ns), "1m", 1000, 3600000,
-     "time for the demote hook at a shutdown, step-down or switchover, while the database confirms the "
+     "time for the demote hook at a shutdown, step-down, switchover or restart, while the database confirms "
+     "the "
      "lease"},
     {"check_failures", OPTION_NUMBER, OPTION_RELOADABLE, FIELD(max_check_failures), "3", 1, 100,
      "unhealthy checks in a row, or answers of health_url, before the controller counts as failed"},

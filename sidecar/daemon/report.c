@@ -87,9 +87,10 @@ static void get_host_names(const struct node *n, char *own_host, size_t size, co
 static void format_reason(const struct node *n, const struct lease_command *c, char *buf, size_t size)
 {
     enum lease_reason reason = c->note.reason;
-    bool requested =
-        n->requests.id != 0 && (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
-                                reason == LEASE_REASON_HOLD);
+    bool requested = n->requests.id != 0 &&
+                     (reason == LEASE_REASON_STEP_DOWN || reason == LEASE_REASON_SWITCHOVER ||
+                      reason == LEASE_REASON_HOLD ||
+                      (reason == LEASE_REASON_RESTART && n->requests.current.action == ACTION_RESTART));
 
     if (requested)
         snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
@@ -130,7 +131,8 @@ static void log_duplicate(const struct node *n)
 static bool is_unplanned_stop(const struct lease_command *c)
 {
     bool requested = c->note.reason == LEASE_REASON_STEP_DOWN || c->note.reason == LEASE_REASON_SWITCHOVER ||
-                     c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START;
+                     c->note.reason == LEASE_REASON_SHUTDOWN || c->note.reason == LEASE_REASON_START ||
+                     c->note.reason == LEASE_REASON_RESTART;
 
     return (c->note.role == LEASE_DEMOTING || c->note.role == LEASE_FENCED) && !requested;
 }

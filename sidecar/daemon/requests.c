@@ -29,7 +29,7 @@ static bool accepts_requests(const struct node *n)
 
 /*
  * A hanging promote hook would keep the lease for its whole budget, so handover requests are accepted during
- * a promote. A hold needs a running controller, so that request waits until the controller runs.
+ * a promote. A hold or a restart needs a running controller, so it waits until the controller runs.
  */
 static const struct rows_request *next_request(const struct node *n, const struct client_answer *a)
 {
@@ -212,6 +212,22 @@ static bool has_successor(const struct node *n)
     return false;
 }
 
+/* The controller would stop, and could not start here again. */
+static bool refuse_if_unfit(struct node *n)
+{
+    char reason[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1] = "";
+
+    if (n->lease.election.fit)
+        return false;
+    fitness_unfit_reason(n, reason, sizeof reason);
+    strbuf_append_or_cut(outcome, sizeof outcome,
+                         "refused: this member may not start the controller now, so nothing was stopped. %s",
+                         reason);
+    utf8_sanitise(outcome); /* a character may have been cut */
+    finish_request(n, outcome);
+    return true;
+}
+
 static void execute_request(struct node *n)
 {
     const struct rows_request *q = &n->requests.current;
@@ -237,6 +253,11 @@ static void execute_request(struct node *n)
             return;
         }
         e.request.kind = LEASE_REQUEST_UNHOLD;
+        break;
+    case ACTION_RESTART:
+        if (refuse_if_unfit(n))
+            return;
+        e.request.kind = LEASE_REQUEST_RESTART;
         break;
     case ACTION_ACK:
     case ACTION_RELEASE: finish_request(n, "refused: no sidecar does this"); return;
@@ -266,9 +287,27 @@ void requests_execute_if_claimed(struct node *n, const struct client_answer *a)
     else if (!accepts_requests(n))
         finish_request(n, "refused: this member does not lead any more");
     else if (n->requests.current.epoch != 0 && n->requests.current.epoch != n->lease.own.epoch)
-        finish_request(n, "refused: it was meant for another epoch");
+        finish_request(n, n->requests.current.action == ACTION_RESTART /* see ACTION_OUTCOME_SQL */
+                              ? "refused: the controller was started again after this was asked"
+                              : "refused: it was meant for another epoch");
     else
         execute_request(n);
+}
+
+/* A restart is done before the promote hook ends: an open request would keep a step-down waiting. */
+static void finish_restart(struct node *n, const struct lease_command *c)
+{
+    char outcome[ROWS_TEXT_MAX + 1];
+
+    if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_PROMOTING) {
+        snprintf(outcome, sizeof outcome,
+                 "done: the controller was stopped, and starts again with epoch %llu",
+                 (unsigned long long)c->note.epoch);
+        finish_request(n, outcome);
+    } else if (c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_FOLLOWER) {
+        finish_request(n, "refused: the controller is stopped, but this member gave up the lease before it "
+                          "could start it again; the history says why");
+    }
 }
 
 /* A note of the core may complete the open request. */
@@ -283,7 +322,9 @@ void requests_apply_note(struct node *n, const struct lease_command *c)
     if (n->requests.id == 0 || n->requests.state != REQUEST_EXECUTED)
         return;
     n->requests.lease_released = n->requests.lease_released || c->note.note == LEASE_NOTE_RELEASED;
-    if (now_follower && hold) {
+    if (n->requests.current.action == ACTION_RESTART) {
+        finish_restart(n, c);
+    } else if (now_follower && hold) {
         finish_request(n, "refused: the lease was given up before the database confirmed it");
     } else if (now_follower && !n->requests.lease_released) {
         finish_request(

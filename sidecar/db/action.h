@@ -2,22 +2,31 @@
 /* The requests that an operator can make. The command line, the SQL calls and the daemon use this table. */
 #include <stdbool.h>
 
-enum action { ACTION_STEP_DOWN, ACTION_SWITCHOVER, ACTION_HOLD, ACTION_UNHOLD, ACTION_ACK, ACTION_RELEASE };
+enum action {
+    ACTION_STEP_DOWN,
+    ACTION_SWITCHOVER,
+    ACTION_HOLD,
+    ACTION_UNHOLD,
+    ACTION_ACK,
+    ACTION_RELEASE,
+    ACTION_RESTART
+};
 
 struct action_spec {
     const char *verb;                     /* on the command line, and in the log */
     const char *procedure;                /* for the leader's requests also the value of request.action */
     bool run_by_leader;                   /* the leader acts on it; else the procedure does */
+    bool stops_controller;                /* and a new epoch follows */
     bool hands_over;                      /* another member leads afterwards */
     bool target, duration, epoch, reason; /* the procedure's arguments after the lease, in this order */
     const char *why_reason_required;      /* why --reason is required; NULL: it is optional */
 };
 
 static const struct action_spec action_specs[] = {
-    [ACTION_STEP_DOWN] = {"step-down", "step_down", .run_by_leader = true, .hands_over = true,
-                          .reason = true},
-    [ACTION_SWITCHOVER] = {"switchover", "switchover", .run_by_leader = true, .hands_over = true,
-                           .target = true, .reason = true},
+    [ACTION_STEP_DOWN] = {"step-down", "step_down", .run_by_leader = true, .stops_controller = true,
+                          .hands_over = true, .reason = true},
+    [ACTION_SWITCHOVER] = {"switchover", "switchover", .run_by_leader = true, .stops_controller = true,
+                           .hands_over = true, .target = true, .reason = true},
     [ACTION_HOLD] = {"hold", "hold", .run_by_leader = true, .duration = true, .reason = true,
                      .why_reason_required = "the history shows it next to your name"},
     [ACTION_UNHOLD] = {"unhold", "unhold", .run_by_leader = true},
@@ -25,6 +34,20 @@ static const struct action_spec action_specs[] = {
                     .why_reason_required = "what you found, for the history"},
     [ACTION_RELEASE] = {"release", "release_stopped", .epoch = true, .reason = true,
                         .why_reason_required = "how you made sure, for the history"},
+    [ACTION_RESTART] = {"restart", "restart", .run_by_leader = true, .stops_controller = true,
+                        .reason = true},
 };
+
+/*
+ * The table request stores a restart as a step_down whose epoch has bit 63 set, which a released leader
+ * refuses. These decode a row like the view decoded_requests, which an older schema lacks.
+ */
+#define ACTION_IS_RESTART_SQL "action = 'step_down' AND epoch >> 63"
+#define ACTION_NAME_SQL       "IF(" ACTION_IS_RESTART_SQL ", 'restart', action)"
+#define ACTION_EPOCH_SQL      "IF(action = 'step_down', epoch << 1 >> 1, epoch)"
+#define ACTION_OUTCOME_SQL                                                                                   \
+    "IF(" ACTION_IS_RESTART_SQL " AND outcome = 'refused: it was meant for another epoch', "                 \
+    "'refused: the sidecar of this leader is too old for a restart. Nothing was stopped; upgrade it', "      \
+    "outcome)"
 
 #define ACTION_COUNT (sizeof action_specs / sizeof action_specs[0])

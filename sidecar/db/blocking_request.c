@@ -53,9 +53,10 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
                           char *ret_outcome, struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    char sql[256];
+    char sql[512];
 
-    snprintf(sql, sizeof sql, "SELECT claimed_by, outcome FROM galera_lease.request WHERE id = %" PRIu64,
+    snprintf(sql, sizeof sql,
+             "SELECT claimed_by, " ACTION_OUTCOME_SQL " FROM galera_lease.request WHERE id = %" PRIu64,
              request);
     int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
     if (r != BLOCKING_OK)
@@ -78,10 +79,10 @@ int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_
     "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
     "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
     "(SELECT lease FROM galera_lease.request WHERE id = %" PRIu64 ") ORDER BY at DESC LIMIT 1000) e) "       \
-    "FROM galera_lease.request r "                                                                           \
+    "FROM (SELECT id, lease, " ACTION_EPOCH_SQL " AS epoch FROM galera_lease.request) r "                    \
     "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
     "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
-    "WHERE r.id = %" PRIu64
+    "AND m.epoch_seen >= l.epoch WHERE r.id = %" PRIu64
 
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                             struct blocking_successor *ret, struct blocking_error *ret_error)

@@ -200,7 +200,7 @@ int statement_read_requests(char *buffer, size_t size, const char *lease, const 
         return -EINVAL;
     return statement_format(
         buffer, size,
-        "SELECT id, action, target, epoch, who, why, "
+        "SELECT id, " ACTION_NAME_SQL ", target, " ACTION_EPOCH_SQL ", who, why, "
         "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, asked_at, UTC_TIMESTAMP(3)) DIV 1000), hold_ms " OPEN_REQUESTS
         " ORDER BY id LIMIT %u",
         lease, member, limit);
@@ -359,11 +359,13 @@ int statement_read_history(char *buffer, size_t size, const char *lease)
         "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at DESC LIMIT %d) UNION ALL "
         "(SELECT * FROM ((SELECT 'event', at, member, epoch, what, reason, '' AS who, alarm, "
         "COALESCE(number, 0) FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT %d) "
-        "UNION ALL (SELECT 'event', asked_at, target, epoch, CONCAT('asked: ', action, IF(hold_ms > "
-        "0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
+        "UNION ALL (SELECT 'event', asked_at, target, " ACTION_EPOCH_SQL ", "
+        "CONCAT('asked: ', " ACTION_NAME_SQL ", "
+        "IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0, 0 FROM galera_lease.request "
         "WHERE lease = '%s' ORDER BY id DESC LIMIT %d) "
-        "UNION ALL (SELECT 'event', finished_at, claimed_by, epoch, CONCAT('answered: ', action), "
-        "outcome, who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
+        "UNION ALL (SELECT 'event', finished_at, claimed_by, " ACTION_EPOCH_SQL ", "
+        "CONCAT('answered: ', " ACTION_NAME_SQL "), " ACTION_OUTCOME_SQL ", "
+        "who, 0, 0 FROM galera_lease.request WHERE lease = '%s' AND finished_at IS NOT NULL "
         "ORDER BY id DESC LIMIT %d)) AS newest ORDER BY at DESC LIMIT %d)",
         lease, lease, CLIENT_ALARMS_MAX, lease, CLIENT_HISTORY_MAX, lease, CLIENT_HISTORY_MAX, lease,
         CLIENT_HISTORY_MAX, CLIENT_HISTORY_MAX);

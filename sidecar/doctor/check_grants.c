@@ -126,7 +126,9 @@ static size_t check_missing_grants(const struct doctor_database *d, struct findi
         struct need need = i < listed ? needed_grants[i]
                                       : (struct need){"EXECUTE", action_specs[i - listed].procedure, NULL};
 
-        if (is_granted(d, &need))
+        /* The check of the schema reports an older revision, which has no such procedure. */
+        if (is_granted(d, &need) ||
+            (i == listed + ACTION_RESTART && (!d->schema.known || d->schema.older_revision)))
             continue;
         count++;
         strbuf_append_or_cut(missing, sizeof missing, "%s%s on %s%s%s%s", missing[0] ? ", " : "", need.right,

@@ -15,6 +15,7 @@ VERBS = {  # verb: its required arguments, except --config
     "status": (),
     "step-down": (),
     "switchover": (),
+    "restart": (),
     "stop": REASON,
     "start": (),
     "hold": ("--for", "10m", *REASON),

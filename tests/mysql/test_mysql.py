@@ -22,6 +22,7 @@ VERBS = [
     ("switchover", "--to", "m2", *REASON),
     ("stop", *REASON),
     ("start",),
+    ("restart",),
     ("hold", "--for", "1m", *REASON),
     ("unhold",),
     ("init",),

@@ -83,6 +83,32 @@ def members_with_marked_row(group, mixed_members):
     return mixed_members
 
 
+def test_released_leader_refuses_restart(group, mixed_members):
+    """Its controller runs on, and later requests still work. A released leader reads 16 requests at most."""
+    old, new = mixed_members
+    run_init(new)
+    start_leader(old)
+    start_follower(new)
+    for _ in range(16):
+        run_verb(new, "restart", "--no-wait")
+    done = subprocess.run([new.binary, "restart", "--config", new.config], capture_output=True, text=True)
+    assert done.returncode == 1 and "too old for a restart. Nothing was stopped" in done.stdout, done
+    assert "too old for a restart" in run_verb(new, "history")
+    assert "asked: restart" in run_verb(old, "history")
+    assert group.leader() is old and len(group.observer.spans()) == 1
+    hand_over_and_back(group)
+
+
+def test_restart_on_released_schema_asks_for_init(group, mixed_members):
+    old, new = mixed_members
+    run_init(old)
+    start_leader(new)
+    done = subprocess.run([new.binary, "restart", "--config", new.config], capture_output=True, text=True)
+    assert done.returncode == 1 and "galera-lease init" in done.stderr, done
+    run_init(new)
+    assert "m2 leads again with epoch 2" in run_verb(new, "restart")
+
+
 def test_lease_survives_rolling_upgrade(group, mixed_members, released_tree, current_tree):
     """The schema is upgraded under a released leader. The last member follows later."""
     old, new = mixed_members

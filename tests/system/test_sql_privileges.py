@@ -78,6 +78,7 @@ MATRIX = [
     ("CALL galera_lease.step_down('{lease}', '')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.switchover('{lease}', 'm2', '')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.hold('{lease}', 60, 'disks')", "operator sidecar", PROCEDURE_DENIED),
+    ("CALL galera_lease.restart('{lease}', '')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.unhold('{lease}')", "operator sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.alarm_ack('{lease}', 'seen')", "operator sidecar", PROCEDURE_DENIED),
     (

@@ -32,6 +32,7 @@ VERBS = {
     "check": [],
     "step-down": ["--reason", "test"],
     "switchover": [],
+    "restart": [],
     "stop": ["--reason", "test"],
     "start": [],
     "hold": ["--for", "30s", "--reason", "test"],

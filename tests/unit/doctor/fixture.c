@@ -83,6 +83,7 @@ static const char *const grants[] = {
     "GRANT INSERT, DELETE ON `galera_lease`.`event` TO `galera_lease_sidecar`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`hold` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`release_stopped` TO `galera_lease_operator`",
+    "GRANT EXECUTE ON PROCEDURE `galera_lease`.`restart` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`unhold` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`step_down` TO `galera_lease_operator`",
     "GRANT EXECUTE ON PROCEDURE `galera_lease`.`alarm_ack` TO `galera_lease_operator`",
