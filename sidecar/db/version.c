@@ -1,6 +1,5 @@
 #include "db/version.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -46,6 +45,13 @@ enum version_result version_check(const char *text, const char **ret_wanted)
         return VERSION_TOO_OLD;
     }
     return VERSION_OK;
+}
+
+bool version_has_set_path(const char *text)
+{
+    struct version_number server;
+
+    return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
 }
 
 const char *version_mysql_product(const char *comment)

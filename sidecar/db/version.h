@@ -1,5 +1,6 @@
 #pragma once
 /* The versions of the schema and of the server. Thread: any. */
+#include <stdbool.h>
 
 /*
  * The version of the table layout. Every released sidecar refuses any other number. So it never changes, and
@@ -23,6 +24,10 @@ enum version_result {
  * @ret_wanted is the next version that has no known bug. It may be NULL.
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
+
+/* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
+#define SCHEMA_REVISION_FOR_SET_PATH 8
+bool version_has_set_path(const char *text);
 
 /* Names a server that is not MariaDB, by its @@version_comment. */
 const char *version_mysql_product(const char *comment);

@@ -64,6 +64,26 @@ static size_t check_schema_objects(const struct schema_report *r, struct finding
     return !r->known + r->missing_count + r->outdated_count;
 }
 
+/* Members compare their files with that function. If it fails, they cannot read the member table. */
+static void check_schema_parses(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct schema_report *r = &facts->database.schema;
+
+    if (r->known && (!r->older_revision || r->revision >= SCHEMA_REVISION_FOR_SET_PATH))
+        return;
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
+            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, DOCTOR_INIT_ADVICE,
+                         "MariaDB %s cannot parse the function file_drift of an earlier version of "
+                         "galera-lease: a member that reads through this server never takes the lease",
+                         facts->nodes[i].server.version);
+            return;
+        }
+    if (r->known)
+        findings_add(f, FINDING_NOTICE, "schema", NULL, "run galera-lease init before you upgrade a server",
+                     "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
+}
+
 /* No warning: a schema of an earlier version has no such row, and all works. */
 static void check_cluster_recorded(const struct doctor_facts *facts, struct findings *f)
 {
@@ -153,6 +173,7 @@ void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     check_tables(&facts->database, f);
+    check_schema_parses(facts, f);
     check_cluster_recorded(facts, f);
     check_lease(facts, f);
 }

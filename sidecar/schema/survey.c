@@ -252,7 +252,8 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
     *ret = (struct schema_report){.known = code != NULL};
     if (!ret->known)
         return;
-    ret->older_revision = schema_survey_revision(&(struct schema_survey){.code = code}) < SCHEMA_REVISION;
+    ret->revision = schema_survey_revision(&(struct schema_survey){.code = code});
+    ret->older_revision = ret->revision < SCHEMA_REVISION;
     for (const struct schema_part *part = schema_parts; part->sql; part++) {
         if (part->file == SCHEMA_FILE_LOG ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))

@@ -66,6 +66,7 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
 struct schema_report {
     bool known;          /* false: this schema revision cannot report them */
     bool older_revision; /* earlier revision: absent objects count as outdated, not missing */
+    uint64_t revision;
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* as many names as fit */
 };

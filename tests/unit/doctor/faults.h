@@ -181,8 +181,12 @@ FAULT(table_missing, facts.database.schema.known = false;
 FAULT(old_schema, facts.database.schema.known = false)
 FAULT(part_missing, facts.database.schema.missing_count = 1;
       strcpy(facts.database.schema.missing, "VIEW leader"))
-FAULT(part_outdated, facts.database.schema.older_revision = true; facts.database.schema.outdated_count = 1;
-      strcpy(facts.database.schema.outdated, "PROCEDURE ask"))
+FAULT(part_outdated, facts.database.schema.older_revision = true; facts.database.schema.revision = 8;
+      facts.database.schema.outdated_count = 1; strcpy(facts.database.schema.outdated, "PROCEDURE ask"))
+FAULT(unparsable_function, facts.database.schema.older_revision = true; facts.database.schema.revision = 7;
+      strcpy(facts.nodes[1].server.version, "12.3.2-MariaDB-log"))
+FAULT(function_for_older_servers, facts.database.schema.older_revision = true;
+      facts.database.schema.revision = 7)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
 FAULT(on_hold, facts.database.row.ttl_ms = 600000; facts.database.on_hold = true)
