@@ -102,10 +102,13 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
                 COMMENT 'of the controller''s files: path:hash,path:hash sorted; ?: not read yet',
     seen_at     DATETIME(3) NOT NULL,
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
+    ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
-ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS
-    pulses_at DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses';
+ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
+    pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
+    ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not'
+);
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (

@@ -21,6 +21,7 @@ BEGIN
     DECLARE member_reason VARCHAR(255) DEFAULT '';
     DECLARE member_role VARCHAR(63) DEFAULT '';
     DECLARE member_seen DATETIME DEFAULT NULL;
+    DECLARE backs_off BOOLEAN DEFAULT FALSE;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
     -- The checks that need no query.
@@ -49,13 +50,18 @@ BEGIN
         SET lease_key = lease_name, member_key = COALESCE(to_member, '');
         SELECT epoch, state, holder INTO lease_epoch, lease_state, lease_holder
             FROM galera_lease.lease WHERE name = lease_key;
-        SELECT priority, why_not, role, seen_at INTO member_priority, member_reason, member_role, member_seen
+        -- A member that backs off has priority 0, but says when it could take over.
+        SELECT priority, why_not, role, seen_at, COALESCE(priority = 0 AND ready_at >= seen_at, FALSE)
+            INTO member_priority, member_reason, member_role, member_seen, backs_off
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         SELECT CASE
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
             WHEN action_name = 'release' AND lease_key IN (SELECT lease FROM galera_lease.damaged_leases)
+                THEN NULL
+            WHEN action_name = 'switchover' AND backs_off
+                AND (lease_state = 'free' OR lease_holder <> member_key)
                 THEN NULL
             WHEN lease_state = 'free' AND action_name <> 'ack'
                 THEN CONCAT('nobody holds the lease ', lease_key, ' now: nobody would act on it')
@@ -92,6 +98,13 @@ BEGIN
     INSERT INTO galera_lease.request (lease, action, target, hold_ms, epoch, who, why, asked_at)
         VALUES (lease_key, action_name, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
                 LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
+    -- No leader can name the member as the next one, so this does. That ends its back-off (R11).
+    IF action_name = 'switchover' AND lease_state = 'free' THEN
+        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
+            outcome = CONCAT('done: ', member_key, ' ends its back-off, and takes the free lease')
+            WHERE id = LAST_INSERT_ID();
+        UPDATE galera_lease.lease SET target = member_key WHERE name = lease_key AND state = 'free';
+    END IF;
     SELECT LAST_INSERT_ID() AS request;
 END$$
 
@@ -432,7 +445,10 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
                 THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
             ELSE CONCAT(IF(s.why_not = 'Another member holds the lease.', 'Accepting heartbeats.', s.why_not),
                         IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), ''))
-       END AS comment
+       END AS comment,
+       IF(s.standing = 'follower' AND s.ready_at >= s.seen_at,
+          CAST(TIMESTAMPDIFF(MICROSECOND, s.seen_at, s.ready_at) / 1000000 AS DECIMAL(12,1)),
+          NULL) AS takeover_s
 FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
              IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
              CAST(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3))) / 1000000

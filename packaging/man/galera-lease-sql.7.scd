@@ -14,7 +14,8 @@ on any node and with any client. Times are UTC and only for display: no decision
 
 *galera_lease.controllers*
 	One row for each member: lease, name, standing, version, address and port (of the controller), epoch,
-	seen_s (seconds since its last heartbeat), priority, comment. Standing is *leader*, *follower*,
+	seen_s (seconds since its last heartbeat), priority, comment, takeover_s (how soon this follower could
+	take over; NULL: it could not, or its version does not say). Standing is *leader*, *follower*,
 	*ended* (its sidecar has exited), *not seen*, *unclear* (it says that it leads, and the lease says
 	otherwise; or writes do not arrive), or what it is doing now, such as *promoting*.
 
@@ -66,7 +67,8 @@ a transaction, the leader sees the request only after COMMIT.
 	The leader stops its controller and hands the lease to that member. Refused if the member was never
 	seen, leads already, has ended, or cannot lead now: its priority shows as 0. If the member has
 	crashed, the leader refuses: the outcome says when the member was last seen, and who could lead
-	instead.
+	instead. A member that backs off is accepted, and ends its back-off. For that the lease needs no
+	leader.
 
 *step_down(*_lease_*,* _reason_*)*
 	The leader stops its controller and releases the lease. Any other member may take it. Like a

@@ -134,7 +134,8 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 
 	In JSON, _warnings_ has each message below the table, except alarms: its _code_, _level_ (NOTE, WARN
 	or FAIL), _text_ and _action_. The codes are write-stall, stopped, stop-unconfirmed, retired,
-	blocked-by-mark, obstacle, no-leader, crash-loop and hold.
+	blocked-by-mark, obstacle, no-leader, no-failover, crash-loop and hold. Each member has _takeover_ms_,
+	as in *STATUS FIELDS*.
 
 *status* [*--timeout* _10s_] [*--json*]
 	Shows the status that this host's sidecar has written: role, epoch, time left, why it does not lead,
@@ -188,6 +189,8 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	the command names it. Refused (exit 1) if _MEMBER_ is not alive: the message says when it was last
 	seen, and who could lead instead. The old leader waits until another one leads, for half a ttl at
 	most; then it may lead again.
+
+	A switchover ends a back-off of _MEMBER_. For that it needs no leader.
 
 *restart* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller, and to start it again at once on the same host, with a new
@@ -429,6 +432,9 @@ rows, from the database.
 :  the two processes; true while the guardian runs
 |  *time_left_ms*, *hold_left_ms*
 :  what is left of the lease held here, and of a hold
+|  *takeover_ms*
+:  how soon this member could take over if the leader were lost, or released the lease; null: it could not,
+   or it holds the lease
 |  *starting*
 :  true from the controller's start until it first reports healthy
 |  *rank*

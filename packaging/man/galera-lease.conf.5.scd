@@ -157,7 +157,8 @@ UTC. The sidecar reads the history from the database only after a request for th
 :  how many seconds ago the database answered about the lease, the members and the history; null: never
 |  *members*
 :  as *galera-lease list --json* has them; *page* is the address of the member's own dashboard. *ready* is
-   true for a follower with nothing to report
+   true for a follower with nothing to report, and *can_take_over* for one that could replace a lost leader
+   in the promised time
 |  *hold*
 :  null, or *until* when and the *reason*
 |  *stopped*, *retired_by*
@@ -225,6 +226,10 @@ shown in braces. Names that end in \_total are counters.
 |  *hook_failures_total*
 :  {hook}: promote, demote, check and precheck that failed, ran out of time or could not be run (a fence is
    repeated until the stop is confirmed: *fence-unconfirmed* in the log)
+|  *failover_limit_seconds*
+:  the promised time in which a lost leader is replaced: 1.1 *ttl* + 3 *poll* + 1 s
+|  *takeover_seconds*
+:  how soon this member could take over; +Inf: it could not; no sample on the leader
 |  *write_stall_seconds*
 :  for how long writes have been stalled, or this member's database node has been behind
 |  *write_stall_leader_info*

@@ -100,6 +100,16 @@ groups:
     annotations:
       summary: "Only {{ $value }} member of {{ $labels.lease }} is well: if it fails, no other one takes over"
       action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
+  - alert: GaleraLeaseNoFailover
+    expr: >-
+      min by (lease) (galera_lease_takeover_seconds) > max by (lease) (galera_lease_failover_limit_seconds)
+      and on (lease) galera_lease_leader == 1
+      unless on (lease) (galera_lease_hold_remaining_seconds > 0 or galera_lease_write_stall_seconds > 0)
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "No follower of {{ $labels.lease }} is sure to replace a lost leader in the promised time"
+      action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
   - alert: GaleraLeaseMemberDown
     expr: up{job="galera-lease"} == 0
     for: 2m

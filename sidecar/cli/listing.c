@@ -171,6 +171,7 @@ static void collect_warnings(const struct listing *l, struct lease_warnings *ret
         .context = *MEMBER_CONTEXT(l),
         .members = l->members,
         .member_count = l->count,
+        .failover_ms = l->failover_ms,
         .crash_loop = &l->crash_loop,
         .hold_until = table_text_or_null(l->hold, 0, 0),
         .hold_reason = table_text(l->hold, 0, 1),
@@ -287,11 +288,12 @@ int listing_print_json(const struct listing *l, FILE *f)
 
         listing_format_comment(l, m, text, sizeof text);
         json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b}", "state", s, "name",
-                            m->member.name, "role", m->role, "version", m->version, "address", m->address,
-                            "port", (int)m->port, "epoch", (json_int_t)listing_member_epoch(l, m), "seen_ms",
-                            (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", text,
-                            "starting", member_status_starting(MEMBER_CONTEXT(l), m)));
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o}", "state", s,
+                            "name", m->member.name, "role", m->role, "version", m->version, "address",
+                            m->address, "port", (int)m->port, "epoch", (json_int_t)listing_member_epoch(l, m),
+                            "seen_ms", (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment",
+                            text, "starting", member_status_starting(MEMBER_CONTEXT(l), m), "takeover_ms",
+                            view_json_takeover(m, s[0])));
     }
     /* json_pack() takes ownership of the lists, even if it fails. */
     json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",

@@ -16,7 +16,8 @@ struct libscols_table;
 struct listing {
     const char *lease;
     const struct lease_row *row;
-    uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
+    uint64_t ttl_ms;      /* as configured: the row's is longer during a hold. 0: the row's */
+    uint64_t failover_ms; /* the promised time, by this configuration */
     const struct rows_member *members;
     size_t count;
     const struct table *hold;    /* hold_until and hold_reason; no row: none */

@@ -76,6 +76,7 @@ struct listing snapshot_listing(const struct snapshot *s, const struct config *c
     return (struct listing){.lease = c->name,
                             .row = &s->row,
                             .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
+                            .failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
                             .members = s->members,
                             .count = s->count,
                             .freshness = s->freshness};

@@ -116,7 +116,9 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
         r = rule_out_stall(db, request, config, &row);
     if (r != CLI_OK)
         return r;
+    /* A switchover needs no leader to end a back-off. */
     if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
+        request->action != ACTION_SWITCHOVER &&
         !(request->action == ACTION_RELEASE && repair_needed(db, request->lease)))
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);

@@ -6,6 +6,11 @@
 #include "daemon/why_not.h"
 #include "util/build_version.h"
 
+static bool can_take_over_in_time(const struct lease *l)
+{
+    return lease_takeover_ns(l) <= lease_timing_failover_ns(&l->config.timing);
+}
+
 void members_send_heartbeat(struct node *n)
 {
     char reason[ROWS_TEXT_MAX + 1];
@@ -14,6 +19,7 @@ void members_send_heartbeat(struct node *n)
     struct client_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
                                     .epoch_seen = n->lease.epoch_seen,
                                     .priority = lease_effective_priority(&n->lease),
+                                    .takeover_ns = ended ? LEASE_NEVER : lease_takeover_ns(&n->lease),
                                     .port = (uint16_t)n->config->controller_port,
                                     .http_port = http_child_port(n),
                                     .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
@@ -29,6 +35,7 @@ void members_send_heartbeat(struct node *n)
 
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
+    n->members.ready = can_take_over_in_time(&n->lease);
     if (mode != LEASE_HEARTBEAT_WAIT)
         client_send_heartbeat(n->client, &beat);
 }
@@ -59,9 +66,13 @@ bool members_accept_list(struct node *n, const struct client_answer *a)
     return true;
 }
 
-/* A switchover to a member with priority 0 is refused, so a change must not wait for the next heartbeat. */
+/*
+ * A switchover to a member with priority 0 is refused, and `check` warns until a follower is ready. So these
+ * changes must not wait for the next heartbeat.
+ */
 void members_announce_priority(struct node *n)
 {
-    if (!n->lease.exited && lease_effective_priority(&n->lease) != n->members.priority)
+    if (!n->lease.exited && (lease_effective_priority(&n->lease) != n->members.priority ||
+                             (!n->members.ready && can_take_over_in_time(&n->lease))))
         n->heartbeat_due = true;
 }

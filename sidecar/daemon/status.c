@@ -83,6 +83,7 @@ static void collect_details(struct node *n, struct view_details *d)
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
     d->rank = lease_rank(l);
+    d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = n->guardian.process.pid;
     utf8_copy(d->why_not, sizeof d->why_not, why_not_reason(n, text, sizeof text));
     utf8_copy(d->action, sizeof d->action, why_not_action(n, text, sizeof text));

@@ -6,6 +6,7 @@
 #include "daemon/node.h"
 #include "db/advice.h"
 #include "db/bar.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define TTL_MAX_MS 3600000 /* of a configuration, and so of a free row */
@@ -52,9 +53,13 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
         return buf;
     }
     const struct poller_result *health = &n->monitors.last_health;
+    uint64_t backoff_ns = lease_backoff_left_ns(&n->lease);
 
-    if (n->lease.now.fast_ns < n->lease.election.backoff_until_fast_ns && health->tag != 0 && !health->ok) {
-        snprintf(buf, size, "%s health_url said last: %s", reason, health->text);
+    if (status == LEASE_STATUS_BACKOFF) {
+        snprintf(buf, size, "%s That ends in %.1f s, or with a switchover to it.", reason,
+                 (double)backoff_ns / LEASE_NS_PER_S);
+        if (health->tag != 0 && !health->ok)
+            strbuf_append_or_cut(buf, size, " health_url said last: %s", health->text);
         return buf;
     }
     if (check_hook_misbehaves(n)) {

@@ -138,6 +138,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
             answer->drift = ours ? row->drift : NULL;
         }
         queue->has_pulse_column = row->has_pulse_column;
+        queue->has_ready_column = row->has_ready_column;
         queue->members[count++] = row->member;
     }
     answer->members = queue->members;
@@ -207,7 +208,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 
     route_record_result(queue->route, endpoint, result);
     if (answer_column_missing(result->error))
-        queue->has_pulse_column = false;
+        queue->has_pulse_column = queue->has_ready_column = false;
     if (result->outcome == LEASE_RESULT_UNKNOWN || moves) {
         route_close_role(queue->route, CLIENT_BACKGROUND);
         queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);

@@ -294,7 +294,7 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
     size_t count = 0;
     char sql[2048];
 
-    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false);
+    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false, false);
     if (r < 0)
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);

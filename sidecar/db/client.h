@@ -117,10 +117,12 @@ struct client_heartbeat {
     uint32_t priority;
     uint16_t port;
     uint16_t http_port;
-    bool take_over;      /* true: overwrite the row even if another incarnation wrote it (R10) */
-    bool ended;          /* the last heartbeat: marks the sidecar as ended */
-    bool reads_pulse;    /* set by the client, if it can read the pulse */
-    const char *address; /* NULL in any text: "" */
+    bool take_over;        /* true: overwrite the row even if another incarnation wrote it (R10) */
+    bool ended;            /* the last heartbeat: marks the sidecar as ended */
+    bool reads_pulse;      /* set by the client, if it can read the pulse */
+    bool has_ready_column; /* set by the client */
+    uint64_t takeover_ns;  /* see lease_takeover_ns() */
+    const char *address;   /* NULL in any text: "" */
     const char *role;
     const char *why_not;
     const char *version;

@@ -20,6 +20,7 @@ int client_send_heartbeat(struct client *client, const struct client_heartbeat *
     struct client_heartbeat beat = *heartbeat;
 
     beat.reads_pulse = client->background.has_pulse_column;
+    beat.has_ready_column = client->background.has_ready_column;
     int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
                                       &client->config.incarnation, &beat);
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
@@ -29,7 +30,7 @@ int client_read_members(struct client *client, bool causal)
 {
     char sql[WORKER_SQL_MAX];
     int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
-                                   client->background.has_pulse_column);
+                                   client->background.has_pulse_column, client->background.has_ready_column);
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 

@@ -84,6 +84,61 @@ static void warn_of_missing_leader(const struct lease_warning_facts *f, struct l
             f->local_reason);
 }
 
+/* The follower that is closest to taking over; NULL: there is none. */
+static const struct rows_member *find_best_follower(const struct lease_warning_facts *f)
+{
+    const struct rows_member *best = NULL;
+
+    for (const struct rows_member *m = f->members; m < f->members + f->member_count; m++) {
+        char state = member_status_state_char(&f->context, m);
+
+        if (state == '-' || member_status_is_holder(&f->context, m))
+            continue;
+        if (!best || (m->has_takeover && (!best->has_takeover || m->takeover_ms < best->takeover_ms)))
+            best = m;
+    }
+    return best;
+}
+
+/* A stop, a retirement and a stall have their own warnings. During a hold any wait is as asked. */
+static bool lacks_ready_follower(const struct lease_warning_facts *f)
+{
+    bool has_leader = false;
+
+    if (f->failover_ms == 0 || bar_is_set(f->context.row) || f->context.freshness.stale_ms > 0)
+        return false;
+    for (const struct rows_member *m = f->members; m < f->members + f->member_count; m++) {
+        if (member_status_can_take_over(&f->context, m, f->hold_until ? UINT64_MAX : f->failover_ms))
+            return false;
+        has_leader = has_leader || member_status_state_char(&f->context, m) == 'l';
+    }
+    return has_leader;
+}
+
+void lease_warnings_add_failover(const struct lease_warning_facts *f, struct lease_warnings *list)
+{
+    static const char code[] = "no-failover";
+    const struct rows_member *best = find_best_follower(f);
+    const char *leader = f->context.row->holder;
+
+    if (!lacks_ready_follower(f))
+        return;
+    if (!best)
+        add(list, code, LEASE_WARNING_WARN,
+            "start the sidecar of another member, or add one: galera-lease enable",
+            "no other member could lead if %s failed: none is seen", leader);
+    else if (!best->has_takeover)
+        add(list, code, LEASE_WARNING_WARN, FORMAT(160, "run galera-lease status on %s", best->member.name),
+            "no other member could lead if %s failed. %s: %s", leader, best->member.name, best->why_not);
+    else
+        add(list, code, LEASE_WARNING_WARN,
+            best->member.priority == 0
+                ? FORMAT(160, "wait, or end its back-off: galera-lease switchover --to %s", best->member.name)
+                : FORMAT(160, "run galera-lease status on %s", best->member.name),
+            "no other member is sure to take over from %s within %.1f s: %s needs up to %.1f s", leader,
+            (double)f->failover_ms / 1e3, best->member.name, (double)best->takeover_ms / 1e3);
+}
+
 static void warn_of_crash_loop(const struct lease_warning_facts *f, struct lease_warnings *list)
 {
     char text[CRASH_LOOP_TEXT_SIZE];
@@ -109,6 +164,7 @@ void lease_warnings_collect(const struct lease_warning_facts *facts, struct leas
     warn_of_stop(facts, ret);
     warn_of_retirement(facts, ret);
     warn_of_missing_leader(facts, ret);
+    lease_warnings_add_failover(facts, ret);
     warn_of_crash_loop(facts, ret);
     warn_of_hold(facts, ret);
 }

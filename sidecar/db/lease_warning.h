@@ -32,6 +32,7 @@ struct lease_warning_facts {
     struct member_context context;
     const struct rows_member *members;
     size_t member_count;
+    uint64_t failover_ms; /* see lease_timing_failover_ns(); 0: no verdict on the followers */
     const struct crash_loop *crash_loop;
     const char *hold_until, *hold_reason;
     const char *stopped_at, *stopped_by, *stop_reason, *retired_at;
@@ -40,5 +41,8 @@ struct lease_warning_facts {
 };
 
 void lease_warnings_collect(const struct lease_warning_facts *facts, struct lease_warnings *ret);
+
+/* Adds the warning that a member leads, and no other one could replace it in time (R17). */
+void lease_warnings_add_failover(const struct lease_warning_facts *facts, struct lease_warnings *list);
 
 const char *lease_warning_level_name(enum lease_warning_level level); /* "NOTE", "WARN", "FAIL" */

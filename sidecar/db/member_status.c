@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "util/macro.h"
+
 bool member_status_is_holder(const struct member_context *s, const struct rows_member *m)
 {
     return s->row->state != LEASE_ROW_FREE && strcmp(s->row->holder, m->member.name) == 0;
@@ -68,6 +70,16 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
         else
             snprintf(buf, size, "%s: %s", m->role, m->why_not);
     }
+}
+
+bool member_status_can_take_over(const struct member_context *s, const struct rows_member *m,
+                                 uint64_t limit_ms)
+{
+    if (member_status_state_char(s, m) != 'f' || member_status_is_holder(s, m))
+        return false;
+    if (m->has_takeover)
+        return m->takeover_ms <= limit_ms;
+    return m->member.priority > 0 && starts_with(m->why_not, LEASE_HELD_WORDS);
 }
 
 bool member_status_blocked_by_mark(const struct member_context *s, const struct rows_member *members,

@@ -22,6 +22,10 @@ bool member_status_starting(const struct member_context *member_context, const s
 void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
                            char *buf, size_t size);
 
+/* Could it replace a lost leader within @limit_ms (R17)? Sidecars up to 0.2.0 publish no time. */
+bool member_status_can_take_over(const struct member_context *member_context,
+                                 const struct rows_member *member, uint64_t limit_ms);
+
 /* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
 bool member_status_blocked_by_mark(const struct member_context *member_context,
                                    const struct rows_member *members, size_t count);

@@ -121,7 +121,7 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     struct rows_member out = {};
     uint32_t port, http_port;
 
-    if (!table || table->columns != 16 || !decode_name(table, row, 0, false, out.member.name) ||
+    if (!table || table->columns != 17 || !decode_name(table, row, 0, false, out.member.name) ||
         !decode_nonce(table, row, 1, &out.member.incarnation) ||
         !table_u64(table, row, 2, &out.member.heartbeat) ||
         !table_u64(table, row, 3, &out.member.epoch_seen) ||
@@ -133,6 +133,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     out.member.drifted = out.drift[0] != '\0';
     out.has_pulse_column = table_cell(table, row, 15) != NULL;
     out.member.reads_pulse = table_equals(table, row, 15, "1");
+    out.has_ready_column = table_cell(table, row, 16) != NULL;
+    out.has_takeover = table_u64(table, row, 16, &out.takeover_ms);
     out.port = (uint16_t)port;
     out.http_port = (uint16_t)http_port;
     utf8_copy(out.address, sizeof(out.address), table_text(table, row, 9));

@@ -42,6 +42,9 @@ struct rows_member {
     char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
     uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
     bool has_pulse_column;           /* member.pulses_at exists, and we can read the pulse */
+    bool has_ready_column;           /* member.ready_at exists */
+    bool has_takeover;               /* false: it could not take over, or its version does not say */
+    uint64_t takeover_ms;            /* see lease_takeover_ns() */
 };
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)

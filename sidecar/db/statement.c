@@ -156,8 +156,16 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
 
+/* NULL: the schema has no such column. Negative: the member has not published a time. */
+#define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
+#define TAKEOVER_MS_ANY_REVISION                                                                             \
+    "(SELECT (SELECT IF(ready_at <=> 0, NULL, " TAKEOVER_MS(                                                 \
+        "") ") FROM galera_lease.member p "                                                                  \
+            "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS ready_at) absent)"
+
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse)
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse,
+                           bool has_ready)
 {
     struct strbuf s;
 
@@ -172,6 +180,7 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else
         strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
+    strbuf_add(&s, ", %s ", has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
@@ -252,45 +261,75 @@ int statement_abandon_requests(char *buffer, size_t size, const char *lease, con
     return statement_end(&s);
 }
 
-int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
-                              const struct lease_nonce *incarnation, const struct client_heartbeat *h)
+#define HEARTBEAT_COLUMNS_MAX 15
+
+/* The columns that the schema has, in the order of add_heartbeat_values(). */
+static size_t list_heartbeat_columns(const struct client_heartbeat *h, const char *ret[HEARTBEAT_COLUMNS_MAX])
+{
+    /* incarnation is last: assignments run left to right, and the others test its old value. */
+    static const char *const columns[] = {"heartbeat", "epoch_seen", "priority",   "port",    "http_port",
+                                          "role",      "why_not",    "address",    "version", "sidecar",
+                                          "digest",    "seen_at",    "incarnation"};
+    size_t count = 0;
+
+    if (h->reads_pulse)
+        ret[count++] = "pulses_at";
+    if (h->has_ready_column)
+        ret[count++] = "ready_at";
+    memcpy(ret + count, columns, sizeof columns);
+    return count + ARRAY_SIZE(columns);
+}
+
+static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *incarnation,
+                                 const struct client_heartbeat *h)
 {
     static const struct lease_nonce no_incarnation;
-    /* incarnation is last: assignments run left to right, and the others test its old value. */
-    static const char *const columns[] = {"pulses_at", "heartbeat", "epoch_seen", "priority",   "port",
-                                          "http_port", "role",      "why_not",    "address",    "version",
-                                          "sidecar",   "digest",    "seen_at",    "incarnation"};
-    struct strbuf s;
-
-    if (!rows_name_ok(lease) || !rows_name_ok(member))
-        return -EINVAL;
-    strbuf_init(&s, buffer, size);
-    strbuf_add(
-        &s,
-        "INSERT INTO galera_lease.member (lease, name, heartbeat, epoch_seen, priority, port, http_port, "
-        "role, why_not, address, version, sidecar, digest, seen_at, %sincarnation) VALUES ('%s', '%s', "
-        "%" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u, ",
-        h->reads_pulse ? "pulses_at, " : "", lease, member, h->heartbeat, h->epoch_seen, h->priority, h->port,
-        h->http_port);
     const struct {
         const char *text;
         size_t max;
     } texts[] = {{h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX}, {h->address, ROWS_ADDRESS_MAX},
                  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
+
+    if (h->reads_pulse)
+        strbuf_add(s, "UTC_TIMESTAMP(3), ");
+    if (h->has_ready_column && h->takeover_ns == LEASE_NEVER)
+        strbuf_add(s, "NULL, ");
+    else if (h->has_ready_column)
+        strbuf_add(s, "UTC_TIMESTAMP(3) + INTERVAL %" PRIu64 "000 MICROSECOND, ",
+                   h->takeover_ns / LEASE_NS_PER_MS);
+    strbuf_add(s, "%" PRIu64 ", %" PRIu64 ", %" PRIu32 ", %u, %u, ", h->heartbeat, h->epoch_seen, h->priority,
+               h->port, h->http_port);
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        statement_add_quoted(&s, texts[i].text, texts[i].max);
-        strbuf_add(&s, ", ");
+        statement_add_quoted(s, texts[i].text, texts[i].max);
+        strbuf_add(s, ", ");
     }
-    strbuf_add(&s, "UTC_TIMESTAMP(3), %s", h->reads_pulse ? "UTC_TIMESTAMP(3), " : "");
-    statement_add_nonce(&s, h->ended ? &no_incarnation : incarnation);
+    strbuf_add(s, "UTC_TIMESTAMP(3), ");
+    statement_add_nonce(s, h->ended ? &no_incarnation : incarnation);
+}
+
+int statement_write_heartbeat(char *buffer, size_t size, const char *lease, const char *member,
+                              const struct lease_nonce *incarnation, const struct client_heartbeat *h)
+{
+    const char *columns[HEARTBEAT_COLUMNS_MAX];
+    size_t count = list_heartbeat_columns(h, columns);
+    struct strbuf s;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "INSERT INTO galera_lease.member (lease, name");
+    for (size_t i = 0; i < count; i++)
+        strbuf_add(&s, ", %s", columns[i]);
+    strbuf_add(&s, ") VALUES ('%s', '%s', ", lease, member);
+    add_heartbeat_values(&s, incarnation, h);
     strbuf_add(&s, ") ON DUPLICATE KEY UPDATE ");
-    for (size_t first = !h->reads_pulse, i = first; i < ARRAY_SIZE(columns); i++) {
+    for (size_t i = 0; i < count; i++) {
         const char *c = columns[i];
         if (h->take_over) {
-            strbuf_add(&s, "%s%s = VALUES(%s)", i > first ? ", " : "", c, c);
+            strbuf_add(&s, "%s%s = VALUES(%s)", i > 0 ? ", " : "", c, c);
         } else {
             /* Another incarnation's row stays as it is: nothing changed = MISMATCH. */
-            strbuf_add(&s, "%s%s = IF(incarnation = ", i > first ? ", " : "", c);
+            strbuf_add(&s, "%s%s = IF(incarnation = ", i > 0 ? ", " : "", c);
             statement_add_nonce(&s, incarnation);
             strbuf_add(&s, ", VALUES(%s), %s)", c, c);
         }

@@ -48,7 +48,8 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags);
 
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse);
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse,
+                           bool has_ready);
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
 int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */

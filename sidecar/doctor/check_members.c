@@ -4,16 +4,21 @@
 #include <string.h>
 
 #include "db/bar.h"
-#include "db/member_status.h"
+#include "db/lease_warning.h"
 #include "doctor/check.h"
 #include "util/macro.h"
 
+static struct member_context member_context(const struct doctor_facts *facts)
+{
+    return (struct member_context){
+        .row = &facts->database.row, .ttl_ms = doctor_ttl_ms(facts), .freshness = facts->database.freshness};
+}
+
 static char member_state_char(const struct doctor_facts *facts, const struct rows_member *m)
 {
-    const struct member_context member_context = {
-        .row = &facts->database.row, .ttl_ms = doctor_ttl_ms(facts), .freshness = facts->database.freshness};
+    const struct member_context context = member_context(facts);
 
-    return member_status_state_char(&member_context, m);
+    return member_status_state_char(&context, m);
 }
 
 static bool is_alive(const struct doctor_facts *facts, const struct rows_member *m)
@@ -154,6 +159,22 @@ static void check_bar(const struct lease_row *row, struct findings *f)
                      bar_retired_text(row, text, sizeof text));
 }
 
+static void check_failover(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    const struct lease_warning_facts warning_facts = {
+        .context = member_context(facts),
+        .members = d->members,
+        .member_count = d->member_count,
+        .failover_ms = lease_timing_failover_ns(&facts->config->timing) / LEASE_NS_PER_MS,
+        .hold_until = d->on_hold ? "" : NULL};
+    struct lease_warnings warnings = {0};
+
+    lease_warnings_add_failover(&warning_facts, &warnings);
+    if (warnings.count > 0)
+        findings_add(f, FINDING_WARN, "members", NULL, warnings.list[0].advice, "%s", warnings.list[0].text);
+}
+
 /* This host's sidecar leads, whether or not it may write its row. */
 static bool leads_here(const struct doctor_facts *facts, const struct rows_member *m)
 {
@@ -166,7 +187,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct rows_member *leader = NULL;
-    size_t alive_count = 0, standby_count = 0;
+    size_t alive_count = 0;
 
     if (!d->connected || !d->lease_found)
         return;
@@ -178,8 +199,6 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         if ((member_state_char(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
             strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
-        else
-            standby_count += is_alive(facts, m) && m->member.priority > 0;
     }
     if (bar_is_set(&d->row)) {
         check_bar(&d->row, f);
@@ -193,9 +212,5 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
                      d->row.version.epoch, alive_count);
     else
         report_no_leader(facts, alive_count, f);
-    if (leader && standby_count == 0)
-        findings_add(f, FINDING_WARN, "members", NULL,
-                     "start another member's sidecar; if one runs already, galera-lease list says why it "
-                     "cannot lead (priority 0, files that differ, backing off)",
-                     "no other member could lead if %s failed", leader->member.name);
+    check_failover(facts, f);
 }

@@ -56,8 +56,8 @@ const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at
 
 // ---- the parts
 
-// The followers that could take over.
-const standbys = (s) => s.members.filter((m) => m.state === "f" && m.priority > 0 && m.name !== s.holder);
+// The followers that could take over in the promised time.
+const standbys = (s) => s.members.filter((m) => m.can_take_over);
 
 function verdict(s) {
   const leader = s.members.find((m) => m.name === s.holder);

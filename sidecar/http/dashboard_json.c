@@ -59,6 +59,8 @@ static void fill_own_member(const struct context *s, struct rows_member *m)
     snprintf(m->sidecar, sizeof m->sidecar, "%s", s->view->constants.version);
     m->member.epoch_seen = s->view->epoch_seen;
     m->seen_ms = 0;
+    m->has_takeover = d->takeover_ns != LEASE_NEVER;
+    m->takeover_ms = d->takeover_ns / LEASE_NS_PER_MS;
 }
 
 static void decode_members(struct context *s)
@@ -98,22 +100,33 @@ static const struct rows_member *find_member(const struct context *s, const char
     return NULL;
 }
 
+/* During a hold the members wait for its end, as asked. */
+static uint64_t failover_ms(const struct context *s)
+{
+    struct lease_timing t = s->view->timing;
+
+    t.ttl_ns = max_u64(t.ttl_ns, s->view->row.ttl_ms * LEASE_NS_PER_MS);
+    return lease_timing_failover_ns(&t) / LEASE_NS_PER_MS;
+}
+
 static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "";
     char state[2] = {member_status_state_char(&s->member_context, m)};
     const char *url = s->view->constants.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
-    bool ready = state[0] == 'f' && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
+    bool can_take_over = member_status_can_take_over(&s->member_context, m, failover_ms(s));
+    bool ready = can_take_over && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
     member_status_comment(&s->member_context, m, comment, sizeof comment);
     if (redirect_format_url(url, m->address, m->http_port, page, sizeof page) < 0)
         page[0] = '\0';
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b, s:b}", "state", state,
-                     "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
-                     "port", (int)m->port, "page", page, "sidecar", m->sidecar, "epoch",
-                     (json_int_t)member_status_epoch(&s->member_context, m), "seen_ms",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b, s:b, s:o, s:b}",
+                     "state", state, "name", m->member.name, "role", m->role, "version", m->version,
+                     "address", m->address, "port", (int)m->port, "page", page, "sidecar", m->sidecar,
+                     "epoch", (json_int_t)member_status_epoch(&s->member_context, m), "seen_ms",
                      (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
-                     "starting", member_status_starting(&s->member_context, m), "ready", ready);
+                     "starting", member_status_starting(&s->member_context, m), "ready", ready, "takeover_ms",
+                     view_json_takeover(m, state[0]), "can_take_over", can_take_over);
 }
 
 static json_t *members_json(const struct context *s)
@@ -311,6 +324,7 @@ static json_t *warnings_json(const struct context *s, const char *state, const j
         .context = s->member_context,
         .members = s->list,
         .member_count = s->count,
+        .failover_ms = s->dashboard->members.read_at_fast_ns != 0 ? failover_ms(s) : 0,
         .crash_loop = &d->crash_loop,
         .hold_until = json_string_value(json_object_get(hold, "until")),
         .hold_reason = json_string_value(json_object_get(hold, "reason")),

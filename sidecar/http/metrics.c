@@ -140,6 +140,20 @@ static void render_lease(struct metrics *m, const struct view *v, const struct v
                        "Remaining time of a hold that an operator asked for.");
 }
 
+static void render_takeover(struct metrics *m, const struct view *v, const struct view_now *now)
+{
+    add_duration_gauge(m, "failover_limit_seconds", lease_timing_failover_ns(&v->timing),
+                       "The promised time in which a lost leader is replaced.");
+    add_family(m, "takeover_seconds", "gauge", "How soon this member could take over; +Inf: it could not.");
+    if (view_is_leader(v, now))
+        return;
+    begin_sample(m, "", NULL, NULL, NULL, NULL);
+    if (v->details.takeover_ns == LEASE_NEVER || view_is_stale(v, now))
+        strbuf_add(m->out, "+Inf\n");
+    else
+        add_seconds(m->out, v->details.takeover_ns);
+}
+
 static void render_renewals(struct metrics *m, const struct view *v)
 {
     const struct counters *c = &v->counters;
@@ -284,6 +298,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     add_metric(&m, "old_build", "gauge", now->old_build,
                "1: another build was installed; the old one runs until the sidecar is restarted.");
     render_lease(&m, v, now);
+    render_takeover(&m, v, now);
     render_renewals(&m, v);
     render_write_stalls(&m, v, now);
     render_alarms(&m, v);

@@ -58,6 +58,7 @@ struct view_details {
     int64_t written_s; /* wall time; 0: not collected yet */
     bool starting, name_confirmed;
     uint32_t rank;
+    uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
     char why_not[VIEW_LONG_TEXT_MAX], action[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
     char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];

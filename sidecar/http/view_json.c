@@ -47,6 +47,11 @@ static const char *protection_name(enum lease_stall_cover cover)
     return NULL;
 }
 
+json_t *view_json_takeover(const struct rows_member *m, char state)
+{
+    return m->has_takeover && state == 'f' ? u64_json(m->takeover_ms) : json_null();
+}
+
 static json_t *endpoints_json(const struct view *v)
 {
     const struct client_status *s = &v->details.database;
@@ -123,6 +128,8 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "epoch", u64_json(v->epoch));
     json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, v->at.fast_ns)));
     json_object_set_new(o, "hold_left_ms", ms_json(v->hold_left_ns));
+    json_object_set_new(o, "takeover_ms",
+                        d->takeover_ns == LEASE_NEVER ? json_null() : ms_json(d->takeover_ns));
     json_object_set_new(o, "holder", json_string(held ? v->row.holder : ""));
     json_object_set_new(o, "guardian", json_boolean(v->guardian_up));
     json_object_set_new(o, "regression", json_boolean(v->regression));

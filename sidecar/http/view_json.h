@@ -16,3 +16,6 @@ json_t *view_json_write_stall(const struct freshness *freshness, const struct le
 
 /* The same in `list --json` and in the data of the dashboard. */
 json_t *view_json_warnings(const struct lease_warnings *warnings);
+
+/* How soon a member could take over, in ms; null unless its @state is that of a follower that says so. */
+json_t *view_json_takeover(const struct rows_member *member, char state);

@@ -29,7 +29,7 @@ def next_span(group, before):
 )
 def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, median, worst):
     default_group.start()
-    found = []
+    found, upsets = [], 0
     with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
             wait_settled(default_group)
@@ -39,6 +39,8 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, m
             cut = boottime_ns()
             leader.node.cut()
             found.append((next_span(default_group, before)[3] - cut) / 1e9)
+            first = next(m for m in default_group.members if m is not leader)
+            upsets += default_group.wait_leader(other_than=leader) is not first
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
@@ -50,6 +52,7 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, m
         worst,
         remark=f"ttl {ttl_s} s, marked row",
     )
+    row_with_aim(f"host cut off, {what}: won by a later candidate", [upsets], "", 0, remark=f"{RUNS} cuts")
 
 
 def test_leader_survives_death_of_another_node(default_group, lab):

@@ -77,8 +77,8 @@ def test_banner_is_green_only_without_warnings():
 
 
 @pytest.mark.parametrize("state", ["silent", "stopping"])
-@pytest.mark.parametrize("priority", [0, 100])
-def test_takeover_is_announced_only_with_a_standby(state, priority):
-    members = [{"name": "m2", "state": "f", "priority": priority}]
+@pytest.mark.parametrize("can_take_over", [False, True])
+def test_takeover_is_announced_only_with_a_standby(state, can_take_over):
+    members = [{"name": "m2", "state": "f", "can_take_over": can_take_over}]
     detail = "".join(call("verdict", LEADER_STATUS | {"state": state, "members": members})[2])
-    assert ("another member may" in detail.lower()) == (priority > 0)
+    assert ("another member may" in detail.lower()) == can_take_over

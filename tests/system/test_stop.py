@@ -107,6 +107,19 @@ def test_dead_holder_does_not_confirm_stop(group):
 
 
 @pytest.mark.full
+def test_next_sidecar_of_dead_holder_confirms_stop(group):
+    member = group.add(1)
+    group.init()
+    start_leader(member)
+    member.kill()
+    done = member.cli("stop", *REASON_ARGS)
+    assert done.returncode == 1 and "Start its sidecar, and repeat this" in done.stderr
+    member.start()
+    stop(member)
+    assert "reason=resume" not in member.log_text() and len(group.observer.spans()) == 1
+
+
+@pytest.mark.full
 def test_stop_survives_full_restart(running_group, lab):
     stop(running_group.members[0])
     running_group.end()

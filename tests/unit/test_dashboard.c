@@ -19,7 +19,7 @@
 static struct view view;
 static struct view_now now;
 static struct dashboard dashboard;
-static struct table_cell member_cells[3 * 16], history_cells[60 * 9];
+static struct table_cell member_cells[3 * 17], history_cells[60 * 9];
 static json_t *rendered;
 static const struct view_constants site = {
     .lease = "cmon", .member = "m2", .version = "1.2.3", .redirect_template = "http://{address}:{port}/"};
@@ -48,7 +48,8 @@ static void add_member(const char *name, const char *role, const char *why_not, 
                                  "2.3.4",
                                  "1.2.3",
                                  "2026-01-02 03:04:05.678",
-                                 "1"};
+                                 "1",
+                                 "-1"};
 
     add_row(&dashboard.members.table, texts);
 }
@@ -80,7 +81,7 @@ static int setup(void **state)
     strcpy(view.leader_address, "10.0.0.1");
     view.leader_port = 9501;
     now = (struct view_now){.clocks = view.at, .wall_s = 1767323045};
-    dashboard.members.table = (struct table){.columns = 16, .cells = member_cells};
+    dashboard.members.table = (struct table){.columns = 17, .cells = member_cells};
     dashboard.history.table = (struct table){.columns = 9, .cells = history_cells};
     dashboard.members.read_at_fast_ns = 998 * S;
     dashboard.history.read_at_fast_ns = 997 * S;

@@ -247,7 +247,10 @@ FAULT(no_eligible_member, no_leader(); members[1].member.priority = 0;
       strcpy(members[1].why_not, "The disk is full."))
 FAULT(own_node_unreachable, make_node_unreachable(0, 2002, "refused"))
 FAULT(only_other_member_eligible, members[0].member.priority = 0; members[2].member.priority = 0)
-FAULT(no_other_eligible_member, members[1].member.priority = 0; members[2].member.priority = 0)
+FAULT(no_other_eligible_member, members[1].has_takeover = members[2].has_takeover = false;
+      strcpy(members[1].why_not, "The disk is full."))
+FAULT(no_follower_in_time, members[1].takeover_ms = 1700000; members[2].takeover_ms = 160000;
+      members[2].member.priority = 0)
 FAULT(no_sidecar, facts.host.sidecar_running = false)
 FAULT(sidecar_frozen, facts.host.status_fresh = false; facts.host.status_age_s = 60)
 FAULT(state_full, facts.host.state_dir_full = true)

@@ -140,6 +140,8 @@ static void healthy_database(void)
     for (size_t i = 0; i < 3; i++) {
         members[i] = (struct rows_member){.member = {.priority = 100, .reads_pulse = true},
                                           .seen_ms = 900,
+                                          .has_takeover = i != 0,
+                                          .takeover_ms = 1000,
                                           .seen_at = "2026-01-02 03:04:05"};
         snprintf(members[i].member.name, sizeof members[i].member.name, "node%zu", i + 1);
         snprintf(members[i].address, sizeof members[i].address, "10.0.0.%zu", i + 1);

@@ -17,6 +17,7 @@ int make_leader(void **state)
     lease_timing_defaults(20 * S, &view.timing);
     view.at = (struct clocks){.fast_ns = 1000 * S, .slow_ns = 1000 * S};
     view.role = LEASE_LEADER;
+    view.details.takeover_ns = LEASE_NEVER;
     view.leads = view.guardian_up = true;
     view.deadline_fast_ns = 1020 * S;
     view.lead_until_fast_ns = view.deadline_fast_ns - lease_timing_demote_lead_ns(&view.timing);

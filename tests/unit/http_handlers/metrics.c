@@ -49,6 +49,7 @@ static void test_metrics_show_the_counters(void **state)
     assert_int_equal(get("/metrics"), 200);
     assert_string_equal(reply.type, "text/plain; version=0.0.4; charset=utf-8");
     assert_line("galera_lease_build_info{lease=\"cmon\",version=\"1.2.3\",member=\"m1\"} 1");
+    assert_line("galera_lease_failover_limit_seconds{lease=\"cmon\"} 24.500000000");
     assert_line("galera_lease_old_build{lease=\"cmon\"} 1");
     assert_line("galera_lease_unstopped{lease=\"cmon\"} 1");
     assert_line("galera_lease_clock_seconds{lease=\"cmon\"} 1000.500000000");
