@@ -72,7 +72,7 @@ def measure_build(lab, directory, root, marks):
 @pytest.mark.alone
 def test_idle_cost_against_release(lab, tmp_path):
     lab.repair()
-    old_root, new_root = released.LATEST.tree(), released.installed(BUILD, tmp_path / "root")
+    old_root, new_root = released.SECOND.tree(), released.installed(BUILD, tmp_path / "root")
     idle, old, new = [], [], []
     for repetition in range(ROUNDS):
         idle.append(measure(lab, []))
@@ -81,7 +81,7 @@ def test_idle_cost_against_release(lab, tmp_path):
     for what, unit in UNITS.items():
         baseline = statistics.median(m[what] for m in idle)
         before, after = [m[what] - baseline for m in old], [m[what] - baseline for m in new]
-        row(f"at rest: {what}", before, unit, product=released.LATEST.commit)
+        row(f"at rest: {what}", before, unit, product=released.SECOND.commit)
         row(f"at rest: {what}", after, unit)
         row_with_aim(
             f"at rest: {what}, against the release",

@@ -131,7 +131,7 @@ def builds(request, tmp_path_factory):
                 product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease"
             )
         if any("released_package" in test.fixturenames for test in request.session.items):
-            started["released"] = pool.submit(released.LATEST.package)
+            started["released"] = pool.submit(released.SECOND.package)
         yield started
 
 

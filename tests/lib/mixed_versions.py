@@ -13,7 +13,7 @@ PREFIX = "usr/local/libexec/galera-lease"
 TTL_S = 10
 
 
-@pytest.fixture(params=releases.ALL, ids=lambda release: release.commit)
+@pytest.fixture(params=releases.cases(in_ci=(releases.FIRST, releases.LATEST)))
 def release(request):
     return request.param
 

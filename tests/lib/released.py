@@ -39,6 +39,9 @@ class Release:
         """The text of one of its files."""
         return self.git("show", f"{self.commit}:{path}").decode()
 
+    def has_older_schema(self):
+        return self in WITHOUT_PULSES or self.source("sql/revisions") != (ROOT / "sql/revisions").read_text()
+
     def build(self, kind, command):
         """Runs COMMAND once, in a directory with the sources in src. Parallel tests wait for each other."""
         directory = BUILD / f"released-{self.commit}" / kind
@@ -66,4 +69,14 @@ class Release:
         return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-FIRST, LATEST = ALL = Release("d2c9214"), Release("d48e6b8")
+FIRST, SECOND, LATEST = ALL = Release("d2c9214"), Release("d48e6b8"), Release("6e31971")
+WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
+
+
+def cases(releases=ALL, in_ci=ALL):
+    return [pytest.param(r, id=r.commit, marks=() if r in in_ci else pytest.mark.full) for r in releases]
+
+
+def each(releases=ALL, in_ci=ALL):
+    """Runs a test once for each of RELEASES, as its argument `release`."""
+    return pytest.mark.parametrize("release", cases(releases, in_ci))

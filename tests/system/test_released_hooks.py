@@ -13,7 +13,7 @@ from sidecars import BINARY, BUILD, LIBEXEC, TICKER, wait_for
 
 PREFIX = "usr/local/libexec/galera-lease"
 pytestmark = pytest.mark.deep
-each_release = pytest.mark.parametrize("release", released.ALL, ids=lambda release: release.commit)
+each_release = released.each(in_ci=(released.FIRST, released.LATEST))
 
 
 def wait_start(group, count):
@@ -100,7 +100,7 @@ def test_new_sidecar_resumes_controller_of_old_version(group, release):
 
 def test_orphan_mode_kills_old_versions_controller_by_session(group):
     """No record names its cgroup, so the stop is not proved."""
-    member = add_released(group, released.LATEST, cgroup="off")
+    member = add_released(group, released.SECOND, cgroup="off")
     member.command = f"env -i GALERA_LEASE_EPOCH=1 {TICKER} {member.ticks}"
     group.init().start()
     wait_start(group, 1)

@@ -19,6 +19,7 @@ from sql_session import NO_REFERENCED_ROW, Session
 pytestmark = pytest.mark.deep
 
 CONSTRAINT_ERROR = "error=4025"
+without_pulses = releases.each(releases.WITHOUT_PULSES)
 
 
 def hand_over_and_back(group, rounds=1):
@@ -58,6 +59,14 @@ def assert_stays_unmarked(group):
     while time.monotonic() < end:
         assert not is_marked(group)
         time.sleep(0.2)
+
+
+def assert_mark_suits(group, release):
+    """The row is marked only if a member of RELEASE can take it."""
+    if release in releases.WITHOUT_PULSES:
+        assert_stays_unmarked(group)
+    else:
+        wait_marked(group)
 
 
 def wait_check_passes(member):
@@ -109,7 +118,8 @@ def test_restart_on_released_schema_asks_for_init(group, mixed_members):
     assert "m2 leads again with epoch 2" in run_verb(new, "restart")
 
 
-def test_lease_survives_rolling_upgrade(group, mixed_members, released_tree, current_tree):
+@releases.each()
+def test_lease_survives_rolling_upgrade(group, release, mixed_members, released_tree, current_tree):
     """The schema is upgraded under a released leader. The last member follows later."""
     old, new = mixed_members
     install_tree(new, released_tree)
@@ -120,14 +130,17 @@ def test_lease_survives_rolling_upgrade(group, mixed_members, released_tree, cur
     install_tree(new, current_tree)
     new.start()
     hand_over_and_back(group)
-    wait_for(
-        "its warning", lambda: re.search("event=schema .*run galera-lease init once", new.log_text()), 10
-    )
-    assert re.search("WARN  schema: .* from an earlier version", wait_check_passes(new))
+    if release in releases.WITHOUT_PULSES:
+        warning = "event=schema .*run galera-lease init once"
+        wait_for("its warning", lambda: re.search(warning, new.log_text()), 10)
+    outdated = re.search("WARN  schema: .* from an earlier version", wait_check_passes(new))
+    assert bool(outdated) == release.has_older_schema()
     starts = len(group.observer.spans())
-    assert "schema: replaced PROCEDURE release_stopped\n" in run_init(new)
+    changes = run_init(new)
+    assert changes.startswith("schema: ") == release.has_older_schema()
+    assert "schema: replaced PROCEDURE release_stopped\n" in changes or release not in releases.WITHOUT_PULSES
     assert run_init(new).startswith("lease ")  # nothing is left to repair
-    assert_stays_unmarked(group)
+    assert_mark_suits(group, release)
     assert group.leader() is old and len(group.observer.spans()) == starts
     hand_over_and_back(group)
     logged = len(old.log_text())
@@ -139,6 +152,7 @@ def test_lease_survives_rolling_upgrade(group, mixed_members, released_tree, cur
 
 
 @pytest.mark.full
+@without_pulses
 def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, current_tree):
     old, new = mixed_members
     run_init(old)
@@ -155,7 +169,7 @@ def test_init_enables_pulses_under_running_sidecars(group, lab, mixed_members, c
     group.wait_leader(3 * TTL_S)  # the follower can now take a marked row
 
 
-def test_old_version_works_on_new_schema(group, lab, mixed_members):
+def test_old_version_works_on_new_schema(group, lab, release, mixed_members):
     """One host was forgotten at the upgrade. Its verbs work, and it takes over from a dead new leader."""
     old, new = mixed_members
     run_init(new)
@@ -166,7 +180,7 @@ def test_old_version_works_on_new_schema(group, lab, mixed_members):
     start_leader(new)
     start_follower(old)
     hand_over_and_back(group)
-    assert_stays_unmarked(group)
+    assert_mark_suits(group, release)
     wait_check_passes(old)
     assert re.search(rf"(?m)^l .* {new.name} ", run_verb(old, "list"))
     new.kill()
@@ -174,6 +188,7 @@ def test_old_version_works_on_new_schema(group, lab, mixed_members):
 
 
 @pytest.mark.full
+@without_pulses
 def test_row_stays_unmarked_until_new_init(group, mixed_members):
     """It has no pulse table until the new init runs."""
     old, new = mixed_members
@@ -190,6 +205,7 @@ def test_row_stays_unmarked_until_new_init(group, mixed_members):
 
 
 @pytest.mark.full
+@without_pulses
 def test_old_version_takes_marked_row_only_after_release(group, members_with_marked_row):
     old, new = members_with_marked_row
     new.kill()
@@ -201,6 +217,7 @@ def test_old_version_takes_marked_row_only_after_release(group, members_with_mar
 
 
 @pytest.mark.full
+@without_pulses
 def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, members_with_marked_row):
     """The first release claims. The later one does not compete, because its causal reads hang."""
     old, new = members_with_marked_row
@@ -213,6 +230,7 @@ def test_leader_stays_when_old_member_joins_in_stall(group, lab, release, member
 
 
 @pytest.mark.full
+@without_pulses
 def test_downgraded_follower_unmarks_row(group, members_with_marked_row, released_tree, current_tree):
     """Its row in the member table still has the pulses_at of the new build."""
     old, _ = members_with_marked_row
@@ -227,6 +245,7 @@ def test_downgraded_follower_unmarks_row(group, members_with_marked_row, release
 
 
 @pytest.mark.full
+@without_pulses
 def test_stall_timeout_zero_allows_downgrade(group, members_with_marked_row, released_tree):
     """The leader dies without a release. Then the released build starts on its state files."""
     old, new = members_with_marked_row

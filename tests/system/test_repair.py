@@ -7,7 +7,7 @@ import pymysql
 import pytest
 
 from observer import spans
-from released import LATEST
+from released import SECOND
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
@@ -228,7 +228,7 @@ def test_init_restores_renamed_lease(editable_lease):
 def test_damage_on_old_schema_needs_init(editable_lease):
     member = editable_lease.member
     editable_lease.node.query("DROP DATABASE galera_lease")
-    released = LATEST.tree() / "usr/local/bin/galera-lease"
+    released = SECOND.tree() / "usr/local/bin/galera-lease"
     subprocess.run(
         [released, "init", "--config", member.config, "--socket", editable_lease.node.socket], check=True
     )
