@@ -25,17 +25,17 @@ from collections import Counter
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
+import failover
 import plan
-from faults import Injector
+from faults import RELEASES, Injector
 from checker import Checker
 from lease_row import is_marked, wait_renewals
-from released import LATEST
 from sidecars import BUILD
-from testbed import PROMOTE_S, STOP_S, TTL_S, Testbed, new_lab
+from testbed import POLL_S, PROMOTE_S, STOP_S, TTL_S, Testbed, new_lab
 
-LEAD_LIMIT_S = (2 * TTL_S + PROMOTE_S) * 1.1
-HOLD_S = 12  # the duration that faults.py requests
-BACKOFF_S = 2 * TTL_S  # after a failed promote or an unhealthy controller, where all three have to back off
+FAILOVER_S = failover.bound_s(TTL_S, POLL_S)
+HANGS_S = {"promote.hang": PROMOTE_S, "demote.hang": STOP_S}  # a hung hook outlasts its fault by its budget
+DRILL_EVERY = 4  # rounds
 WORK_LIMIT_S = 10
 PROBLEMS_MAX = 20
 ROUND_MIN_S = 5  # time for a request to take effect
@@ -175,22 +175,56 @@ class Run:
         except Exception as error:
             return [*self.lab_errors, f"LAB: not healed: {type(error).__name__}: {error}"]
         self.timeline.note("healed: every process runs, the cluster is complete")
-        problems = self.lab_errors + self._check_liveness(r)
+        problems = self.lab_errors + self._check_liveness(r, start)
         time.sleep(r.pause_s)
         try:
-            return problems + self._check_survival(r, controllers) + self.checker.problems(r.supported)
+            problems += self._check_survival(r, controllers)
+            if not problems and r.number % DRILL_EVERY == 0:
+                problems += self._drill()
+            return problems + self.checker.problems(r.supported)
         except Exception as error:  # report it in one line, and keep the timeline
             return [*problems, f"LAB: cannot be checked: {type(error).__name__}: {error}"]
 
-    def _check_liveness(self, r):
-        names = {f.kind.name.split(".")[0] for f in r.faults}
-        limit = LEAD_LIMIT_S
-        limit += HOLD_S * 1.1 if any(f.kind.name == "request.hold" for f in r.faults) else 0
-        limit += BACKOFF_S * 1.1 if names & {"promote", "check", "controller", "guardian", "host"} else 0
-        limit += STOP_S * 1.1 if "demote" in names else 0
-        took = self._wait_leader(limit)
-        if took is None:
-            return [f"L1: no leader with an active controller {limit:.1f} s after the healing"]
+    def _hold_s(self):
+        """By how much a hold in the row lengthens the lease."""
+        sql = "SELECT IF(state = 'free', 0, ttl_ms) FROM galera_lease.lease WHERE name = %s"
+        return max(0.0, self.testbed.causal(sql, (self.testbed.group.lease,))[0][0] / 1000 - TTL_S)
+
+    def _promotes_within(self, since, limit_s, excuse=lambda: False):
+        """Does a promote hook begin in time? That is not needed once EXCUSE() is true."""
+        while True:
+            late = time.time() > since + limit_s
+            begin = failover.first_promote(self.testbed.group.members, since)
+            if begin or late:
+                return bool(begin) and begin <= since + limit_s
+            if excuse():
+                return True
+            time.sleep(0.1)
+
+    def _drill(self):
+        """Kills the leader's sidecar. A wait that the faults have left in the followers shows only now."""
+        leader = self.testbed.active_leader()
+        if not leader or self._hold_s() > 0:
+            return []
+        self.timeline.note(f"drill: the sidecar of {leader.name} is killed")
+        since = time.time()
+        leader.kill()
+        replaced = self._promotes_within(since, FAILOVER_S)
+        leader.start()
+        self.checker.counts["drills"] += 1
+        if replaced and self._wait_leader(FAILOVER_S) is not None:
+            return []
+        return [f"L4: the lost leader is not replaced within {FAILOVER_S:.2f} s"]
+
+    def _check_liveness(self, r, start):
+        healed = time.time()
+        hangs = (start + f.after_s + f.lasts_s + HANGS_S.get(f.kind.name, 0) for f in r.faults)
+        limit = FAILOVER_S + 1.1 * self._hold_s() + max(0.0, max(hangs, default=0) - time.monotonic())
+        if not self._promotes_within(healed, limit, self.testbed.active_leader):
+            return [f"L1: no member leads or promotes {limit:.2f} s after the healing"]
+        if self._wait_leader(FAILOVER_S) is None:
+            return [f"L1: no leader with an active controller {FAILOVER_S:.2f} s after a promote hook"]
+        took = time.time() - healed
         self.recoveries.append(took)
         self.timeline.note(f"a member leads {took:.1f} s after the healing")
         until = time.monotonic() + WORK_LIMIT_S
@@ -214,8 +248,8 @@ def run(seed, faults, beyond):
     print_plan(seed, rounds, excluded)
     directory = BUILD / (f"beyond-{seed}" if beyond else f"chaos-{seed}")  # both may run at once
     shutil.rmtree(directory, ignore_errors=True)
-    if any("released" in f.kind.name for r in rounds for f in r.faults):
-        LATEST.tree()  # a build during a round would disturb it
+    for release in {RELEASES.get(f.kind.name) for r in rounds for f in r.faults} - {None}:
+        release.tree()  # a build during a round would disturb it
     lab = new_lab()
     passed, problems, count, testbed = 0, [], 0, None
     try:

@@ -6,7 +6,8 @@ S3  No guarded row of an old epoch is committed after a takeover.
 S4  No release is sent before the controller has ended.
 S5  Promote runs at most once for an epoch.
 
-chaos.py checks L1 (a member leads after the healing) and L2 (the controller survives a write stall).
+chaos.py checks L1 (a member leads after the healing), L2 (the controller survives a write stall) and L4 (a
+lost leader is replaced).
 """
 
 import re

@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import pymysql
+import released
 import write_stall
 from plan import HOOKS
 
@@ -17,6 +18,8 @@ NFT = {
     "galera-drop-output": ["out tcp dport 4567 drop", "out tcp sport 4567 drop"],
     "sql-cut": ["in tcp dport 3306 drop", "in tcp sport 3306 drop"],
 }
+# A member that reads no pulses matters most when it is there before a stall.
+RELEASES = {"sidecar.released": released.LATEST, "sidecar.released-before": released.SECOND}
 BLOCKED_INSERT = "INSERT INTO chaos.applier_block VALUES ()"
 
 
@@ -48,7 +51,7 @@ class Injector:
             self.node.stop()
             self.testbed.commit_order.collect(self.node, running=False)
         elif self.action == "released-before":
-            self.testbed.restart(self.member, released=True)
+            self.testbed.restart(self.member, RELEASES[self.fault.kind.name])
 
     def begin(self):
         return getattr(self, f"begin_{self.component}")()
@@ -98,10 +101,10 @@ class Injector:
 
     def begin_released(self):
         if self.action == "released":
-            self.testbed.restart(self.member, released=True)
+            self.testbed.restart(self.member, RELEASES[self.fault.kind.name])
 
     def end_released(self):
-        self.testbed.restart(self.member, released=False)
+        self.testbed.restart(self.member)
 
     def begin_join(self):
         self.node.start()

@@ -192,8 +192,7 @@ def check_guarded(directory, lab, results):
             "S3: but it commits no row after the takeover", not has_violation(problems, "S3"), problems
         )
         testbed.group.end()
-        chaos.LEAD_LIMIT_S = 1
-        problems = run._check_liveness(Round(1, (), 0))
+        problems = run._check_liveness(Round(1, (), 0), 0)
         results.expect("L1: no leader", has_violation(problems, "L1"), problems)
     finally:
         end(testbed)

@@ -6,10 +6,10 @@ import pymysql
 from lab import Lab
 from observer import Observer
 from commit_order import CommitOrder
-from released import LATEST
-from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, Group, wait_for
+from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC, TTL_DIVISORS, Group, wait_for
 
 TTL_S = 6.0
+POLL_S = TTL_S / TTL_DIVISORS["poll"]
 PROMOTE_S = 6.0
 STOP_S = 3.0
 RECOVERY_LIMIT_S = 180  # state transfers included
@@ -66,11 +66,11 @@ class Testbed:
             f"{self.group.lease} {options}"
         ).strip()
 
-    def restart(self, member, released):
-        """Restarts a member with the released build, or with this one. Configuration and state stay."""
+    def restart(self, member, release=None):
+        """Restarts a member with a released build, or with this one. Configuration and state stay."""
         member.terminate(60)
-        if released:
-            prefix = LATEST.tree() / "usr/local"
+        if release:
+            prefix = release.tree() / "usr/local"
             binary, libexec = prefix / "bin/galera-lease", prefix / "libexec/galera-lease"
             hooks, trace = libexec / "hooks", None  # only the build that wrote a trace can replay it
         else:
