@@ -2,6 +2,14 @@
 
 #include <string.h>
 
+/* The last member starts its units, so it needs the same proof as a claim (R4). */
+static enum departure decide_on_free_row(const struct departure_facts *f)
+{
+    if (f->forgotten_holder == LIVENESS_UNWATCHED)
+        return DEPARTURE_UNDECIDED;
+    return f->forgotten_holder == LIVENESS_NONE_ALIVE ? DEPARTURE_LAST_MEMBER : DEPARTURE_OTHER_MAY_LEAD;
+}
+
 enum departure departure_decide(const struct departure_facts *f)
 {
     const struct membership *lease = &f->lease;
@@ -30,7 +38,7 @@ enum departure departure_decide(const struct departure_facts *f)
     switch (f->successors) {
     case LIVENESS_UNWATCHED: return DEPARTURE_UNDECIDED;
     case LIVENESS_ALIVE: return DEPARTURE_HAS_SUCCESSOR;
-    case LIVENESS_NONE_ALIVE: return DEPARTURE_LAST_MEMBER;
+    case LIVENESS_NONE_ALIVE: return lease->held ? DEPARTURE_LAST_MEMBER : decide_on_free_row(f);
     case LIVENESS_UNKNOWN: break;
     }
     return DEPARTURE_OTHER_MAY_LEAD;

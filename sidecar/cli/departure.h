@@ -14,10 +14,11 @@ struct departure_facts {
     bool db_answered;     /* the database has answered; else @lease is zero */
     struct membership lease;
     enum liveness successors;
+    enum liveness forgotten_holder; /* of a free row: see membership_watch_free_row() */
 };
 
 enum departure {
-    DEPARTURE_UNDECIDED,       /* undecided: watch the successors, and decide again */
+    DEPARTURE_UNDECIDED,       /* undecided: watch the successors or the row, and decide again */
     DEPARTURE_NOT_UNDER_LEASE, /* the lease does not control the units: leave them as they are */
     DEPARTURE_LAST_MEMBER,     /* retire the lease, and keep the units running */
     /* The others stop and block the units. */

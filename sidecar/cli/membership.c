@@ -171,6 +171,36 @@ enum liveness membership_watch_own_name(struct blocking *db, const struct cli_op
     return watch_members(db, o, c, has_own_name, &silent);
 }
 
+enum liveness membership_watch_free_row(struct blocking *db, const struct cli_options *o,
+                                        const struct config *c, struct lease_version *watched)
+{
+    struct lease_version seen = *watched;
+    uint64_t until = 0;
+
+    for (;; poll(NULL, 0, WATCH_STEP_MS)) {
+        struct lease_row row;
+        bool over = clocks_boot_ns() >= until;
+
+        blocking_set_timeout(db, o->timeout_ns);
+        if (session_read_lease(db, true, c->name, &row) != CLI_OK)
+            return LIVENESS_UNKNOWN;
+        if (row.state != LEASE_ROW_FREE) {
+            poll(NULL, 0, WATCH_STEP_MS); /* if our own sidecar has taken it, its status shows that by then */
+            return LIVENESS_ALIVE;
+        }
+        if (row.version.epoch != seen.epoch || row.version.counter != seen.counter) {
+            uint64_t ttl_ns = row.ttl_ms * LEASE_NS_PER_MS;
+
+            ttl_ns = ttl_ns > c->timing.ttl_ns ? ttl_ns : c->timing.ttl_ns;
+            seen = row.version;
+            until = clocks_boot_ns() + lease_timing_watch_ns(ttl_ns);
+        } else if (over) {
+            *watched = seen;
+            return LIVENESS_NONE_ALIVE;
+        }
+    }
+}
+
 int membership_retire(const struct cli_options *o, const struct config *c, bool *ret_retired)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;

@@ -35,6 +35,14 @@ enum liveness membership_watch_successors(struct blocking *db, const struct cli_
 enum liveness membership_watch_own_name(struct blocking *db, const struct cli_options *options,
                                         const struct config *config);
 
+/*
+ * R4: a free row may hide a holder whose commits were lost. LIVENESS_NONE_ALIVE: it has stayed free and
+ * unchanged for a whole ttl. LIVENESS_ALIVE: a member has taken it. @watched keeps the version that has
+ * passed.
+ */
+enum liveness membership_watch_free_row(struct blocking *db, const struct cli_options *options,
+                                        const struct config *config, struct lease_version *watched);
+
 /* These connect as the sidecar does. CLI_OK, or an exit code after a line on stderr. */
 
 /* @ret_retired is false if the lease is stopped, or another member has taken or retired it. */

@@ -25,8 +25,9 @@ struct disable {
     struct departure_facts facts;
     enum departure departure;
     struct membership_rows silent_members;
-    bool sidecar_can_detach; /* it is new enough to leave the units alone */
-    bool self_unelectable;   /* the sidecar reported that before its end */
+    struct lease_version watched_row; /* zero: none, or a row that was never held */
+    bool sidecar_can_detach;          /* it is new enough to leave the units alone */
+    bool self_unelectable;            /* the sidecar reported that before its end */
     bool retire_failed;
 };
 
@@ -56,7 +57,7 @@ static int read_host(struct disable *d)
 }
 
 /* Without an answer from the database, disable still works: another member may lead then. */
-static int read_state_and_decide(struct disable *d)
+static int decide(struct disable *d, bool *ret_row_was_taken)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct departure_facts *f = &d->facts;
@@ -76,10 +77,23 @@ static int read_state_and_decide(struct disable *d)
         d->self_unelectable; /* the row of a sidecar that has crashed is out of date */
     if (departure_decide(f) == DEPARTURE_UNDECIDED)
         f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent_members);
+    if (departure_decide(f) == DEPARTURE_UNDECIDED)
+        f->forgotten_holder = d->options->dry_run
+                                  ? LIVENESS_NONE_ALIVE
+                                  : membership_watch_free_row(db, d->options, &d->config, &d->watched_row);
+    *ret_row_was_taken = f->forgotten_holder == LIVENESS_ALIVE;
     d->departure = departure_decide(f);
     if (d->departure == DEPARTURE_LAST_MEMBER && d->retire_failed)
         d->departure = DEPARTURE_OTHER_MAY_LEAD;
     return CLI_OK;
+}
+
+static int read_state_and_decide(struct disable *d)
+{
+    bool row_was_taken = false;
+    int r = decide(d, &row_was_taken);
+
+    return r == CLI_OK && row_was_taken ? decide(d, &row_was_taken) : r;
 }
 
 /* Changes no account. */

@@ -37,7 +37,6 @@ static void test_member_is_last_only_without_a_successor(void **state)
 {
     (void)state;
     ASSERT_DEPARTURE(DEPARTURE_LAST_MEMBER, f.leads = true);
-    ASSERT_DEPARTURE(DEPARTURE_LAST_MEMBER, f.leads = f.lease.held = false);
     ASSERT_DEPARTURE(DEPARTURE_UNDECIDED, f.successors = LIVENESS_UNWATCHED);
     ASSERT_DEPARTURE(DEPARTURE_HAS_SUCCESSOR, f.successors = LIVENESS_ALIVE);
     ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.successors = LIVENESS_UNKNOWN);
@@ -51,6 +50,16 @@ static void test_member_is_last_only_if_lease_is_free_or_its_own(void **state)
     ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.leads = false);
     ASSERT_DEPARTURE(DEPARTURE_RETIRED_BY_OTHER, f.lease.retired = true, strcpy(f.lease.retired_by, "other"));
     ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.lease = (struct membership){0});
+}
+
+static void test_free_row_is_watched_first(void **state)
+{
+    (void)state;
+    ASSERT_DEPARTURE(DEPARTURE_UNDECIDED, f.leads = f.lease.held = false);
+    ASSERT_DEPARTURE(DEPARTURE_LAST_MEMBER, f.leads = f.lease.held = false,
+                     f.forgotten_holder = LIVENESS_NONE_ALIVE);
+    ASSERT_DEPARTURE(DEPARTURE_OTHER_MAY_LEAD, f.leads = f.lease.held = false,
+                     f.forgotten_holder = LIVENESS_UNKNOWN);
 }
 
 static void test_host_that_cannot_lead_starts_nothing(void **state)
@@ -94,6 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_member_is_last_only_without_a_successor),
         cmocka_unit_test(test_member_is_last_only_if_lease_is_free_or_its_own),
+        cmocka_unit_test(test_free_row_is_watched_first),
         cmocka_unit_test(test_host_that_cannot_lead_starts_nothing),
         cmocka_unit_test(test_nothing_starts_during_a_stop),
         cmocka_unit_test(test_disabled_host_is_never_last_member),
