@@ -239,9 +239,10 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 	systemd at boot (see _controller_unit_), a cron job, a person.
 
 *regression*
-	*ALARM*: the epoch or the counter in the database went back, or a member remembers a higher epoch.
-	Commits were lost in a crash, a restore, or a bootstrap from a stale node. The lease continues above
-	all remembered epochs. Check what the controller lost; see *MAINTENANCE* in *galera-lease*(1).
+	*ALARM*: the epoch or the counter in the database went back, a member remembers a higher epoch, or two
+	members have used one epoch. Commits were lost in a crash, a restore, or a bootstrap from a stale
+	node. The lease continues above all remembered epochs. Check what the controller lost; see
+	*MAINTENANCE* in *galera-lease*(1).
 
 *no-row*
 	*ALARM*: the lease row does not exist, so there is no leader. Find out why. Then run

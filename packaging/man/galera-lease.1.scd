@@ -35,7 +35,7 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	*--json* applies to these two options. *--trace* writes every decision to a trace.
 
 *init* [*--timeout* _60s_] [*--json*] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_]
-\[*--account-host* _HOST_] [*--change-password*] [*--accept-cluster*] [*--print-sql*]
+\[*--account-host* _HOST_] [*--change-password*] [*--accept-cluster*] [*--restored*] [*--print-sql*]
 	Creates the schema, the lease row, and the sidecars' account with its role. You can repeat it, even
 	while a member leads. It needs an account that may create schemas and accounts. If that account may
 	not add what is missing, nothing changes.
@@ -62,6 +62,10 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	*init* also stores the uuid of this cluster. No member leads through a node of a cluster with another
 	uuid. On such a node, *init* changes nothing without *--accept-cluster*. It never accepts a cluster
 	whose uuid is all zeros.
+
+	If the tables are newer than the last write of the lease, *init* assumes a restore, and says so. It
+	raises the epoch by 1000, plus 10 for each second since that write. A state transfer to this node
+	looks the same while no member leads. The next start then raises the alarm *regression*.
 
 	You can run *init* on all hosts at the same time. One creates the schema, and the others wait. If it
 	dies, another continues after 10 s. Existing objects are not created again, so no write in the cluster
@@ -93,7 +97,8 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 
 	A running unit keeps running if the lease is free, this member may lead, and it sees no other live
 	member. This member then leads with the same process. The controller has no epoch in its environment
-	until its next start. On the other hosts the unit is stopped.
+	until its next start. A controller that has run since before a retirement keeps its epoch. It is
+	restarted if the epoch was raised meanwhile. On the other hosts the unit is stopped.
 
 	After an installation into a prefix that systemd does not search, *enable* links galera-lease@.service
 	into /usr/local/lib/systemd/system. That prefix must be on the root file system.
@@ -110,6 +115,7 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	any case.
 
 	A member counts if it may lead and its heartbeat changes. A silent one is watched for about a ttl.
+	So is a free lease, because the database may have lost its holder.
 	This member is not the last one while the lease is stopped, writes are stalled, or the database does
 	not answer. The last member upgrades a schema that is too old to retire a lease. Only that needs the
 	administrator's account (options as for *init*).
@@ -332,6 +338,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 *--accept-cluster*
 	Declare that this cluster replaces the one that the leases in this database belong to. Members lead
 	here from now on. Stop the other cluster's nodes first: a controller may still run there.
+
+*--restored*
+	Declare that the database was restored, so that *init* raises the epoch in any case. It cannot see a
+	restore from a snapshot of the disk. A leader restarts its controller.
 
 *--hooks*
 	Run the check hook, too (no other), and report whether it agrees with this member's role.
@@ -577,9 +587,13 @@ A new password
 	with the same *--account-host* as before. Run *check* on each host before you restart a sidecar.
 
 A restore of the database
-	Keep every _state_dir_ unchanged. The saved state makes the next epoch higher than all earlier ones,
-	also in the restored row. Stop all sidecars, restore, run *init* (with *--accept-cluster* on a new
-	cluster), and start the sidecars.
+	Stop all sidecars, and restore. Run *init --restored* once for each lease (with *--accept-cluster* on
+	a new cluster). That raises the epoch above all that can have been used since the backup. Then start
+	the sidecars, in any order.
+
+	Keep every _state_dir_ unchanged. If the epoch was not raised, a controller can start with an epoch
+	that a host has used that is still off. When that host returns, the leader restarts its controller
+	with a higher epoch.
 
 	Without *--routines*, *mariadb-dump* omits procedures and functions. The restore of such a dump stops
 	with "FUNCTION galera_lease.file_drift does not exist". *init* adds what is missing.
@@ -641,9 +655,9 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 	Keeps needrestart from moving the controller, also if you install it later.
 
 /var/lib/galera-lease/NAME/
-	Files that survive a restart: the lock and the state file. Do not copy them to another host. The
-	shipped hooks read their configuration here: process.conf, floating-ip.conf, event-scheduler.conf. The
-	event-scheduler hook writes event-scheduler.server.
+	Files that survive a restart: lock, state, and started (the epoch of the last start). Do not copy them
+	to another host. The shipped hooks read their configuration here: process.conf, floating-ip.conf,
+	event-scheduler.conf. The event-scheduler hook writes event-scheduler.server.
 
 /run/galera-lease/NAME/
 	The verb *status* reads status.json. controller.log has the output of a controller of the _process_

@@ -93,6 +93,8 @@ static const struct flag {
      "set an existing account's password from password_file; copy that file to every host first"},
     {FLAG_ACCEPT_CLUSTER, "accept-cluster", NULL, STORE_TRUE, FIELD(accept_cluster),
      "this cluster replaces the one that the leases belong to; stop the old nodes first"},
+    {FLAG_RESTORED, "restored", NULL, STORE_TRUE, FIELD(restored),
+     "the database was restored: raise the epoch above all that can have been used since the backup"},
     {FLAG_LONG, "long", NULL, STORE_TRUE, FIELD(long_list), "with the time since each member was seen"},
     {FLAG_WATCH, "watch", NULL, STORE_TRUE, FIELD(watch),
      "repeat until Ctrl-C; --timeout applies to each refresh"},

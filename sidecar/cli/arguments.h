@@ -38,6 +38,7 @@ enum cli_flag {
     FLAG_SCENARIO = 1ULL << 32,
     FLAG_WAIT = 1ULL << 33,
     FLAG_NO_WAIT = 1ULL << 34,
+    FLAG_RESTORED = 1ULL << 35,
 };
 
 struct cli_verb {

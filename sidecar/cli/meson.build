@@ -2,7 +2,8 @@
 cli_deps = [daemon_dep, doctor_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
   'admin.c', 'adopt.c', 'arguments.c', 'ca_file.c', 'departure.c', 'enable_options.c', 'hook_conf.c',
-  'listing.c', 'membership.c', 'outcome.c', 'output.c', 'plan.c', 'print_config.c', 'repair.c', 'sandbox.c',
+  'listing.c', 'membership.c', 'outcome.c', 'output.c', 'plan.c', 'print_config.c', 'repair.c', 'restore.c',
+  'sandbox.c',
   'service.c', 'session.c', 'setup.c', 'setup_probe.c', 'setup_text.c', 'snapshot.c', 'stray_command.c',
   'successor.c', 'times.c', 'units.c', 'units_control.c', 'units_drop_in.c',
   'verb_check.c', 'verb_disable.c', 'verb_enable.c', 'verb_forget.c', 'verb_history.c',

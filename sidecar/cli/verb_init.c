@@ -1,10 +1,12 @@
 /* init: prepares the database, once. Needs the right to create schemas and accounts. */
+#include <inttypes.h>
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/admin.h"
 #include "cli/cli.h"
+#include "cli/restore.h"
 #include "db/advice.h"
 #include "db/cluster.h"
 #include "schema/schema.h"
@@ -134,7 +136,22 @@ static int report_guard_failure(const struct blocking_error *error)
                        error->text);
 }
 
-static int apply_schema(const struct cli_options *o, struct schema_plan *plan, struct blocking *db)
+static int raise_epoch_if_restored(const struct config *c, struct blocking *db, bool told)
+{
+    uint64_t epoch = 0;
+    int r = restore_raise_epoch(db, c, told, &epoch);
+
+    if (epoch != 0)
+        output_error("%s. The next controller of %s starts above epoch %" PRIu64
+                     ", and raises the alarm regression",
+                     told ? "the database may have lost epochs"
+                          : "the tables are newer than the last write of the lease, as after a restore",
+                     c->name, epoch);
+    return r;
+}
+
+static int apply_schema(const struct cli_options *o, const struct config *c, struct schema_plan *plan,
+                        struct blocking *db)
 {
     json_auto_t *repairs = o->json ? json_array() : NULL;
     char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE], step[128] = "";
@@ -159,7 +176,8 @@ static int apply_schema(const struct cli_options *o, struct schema_plan *plan, s
         output_error(
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
             old_cluster, new_cluster);
-    return print_result(o, plan);
+    r = raise_epoch_if_restored(c, db, o->restored);
+    return r == CLI_OK ? print_result(o, plan) : r;
 }
 
 int verb_init(const struct cli_options *o)
@@ -170,6 +188,8 @@ int verb_init(const struct cli_options *o)
 
     if (o->json && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
+    if (o->restored && o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init", "--restored or --print-sql: give one of them");
     int r = session_load_config(o, false, &config);
 
     if (r != CLI_OK)
@@ -196,5 +216,5 @@ int verb_init(const struct cli_options *o)
     r = admin_open(o, &config, &db);
     if (r == CLI_OK)
         r = check_server(&config, db);
-    return r == CLI_OK ? apply_schema(o, &plan, db) : r;
+    return r == CLI_OK ? apply_schema(o, &config, &plan, db) : r;
 }

@@ -53,7 +53,7 @@ static const struct cli_verb verbs[] = {
      "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE},
     {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
      "remove a member that will not come back from the list"},
-    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_PRINT_SQL, 60, verb_init,
+    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL, 60, verb_init,
      "create schema, lease row and account; safe to repeat"},
     {"enable",
      CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |

@@ -4,6 +4,7 @@
 /* R5, R9: the guardian is armed before the hook starts. */
 static void promote(struct lease *l, struct lease_commands *out)
 {
+    l->epoch_started = l->own.epoch;
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
         adoption_begin_leading(l, out);
         return;

@@ -26,6 +26,7 @@ static void refuse(struct lease *l, struct lease_commands *out, enum lease_adopt
 {
     l->adoption.state = refusal;
     l->adoption.until_fast_ns = 0;
+    l->adoption.epoch = 0; /* R9: an open claim may start a controller now: the next read raises its epoch */
     lease_emit_note(l, out, LEASE_NOTE_NOT_ADOPTED, l->reason);
 }
 
@@ -85,10 +86,24 @@ static bool may_claim(const struct lease *l)
            l->guardian.up && l->name.state == LEASE_NAME_OURS && l->now.slow_ns >= watch_takeable_slow_ns(l);
 }
 
+/*
+ * If we held the lease until we retired it, our controller still has that epoch. A new one would make each of
+ * its guarded transactions fail.
+ */
+static void keep_epoch(struct lease *l)
+{
+    if (!watch_only_we_may_claim(l) || !is_our_name(l, l->row.holder))
+        return;
+    l->adoption.epoch = l->row.version.epoch;
+    if (l->adoption.epoch != 0 && l->adoption.epoch == l->epoch_seen)
+        l->claim.epoch = l->adoption.epoch;
+}
+
 /* The claim may land although no result arrives. So the guardian gets its deadline first (R1, R5). */
 static void send_claim(struct lease *l, struct lease_commands *out)
 {
     follow_open_claim(l, out);
+    keep_epoch(l);
     l->adoption.state = LEASE_ADOPTION_CLAIMING;
     l->adoption.until_fast_ns = 0;
     l->stop.required = true;
@@ -128,6 +143,13 @@ void adoption_begin_leading(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.epoch != l->own.epoch) /* raised since the claim (R8) */
         deadline_arm(l, out, l->own.epoch, &l->own.nonce);
+    if (l->adoption.epoch != 0 && l->adoption.epoch != l->own.epoch) {
+        l->restart.wanted = true;
+        leave_demote(l, out, LEASE_REASON_HIGHER_EPOCH);
+        refuse(l, out, LEASE_ADOPTION_OUTDATED);
+        return;
+    }
+    l->adoption.epoch = 0;
     l->adoption.state = LEASE_ADOPTION_DONE;
     lead_begin(l, out, LEASE_REASON_ADOPT);
     l->controller.next_check_fast_ns = l->now.fast_ns; /* the last check was before the wait */

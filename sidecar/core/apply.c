@@ -11,6 +11,8 @@ static void remember_epoch(struct lease *l, uint64_t epoch)
 /* R8: an open claim must end above every epoch that others remember. An equal epoch is not enough. */
 static void raise_claim_epoch(struct lease *l, uint64_t epoch)
 {
+    if (l->adoption.epoch != 0) /* R14: this claim starts nothing */
+        return;
     if (l->claim.open && !l->claim.resume && epoch >= l->claim.epoch && epoch <= LEASE_EPOCH_MAX)
         l->claim.epoch = epoch + 1;
 }
@@ -23,6 +25,7 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     remember_epoch(l, m->epoch_seen);
     remember_epoch(l, m->epoch); /* the file has both epochs, and we may not have written it */
     l->disk.epoch = l->epoch_seen;
+    l->epoch_started = m->epoch_started;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->election.next_poll_fast_ns = l->now.fast_ns;
     l->guardian.died_fast_ns = l->now.fast_ns; /* no guardian runs yet */
@@ -46,6 +49,16 @@ static void apply_start(struct lease *l, const struct lease_saved_state *m, stru
     deadline_arm(l, out, m->epoch, &m->nonce);
 }
 
+/*
+ * R8: the row gives the epoch of our last start to another member. So the database has lost our claim, and
+ * that member did not know of it.
+ */
+static bool epoch_used_twice(const struct lease *l, const struct lease_row *row)
+{
+    return l->epoch_started != 0 && row->version.epoch == l->epoch_started && row->holder[0] != '\0' &&
+           !is_our_name(l, row->holder);
+}
+
 /* R8: remember the epochs of every answer, even if we no longer wait for that answer. */
 static void remember_row_epochs(struct lease *l, const struct lease_row *row)
 {
@@ -53,6 +66,8 @@ static void remember_row_epochs(struct lease *l, const struct lease_row *row)
         raise_claim_epoch(l, max_u64(row->version.epoch, row->epoch_table));
     remember_epoch(l, row->version.epoch);
     remember_epoch(l, row->epoch_table);
+    if (epoch_used_twice(l, row)) /* a leader of any version restarts when a member remembers more */
+        remember_epoch(l, row->version.epoch + 1);
 }
 
 static void apply_read(struct lease *l, const struct lease_event *e, struct lease_commands *out)

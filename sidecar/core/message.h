@@ -183,6 +183,7 @@ enum lease_event_type {
 /* What was loaded from the state file. */
 struct lease_saved_state {
     uint64_t epoch_seen;            /* highest epoch ever remembered here (R8) */
+    uint64_t epoch_started;         /* of this member's last start; 0: not known (R8) */
     struct lease_nonce nonce;       /* all zero: nothing to resume */
     struct lease_nonce next;        /* the nonce that an unanswered resume may have written; zero: none */
     uint64_t epoch;                 /* of that nonce */

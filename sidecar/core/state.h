@@ -118,12 +118,14 @@ enum lease_adoption_state {
     LEASE_ADOPTION_NOT_RUNNING,
     LEASE_ADOPTION_INTERRUPTED,
     LEASE_ADOPTION_BARRED,
+    LEASE_ADOPTION_OUTDATED,
     LEASE_ADOPTION_STATES
 };
 
 struct lease_adoption {
     enum lease_adoption_state state;
     uint64_t until_fast_ns; /* BOOT: the claim must be sent by then; 0: no adoption waits */
+    uint64_t epoch;         /* CLAIMING: the controller has this epoch from before a retirement; 0: none */
 };
 
 /* What the reads of the row have shown, and since when (R4). */
@@ -286,8 +288,9 @@ struct lease {
     uint64_t next_send_fast_ns; /* send no statement before this time */
     struct lease_row row;       /* as last read or written */
     struct lease_watch watch;
-    uint64_t epoch_seen; /* ours and every member's (R8) */
-    bool regression;     /* alarm raised, and no start above all known epochs since */
+    uint64_t epoch_seen;    /* ours and every member's (R8) */
+    uint64_t epoch_started; /* of our last start; 0: not known */
+    bool regression;        /* alarm raised, and no start above all known epochs since */
 
     /* our own lease */
     bool holding; /* our nonce is, or may be, in the row */

@@ -113,6 +113,7 @@ const char *lease_adoption_refusal(const struct lease *l)
         [LEASE_ADOPTION_NOT_RUNNING] = "its check does not report it as running",
         [LEASE_ADOPTION_INTERRUPTED] = "the sidecar was told to end",
         [LEASE_ADOPTION_BARRED] = "the lease is stopped or retired",
+        [LEASE_ADOPTION_OUTDATED] = "its epoch is no longer the highest",
     };
 
     return texts[l->adoption.state];

@@ -40,6 +40,7 @@ static void load_state(const struct config *c, struct lease_saved_state *ret, st
     clocks_instant_now(ret_at);
     int r = state_load(c->state_dir, ret);
 
+    ret->epoch_started = state_load_started(c->state_dir, c->member);
     if (r < 0 || r == STATE_DAMAGED || r == STATE_OTHER_VERSION)
         log_error(
             "state",

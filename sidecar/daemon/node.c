@@ -363,7 +363,7 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     if (r >= 0)
         r = loop_watch_signal(n->loop, SIGINT, on_signal, n);
     if (r >= 0)
-        r = saver_new(n->config->state_dir, &n->saver);
+        r = saver_new(n->config->state_dir, n->config->member, &n->saver);
     if (r >= 0)
         r = loop_watch(n->loop, saver_fd(n->saver), on_saved, n);
     if (r >= 0)

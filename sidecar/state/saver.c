@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -23,6 +24,7 @@ struct job {
 struct saver {
     struct thread thread;
     char *dir;
+    char member[LEASE_NAME_MAX + 1];
     int fd;
     bool busy;
     struct job waiting[QUEUE_SIZE], done[QUEUE_SIZE];
@@ -30,6 +32,7 @@ struct saver {
     struct state_record saved; /* the last synced record; only the thread uses it */
     bool has_saved_record;
     unsigned unsynced_count; /* saves since the last sync */
+    uint64_t epoch_started;  /* as in its file; only the thread uses it */
 };
 
 static void queue_result(struct saver *s, const struct job *job)
@@ -54,6 +57,19 @@ static int save(struct saver *s, const struct job *job)
     return error;
 }
 
+/* In the thread, after the result: a start does not wait for this. The next awaited save tries again. */
+static void save_started(struct saver *s, const struct job *job)
+{
+    uint64_t epoch = job->record.epoch;
+
+    if (!job->awaited || job->error != 0 || epoch == 0 || epoch == s->epoch_started)
+        return;
+    thread_unlock(&s->thread);
+    if (state_save_started(s->dir, s->member, epoch) == 0)
+        s->epoch_started = epoch;
+    thread_lock(&s->thread);
+}
+
 static void saver_main(void *userdata)
 {
     struct saver *s = userdata;
@@ -73,17 +89,19 @@ static void saver_main(void *userdata)
         thread_lock(&s->thread);
         s->busy = false;
         queue_result(s, &job);
+        save_started(s, &job);
     }
     thread_unlock(&s->thread);
 }
 
-int saver_new(const char *dir, struct saver **ret)
+int saver_new(const char *dir, const char *member, struct saver **ret)
 {
     struct saver *s = calloc(1, sizeof *s);
 
     if (!s)
         return -ENOMEM;
     s->dir = strdup(dir);
+    snprintf(s->member, sizeof s->member, "%s", member);
     s->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int r = s->fd < 0 || !s->dir ? -ENOMEM : thread_start(&s->thread, saver_main, s, THREAD_DEFAULT_STACK);
 

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -192,4 +193,26 @@ int state_save_deadline(const char *dir, const struct state_record *saved, const
     int error = changed ? -EINVAL : get_path_and_boot(dir, path, boot);
 
     return error < 0 ? error : fsio_overwrite_in_place(path, text, state_encode(r, boot, text));
+}
+
+int state_save_started(const char *dir, const char *member, uint64_t epoch)
+{
+    char path[PATH_MAX], text[STATE_TEXT_MAX];
+    int length = snprintf(text, sizeof text, "%" PRIu64 " %s\n", epoch, member);
+    int r = path_in(dir, "started", path);
+
+    return r < 0 ? r : fsio_replace(path, text, (size_t)length, 0600, true);
+}
+
+uint64_t state_load_started(const char *dir, const char *member)
+{
+    char path[PATH_MAX], text[STATE_TEXT_MAX], expected[STATE_TEXT_MAX];
+    size_t length = 0;
+
+    if (path_in(dir, "started", path) < 0 || fsio_read(path, text, sizeof text, &length) < 0)
+        return 0;
+    uint64_t epoch = strtoull(text, NULL, 10);
+
+    snprintf(expected, sizeof expected, "%" PRIu64 " %s\n", epoch, member);
+    return strcmp(text, expected) == 0 ? epoch : 0;
 }

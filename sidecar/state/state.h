@@ -64,11 +64,19 @@ int state_save(const char *dir, const struct state_record *record);
 int state_save_deadline(const char *dir, const struct state_record *saved, const struct state_record *record);
 
 /*
+ * The file "started" has the epoch of the last start, and the member's name (R8). The name tells a start of
+ * this member from one in a copied directory, or before a rename. It is a file of its own, because earlier
+ * versions would ignore a state file with more fields.
+ */
+int state_save_started(const char *dir, const char *member, uint64_t epoch);
+uint64_t state_load_started(const char *dir, const char *member); /* 0: not known */
+
+/*
  * The thread that saves, so that a slow disk never blocks the loop. Saves run in order. A newer save replaces
  * a queued save that is not awaited.
  */
 struct saver;
-int saver_new(const char *dir, struct saver **ret);
+int saver_new(const char *dir, const char *member, struct saver **ret);
 struct saver *saver_free(struct saver *saver); /* finishes what is queued */
 int saver_fd(const struct saver *saver);       /* readable: call saver_take_result() */
 int saver_submit(struct saver *saver, uint32_t id, const struct state_record *record, bool awaited);

@@ -17,6 +17,7 @@ static const struct field common_fields[] = {{"at", FIELD_NS, EVENT_OFFSET(now.f
                                              {"entropy", FIELD_NONCE, EVENT_OFFSET(entropy)},
                                              {NULL}};
 static const struct field start_fields[] = {{"epoch_seen", FIELD_U64, EVENT_OFFSET(start.epoch_seen)},
+                                            {"started", FIELD_U64, EVENT_OFFSET(start.epoch_started)},
                                             {"nonce", FIELD_NONCE, EVENT_OFFSET(start.nonce)},
                                             {"next", FIELD_NONCE, EVENT_OFFSET(start.next)},
                                             {"epoch", FIELD_U64, EVENT_OFFSET(start.epoch)},

@@ -399,6 +399,7 @@ static void start_core(struct world *w, struct input *in)
     start.start.mid_promote = b & 4;
     start.start.rebooted = b & 8;
     start.start.adopt = b & 16;
+    start.start.epoch_started = b & 32 ? start.start.epoch_seen : 0;
     lease_init(&w->lease, &w->config);
     step(w, &start);
 }

@@ -1,7 +1,10 @@
 """Full disks, and edited state files."""
 
+import contextlib
 import os
 import re
+import shutil
+import signal
 import subprocess
 
 import pytest
@@ -35,3 +38,14 @@ def change_boot_id(file):
     """Makes a state file look as after a reboot: its deadline belongs to another boot's clock."""
     text = re.sub("boot [0-9a-f-]+", "boot 01234567-89ab-cdef-0123-456789abcdef", file.read_text())
     file.write_text(with_checksum(text[: text.index("sum ")]))
+
+
+def reset_host(member):
+    """Simulates a power loss: all processes die at once, run_dir is lost, and the state is from an earlier
+    boot."""
+    for pid in (member.process.pid, member.guardian(), member.starts()[-1][0]):
+        with contextlib.suppress(ProcessLookupError):  # its supervisors or its guardian were quicker
+            os.kill(pid, signal.SIGKILL)
+    member.process.wait()
+    shutil.rmtree(member.run)
+    change_boot_id(member.state / "state")

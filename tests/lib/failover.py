@@ -8,10 +8,10 @@ import pytest
 PROMOTE_BEGINS = re.compile(r"(?m)^ts=(\S+) level=\w+ event=hook-start .*\bhook=promote\b")
 
 
-def bound_s(ttl_s, poll_s, lost_ahead=0):
+def bound_s(ttl_s, poll_s):
     """Until the next promote hook begins. It counts once the cluster is healthy, and no hold, stop or stall
-    lasts. LOST_AHEAD: better-ranked members that are lost together with the leader."""
-    return 1.1 * ttl_s + 3 * poll_s + 1 + lost_ahead * (poll_s + 0.1)
+    lasts."""
+    return 1.1 * ttl_s + 3 * poll_s + 1
 
 
 def seconds(text):

@@ -18,6 +18,7 @@ class Observer:
         self.ends = {}  # same key -> when the exit was seen
         self.alive = {}  # same key -> when an exited process was last seen alive
         self.watched = {}
+        self.repeats = set()  # the keys of starts that a test has made repeat an epoch
         self.wall = WallTime()
         self.stopping = False
         self.poll = select.poll()
@@ -103,7 +104,7 @@ class Observer:
         spans = self.spans()
         problems = []
         for before, after in zip(spans, spans[1:]):
-            if after[2] <= before[2]:
+            if after[2] <= before[2] and after[:3] not in self.repeats:
                 problems.append(f"epoch did not rise: {before} then {after}")
         for i, a in enumerate(spans):
             for b in spans[i + 1 :]:

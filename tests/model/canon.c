@@ -145,7 +145,7 @@ static void clear_irrelevant_state(struct world *w)
         if (!sidecar_may_end && h->alive && !w->leases[i].shutting_down)
             h->file = (struct state_file){0};
         if (w->budget[FAULT_LOSS] == 0 && w->lost_epoch == 0)
-            h->epoch_seen = h->epoch_seen_at_claim = 0;
+            h->epoch_seen = h->epoch_seen_at_claim = w->leases[i].epoch_started = 0;
     }
 }
 

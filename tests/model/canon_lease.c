@@ -222,6 +222,9 @@ void canon_add_lease(struct lease *l, const struct host *h)
     canon_add_nonce(&l->claim.nonce);
     canon_add_nonce(&l->resume.next_nonce);
     canon_add_epoch(&l->claim.epoch);
+    if (l->epoch_started < l->epoch_seen)
+        l->epoch_started = 0; /* a second use of it would raise nothing */
+    canon_add_epoch(&l->epoch_started);
     canon_add_epoch(&l->epoch_seen);
     canon_add_epoch(&l->disk.epoch);
     canon_add_epoch(&l->save.epoch);

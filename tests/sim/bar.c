@@ -94,6 +94,7 @@ bool bar_retire(struct world *w, struct host *h)
         return false;
     set_retired(w, h, false);
     w->retirement = (struct retirement){.host = h, .detached = leads && h->controller.alive};
+    w->retirement.epoch = h->controller.epoch;
     if (w->retirement.detached) /* it runs on, but no hook finds it, and no kill reaches it */
         controller_exit(w, h);
     h->no_restart = true;
@@ -113,6 +114,8 @@ void bar_revive(struct world *w, struct host *h)
     if (commits && row->retired && !row->reviving && ended) {
         set_retired(w, h, true);
         enable_host(w, h, w->retirement.detached);
+        if (w->retirement.detached)
+            h->controller.epoch = w->retirement.epoch;
         w->retirement.detached = false;
     } else if (commits && row->reviving && settled) {
         set_retired(w, NULL, false);

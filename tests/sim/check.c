@@ -130,7 +130,28 @@ void check_start(struct world *w, struct host *h)
     if (h->controller.epoch > c->highest_started)
         c->highest_started = h->controller.epoch;
     remember_epoch(&c->epoch_seen[h->index], h->controller.epoch);
+    c->last_start[h->index].epoch = h->controller.epoch;
+    c->last_start[h->index].at = w->now;
     check_acting(w);
+}
+
+/* Once the faults are over, no controller keeps an epoch that another member knows to be its own. */
+void check_epoch_is_unique(struct world *w)
+{
+    const struct check *c = w->check;
+    uint64_t notice_ns = check_slewed_ns(w, w->options.timing.ttl_ns);
+
+    for (unsigned i = 0; i < w->options.members && w->now >= c->healed_at + notice_ns; i++)
+        for (unsigned k = 0; k < w->options.members; k++) {
+            const struct host *h = &w->hosts[i], *other = &w->hosts[k];
+            uint64_t epoch = h->controller.epoch;
+            bool knows = other->sidecar.alive && other->name != h->name && c->last_start[k].epoch == epoch &&
+                         other->cache.epoch_started == epoch && other->cache.started_by == other->name;
+
+            if (knows && h == check_leader(w) && w->now >= c->last_start[i].at + notice_ns)
+                check_fail(w->check, RULE_S2, (int)i, "%s keeps epoch %" PRIu64 ", which %s has used, too",
+                           host_name(i), epoch, host_name(k));
+        }
 }
 
 /* ------------------------------------------------------------------ S3 */
@@ -230,7 +251,9 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
 
     if (reason == LEASE_REASON_TWIN && !c->cloned)
         check_fail(c, RULE_L2, (int)h->index, "%s mistakes its own write for a twin's", host_name(h->index));
-    if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT) { /* its epoch must rise like that of a start */
+    /* An adopted controller keeps its epoch, or gets one that rises like that of a start. */
+    if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT &&
+        h->controller.epoch != h->sidecar.lease.own.epoch) {
         h->controller.epoch = h->sidecar.lease.own.epoch;
         check_start(w, h);
     }

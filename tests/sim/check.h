@@ -47,6 +47,9 @@ struct check {
     uint32_t fired; /* also those that are off */
 
     uint64_t highest_started;
+    struct {
+        uint64_t epoch, at;
+    } last_start[HOSTS_MAX];
     uint64_t epoch_seen[HOSTS_MAX];          /* the highest epoch that this host has seen and not lost */
     uint64_t epoch_seen_at_claim[HOSTS_MAX]; /* ... when it last chose an epoch */
     struct {
@@ -73,6 +76,7 @@ void check_fail(struct check *c, enum rule rule, int host, const char *format, .
 const char *check_rule_name(enum rule rule);
 
 void check_start(struct world *w, struct host *h);
+void check_epoch_is_unique(struct world *w);
 void check_acting(struct world *w);
 void check_event(struct world *w, struct host *h, const struct lease_event *e);
 void check_hook(struct world *w, struct host *h, const struct lease_command *c);

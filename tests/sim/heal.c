@@ -194,6 +194,7 @@ static void lose_leader(struct world *w)
 
 void heal_step(struct world *w)
 {
+    check_epoch_is_unique(w);
     switch (w->ending.step) {
     case ENDING_HEALTHY:
         if (random_chance(w, 25))

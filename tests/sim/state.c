@@ -43,12 +43,16 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
 void state_on_saved(struct world *w, const struct event *e)
 {
     struct host *h = &w->hosts[e->a];
-    const struct state_file *f = &pending_saves[e->a][e->arg >> 32 & 63];
+    struct state_file *f = &pending_saves[e->a][e->arg >> 32 & 63];
     struct lease_event event = {.type = LEASE_EVENT_SAVED};
 
     if (!h->sidecar.alive || h->sidecar.gen != e->gen)
         return; /* the thread died with its process */
     if (!(e->arg & ARG_FAILS)) {
+        bool starts = (e->arg & ARG_DURABLE) && f->epoch != 0;
+
+        f->epoch_started = starts ? f->epoch : h->cache.epoch_started;
+        f->started_by = starts ? h->name : h->cache.started_by;
         h->cache = *f;
         if (e->arg & ARG_DURABLE)
             h->disk = *f;
@@ -69,6 +73,7 @@ void state_load(struct world *w, struct host *h, struct lease_saved_state *ret)
     if (!f->exists)
         return;
     ret->epoch_seen = f->epoch_seen;
+    ret->epoch_started = f->started_by == h->name ? f->epoch_started : 0;
     if (f->boot != h->boot) { /* a copied disk has another machine's file */
         ret->rebooted = f->machine == h->sidecar.machine && !nonce_is_zero(&f->nonce);
         if (ret->rebooted)

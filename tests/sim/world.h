@@ -97,6 +97,8 @@ struct state_file {
     uint64_t epoch_seen, epoch, remaining_ns;
     struct lease_nonce nonce, next;
     struct clocks_instant at;
+    uint64_t epoch_started; /* the file "started" ... */
+    unsigned started_by;    /* ... and the name in it */
 };
 
 enum slot { SLOT_SIDECAR, SLOT_GUARDIAN, SLOTS };
@@ -243,6 +245,7 @@ struct ending {
 struct retirement {
     struct host *host; /* NULL: the lease is not retired */
     bool detached;     /* its controller runs, and its sidecar does not know */
+    uint64_t epoch;    /* of that controller */
 };
 
 struct world {

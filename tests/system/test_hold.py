@@ -1,8 +1,6 @@
 """Holds (R12), which lengthen the lease. Duplicate names (R10): the newer of two sidecars exits."""
 
-import contextlib
 import json
-import os
 import re
 import shutil
 import signal
@@ -11,7 +9,7 @@ import time
 import pytest
 
 from db_faults import update_trigger
-from disks import change_boot_id
+from disks import change_boot_id, reset_host
 from expected_events import LEADS, THEN_RESUMES, expect_events
 from lease_row import send_request, wait_outcome
 from sidecars import Sidecar, wait_for
@@ -89,17 +87,6 @@ def test_hold_resumes_after_shutdown_without_database(two_member_group):
     wait_for("the resume", lambda: leader.role() == "leader", 5 * TTL)
     assert leader.status()["epoch"] == 2 and leader.status()["hold_left_ms"] > 0
     assert {span[0] for span in two_member_group.observer.spans()} == {leader.name}
-
-
-def reset_host(member):
-    """Simulates a power loss: all processes die at once, run_dir is lost, and the state is from an earlier
-    boot."""
-    for pid in (member.process.pid, member.guardian(), member.starts()[-1][0]):
-        with contextlib.suppress(ProcessLookupError):  # its supervisors or its guardian were quicker
-            os.kill(pid, signal.SIGKILL)
-    member.process.wait()
-    shutil.rmtree(member.run)
-    change_boot_id(member.state / "state")
 
 
 @pytest.mark.deep

@@ -91,6 +91,7 @@ static void random_row(struct lease_row *r)
 static void random_start(struct lease_event *e)
 {
     e->start = (struct lease_saved_state){.epoch_seen = random_number(),
+                                          .epoch_started = random_number(),
                                           .epoch = random_number(),
                                           .remaining_ns = random_number(),
                                           .mid_promote = random_below(2),

@@ -25,9 +25,18 @@ static uint64_t epoch_on_disk(void)
     return loaded.epoch_seen;
 }
 
+/* With an epoch, an awaited save writes a second file. */
+static struct state_record record_without_start(uint64_t remaining_ns)
+{
+    struct state_record r = example_saved_now(remaining_ns);
+
+    r.epoch = 0;
+    return r;
+}
+
 static void submit(struct saver *saver, uint32_t id, bool awaited, int result)
 {
-    struct state_record r = example_saved_now(20 * S);
+    struct state_record r = record_without_start(20 * S);
 
     r.epoch_seen = 1000 + id;
     assert_int_equal(saver_submit(saver, id, &r, awaited), result);
@@ -44,7 +53,7 @@ static void test_saver_keeps_order_on_slow_disk(void **state)
     int error;
 
     (void)state;
-    assert_int_equal(saver_new(dir, &saver), 0);
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
     atomic_store(&disk_slow, true);
     submit(saver, 1, true, 0);
     sem_wait(&fsync_entered); /* 1 is being synced, and stays there */
@@ -77,7 +86,7 @@ static void test_saver_syncs_save_that_is_not_awaited(void **state)
 
     (void)state;
     disk_calls[0] = '\0';
-    assert_int_equal(saver_new(dir, &saver), 0);
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
     submit(saver, 1, false, 0);
     saver_free(saver);
     assert_string_equal(disk_calls, "sync-file rename sync-dir ");
@@ -86,13 +95,13 @@ static void test_saver_syncs_save_that_is_not_awaited(void **state)
 /* The remaining lease time changes constantly and is useless after a power cut, so it is not synced. */
 static void test_saver_does_not_sync_if_only_time_left_changes(void **state)
 {
-    struct state_record r = example_saved_now(10 * S);
+    struct state_record r = record_without_start(10 * S);
     struct lease_saved_state loaded;
     struct saver *saver;
 
     (void)state;
     disk_calls[0] = '\0';
-    assert_int_equal(saver_new(dir, &saver), 0);
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
     assert_int_equal(saver_submit(saver, 1, &r, true), 0);
     assert_next_result(saver, 1, 0);
     assert_string_equal(disk_calls, "sync-file rename sync-dir ");
@@ -107,12 +116,13 @@ static void test_saver_does_not_sync_if_only_time_left_changes(void **state)
 /* What must be known after a power cut: epochs (R8), and whose lease this host held (R7). */
 static void test_saver_syncs_epochs_and_nonces(void **state)
 {
-    struct state_record r = example_saved_now(10 * S);
     struct saver *saver;
 
     (void)state;
     for (unsigned changed = 0; changed < 5; changed++) {
-        assert_int_equal(saver_new(dir, &saver), 0);
+        struct state_record r = record_without_start(10 * S);
+
+        assert_int_equal(saver_new(dir, "m1", &saver), 0);
         assert_int_equal(saver_submit(saver, 1, &r, true), 0);
         assert_next_result(saver, 1, 0);
         r.epoch_seen += changed == 0;
@@ -130,13 +140,13 @@ static void test_saver_syncs_epochs_and_nonces(void **state)
 /* No result is lost: the saver refuses a save if it has no room for the result. */
 static void test_full_saver_refuses_save(void **state)
 {
-    struct state_record r = example_saved_now(20 * S);
+    struct state_record r = record_without_start(20 * S);
     struct saver *saver;
     uint32_t taken = 0, id = 0;
     int error;
 
     (void)state;
-    assert_int_equal(saver_new(dir, &saver), 0);
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
     for (; taken < 100; taken++) { /* all are written, no result is read */
         r.epoch_seen = 2000 + taken;
         if (saver_submit(saver, taken + 1, &r, true) < 0)
@@ -159,7 +169,7 @@ static void test_saver_reports_failures(void **state)
     struct saver *saver;
 
     (void)state;
-    assert_int_equal(saver_new(dir, &saver), 0);
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
     atomic_store(&disk_failing, true);
     submit(saver, 1, true, 0);
     assert_next_result(saver, 1, -EIO);
@@ -171,6 +181,23 @@ static void test_saver_reports_failures(void **state)
     saver_free(saver);
 }
 
+/* The erased record of a release keeps it. Another name, as after a copy or a rename, has no start. */
+static void test_saver_remembers_last_start(void **state)
+{
+    struct state_record r = record_without_start(20 * S);
+    struct saver *saver;
+
+    (void)state;
+    assert_int_equal(saver_new(dir, "m1", &saver), 0);
+    r.epoch = 77;
+    assert_int_equal(saver_submit(saver, 1, &r, true), 0);
+    assert_int_equal(saver_submit(saver, 2, &(struct state_record){.epoch_seen = 78}, true), 0);
+    saver_free(saver);
+    assert_int_equal(state_load_started(dir, "m1"), 77);
+    assert_int_equal(state_load_started(dir, "m"), 0);
+    assert_int_equal(state_load_started(dir, "m11"), 0);
+}
+
 int saver_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +207,7 @@ int saver_tests(void)
         cmocka_unit_test(test_saver_syncs_epochs_and_nonces),
         cmocka_unit_test(test_full_saver_refuses_save),
         cmocka_unit_test(test_saver_reports_failures),
+        cmocka_unit_test(test_saver_remembers_last_start),
     };
 
     return cmocka_run_group_tests_name("saver", tests, NULL, NULL);

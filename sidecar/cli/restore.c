@@ -1,0 +1,95 @@
+#include "cli/restore.h"
+
+#include <inttypes.h>
+#include <mysqld_error.h>
+#include <poll.h>
+#include <stdio.h>
+
+#include "util/cleanup.h"
+
+/*
+ * The step grows with the age of the backup. So a second restore of the same backup ends above the first one.
+ * The fixed part covers the starts in a short time, and clocks that differ.
+ */
+#define STEP_MIN       1000
+#define STARTS_PER_S   10
+#define CONFLICT_TRIES 5
+#define RAISE_LIMIT_NS (10 * LEASE_NS_PER_S)
+
+/*
+ * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
+ * that, too, and a clock can be wrong: an idle lease then gets a needless step and an alarm.
+ */
+#define READ_SQL                                                                                             \
+    "SELECT e.epoch, l.counter, l.state <> 'free', (e.epoch <= l.epoch AND l.renewed_at < "                  \
+    "CONVERT_TZ((SELECT create_time FROM information_schema.tables WHERE table_schema = 'galera_lease' "     \
+    "AND table_name = 'epoch'), @@time_zone, '+00:00')) IS TRUE, "                                           \
+    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())) "             \
+    "FROM galera_lease.lease l JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
+
+struct restored_row {
+    bool found;
+    uint64_t counter, held, looks_restored, age_s, epoch_table;
+};
+
+static int read_row(struct blocking *db, const char *lease, bool told, struct restored_row *ret)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    struct blocking_error error = {0};
+    char sql[sizeof READ_SQL + LEASE_NAME_MAX];
+
+    snprintf(sql, sizeof sql, READ_SQL, lease);
+    int r = blocking_query(db, false, sql, &t, &error);
+
+    if (r == BLOCKING_FAILED && !told && error.error == ER_TABLEACCESS_DENIED_ERROR)
+        return CLI_OK; /* this administrator only manages accounts, and cannot have restored a table */
+    if (r != BLOCKING_OK)
+        return session_report_error("cannot tell whether the lease was restored", r, &error);
+    ret->found = t->rows == 1 && table_u64(t, 0, 0, &ret->epoch_table) && table_u64(t, 0, 1, &ret->counter) &&
+                 table_u64(t, 0, 2, &ret->held) && table_u64(t, 0, 3, &ret->looks_restored) &&
+                 table_u64(t, 0, 4, &ret->age_s) &&
+                 ret->epoch_table < LEASE_COUNTER_MAX / 2; /* else it is damaged, and release repairs it */
+    return CLI_OK;
+}
+
+/* Only the epoch table rises. So members see a row that went back: they watch it (R4), and raise the alarm.
+ */
+static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
+{
+    struct blocking_error error = {0};
+    char sql[256];
+    int r, tries = 0;
+
+    snprintf(sql, sizeof sql,
+             "UPDATE galera_lease.epoch SET epoch = %" PRIu64 " WHERE name = '%s' AND epoch < %" PRIu64,
+             epoch, lease, epoch);
+    do
+        r = blocking_exec(db, sql, NULL, &error);
+    while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);
+    if (r == BLOCKING_OK)
+        return CLI_OK;
+    return session_report_error("cannot raise the epoch. Run init --restored before you start a sidecar", r,
+                                &error);
+}
+
+int restore_raise_epoch(struct blocking *db, const struct config *c, bool told, uint64_t *ret_epoch)
+{
+    struct restored_row row = {0}, later = {0};
+    int r = read_row(db, c->name, told, &row);
+
+    *ret_epoch = 0;
+    if (r != CLI_OK || !row.found || !(told || row.looks_restored))
+        return r;
+    if (!told && row.held) { /* a wrong clock must not restart a controller */
+        poll(NULL, 0, (int)(2 * c->timing.renew_ns / LEASE_NS_PER_MS));
+        blocking_set_timeout(db, RAISE_LIMIT_NS);
+        r = read_row(db, c->name, told, &later);
+        if (r != CLI_OK || !later.found || later.counter != row.counter)
+            return r;
+    }
+    uint64_t epoch = row.epoch_table + STEP_MIN + STARTS_PER_S * row.age_s;
+
+    r = raise_epoch(db, c->name, epoch);
+    *ret_epoch = r == CLI_OK ? epoch : 0;
+    return r;
+}
