@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import released
 from member_steps import hook_script, start_follower, start_leader
 from mixed_versions import TTL_S, run_init, run_verb
 from observer import wait_stopped, wait_watched
@@ -151,6 +152,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
 
 
 @pytest.mark.full
+@released.each((released.FIRST, released.SECOND))
 def test_old_sidecars_obey_stop(group, mixed_members):
     old, new = mixed_members
     run_init(old)
