@@ -34,6 +34,11 @@ bool listing_has_leader(const struct listing *l)
     return false;
 }
 
+bool listing_leader_unknown(const struct listing *l)
+{
+    return member_status_leader_unknown(MEMBER_CONTEXT(l), l->members, l->count);
+}
+
 static bool has_role(const struct rows_member *m, enum lease_role role)
 {
     return strcmp(m->role, lease_role_name(role)) == 0;
@@ -42,7 +47,8 @@ static bool has_role(const struct rows_member *m, enum lease_role role)
 /* The row of a silent member may date from before that member led. */
 static bool holds_and_is_seen(const struct listing *l, const struct rows_member *m)
 {
-    return member_status_is_holder(MEMBER_CONTEXT(l), m) && !rows_member_silent(m, l->ttl_ms, l->row);
+    return member_status_is_holder(MEMBER_CONTEXT(l), m) && m->pace != ROWS_PACE_UNKNOWN &&
+           !rows_member_silent(m, l->ttl_ms, l->row);
 }
 
 bool listing_is_stopping_holder(const struct listing *l, const struct rows_member *m)

@@ -36,6 +36,7 @@ struct listing {
 /* l leader, f follower, - not seen lately, ? in transition or unknown. */
 char listing_state_char(const struct listing *listing, const struct rows_member *member);
 bool listing_has_leader(const struct listing *listing);
+bool listing_leader_unknown(const struct listing *listing);
 
 /*
  * Is this member the holder, seen recently, and leading or about to lead? False if it is stopping or has

@@ -94,6 +94,8 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     config_get_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 
+    if (r == 0)
+        blocking_keep_sightings(*ret, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
     if (only_index)
         return r == 0 ? CLI_OK : CLI_UNREACHABLE;
     if (r != BLOCKING_UNREACHABLE)
@@ -209,10 +211,12 @@ int session_report_error(const char *what, int result, const struct blocking_err
 {
     if (result < 0)
         return output_fail(CLI_FAILED, "%s: %s", what, strerror(-result));
-    output_error("%s: %s%s%s%s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
-                 e->text[0] ? e->text : result_text(result),
-                 e->non_primary ? " (this node has no quorum: nobody can lead until the quorum is back)"
-                                : "");
+    output_error(
+        "%s: %s%s%s%s%s", what, e->endpoint, e->endpoint[0] ? ": " : "", schema_hint(e),
+        e->text[0] ? e->text : result_text(result),
+        e->non_primary
+            ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
+            : "");
     const char *advice = result == BLOCKING_UNREACHABLE ? advice_for_connect(e->error) : advice_for(e->error);
 
     if (advice)

@@ -11,7 +11,8 @@
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
 {
-    s->freshness = freshness_read(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+    s->freshness = freshness_read_watched(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS,
+                                          blocking_time_left_ns(s->db) / 4 * 3);
     return blocking_read_members(s->db, false, c->name, &s->members, &s->count, ret_error);
 }
 

@@ -64,7 +64,7 @@ static int print_list(const struct cli_options *o, const struct config *config)
         return r;
 
     struct listing listing = snapshot_listing(&snapshot, config);
-    bool leader_unknown = freshness_leader_unknown(&listing.freshness);
+    bool leader_unknown = listing_leader_unknown(&listing);
     int code = listing_has_leader(&listing) ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 
     listing.hold = hold;

@@ -66,6 +66,22 @@ bool members_accept_list(struct node *n, const struct client_answer *a)
     return true;
 }
 
+void members_record_sightings(struct node *n, const struct client_answer *a)
+{
+    struct sightings *s = client_sightings(n->client);
+
+    if (a->outcome != LEASE_RESULT_OK)
+        return;
+    sightings_set_timing(s, lease_timing_heartbeat_ns(&n->config->timing), n->config->timing.renew_ns);
+    if (a->kind == CLIENT_READ || a->kind == CLIENT_WRITE)
+        sightings_record_lease(s, &n->lease.row, clocks_boot_ns() / LEASE_NS_PER_MS);
+    if (a->kind != CLIENT_MEMBERS)
+        return;
+    sightings_save(s, n->config->run_dir);
+    if (n->http_child.double_buffer)
+        double_buffer_write(n->http_child.double_buffer, BUFFER_SIGHTINGS, s, sizeof *s);
+}
+
 /*
  * A switchover to a member with priority 0 is refused, and `check` warns until a follower is ready. So these
  * changes must not wait for the next heartbeat.

@@ -20,3 +20,6 @@ void members_announce_priority(struct node *node); /* after the steps of the cor
 void members_read(struct node *node);
 /* Takes a member list. False: the core must not get it, and a causal read follows. */
 bool members_accept_list(struct node *node, const struct client_answer *answer);
+
+/* Call it after the core has handled @answer. Passes the sightings to the verbs and the dashboard. */
+void members_record_sightings(struct node *node, const struct client_answer *answer);

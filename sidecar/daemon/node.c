@@ -275,6 +275,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     }
     run_steps(n); /* one dispatch may bring several answers */
     stall_status_track_writes(n, a);
+    members_record_sightings(n, a);
 }
 
 static void on_client(void *userdata)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "db/route_stall.h"
+#include "util/clocks.h"
 
 #define RETRIES_MAX    60 /* of an event or outcome that a working server refuses, about a second apart */
 #define SILENCE_MIN_NS (1500 * LEASE_NS_PER_MS) /* since_ns is up to a tick early */
@@ -141,6 +142,10 @@ static void decode_members(struct background_queue *queue, const struct table *t
         queue->has_ready_column = row->has_ready_column;
         queue->members[count++] = row->member;
     }
+    sightings_record_members(&queue->sightings, queue->member_rows, count,
+                             clocks_boot_ns() / LEASE_NS_PER_MS);
+    for (size_t i = 0; i < count; i++)
+        sightings_correct_member(&queue->sightings, &queue->member_rows[i]);
     answer->members = queue->members;
     answer->member_count = queue->member_count = count;
 }

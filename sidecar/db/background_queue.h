@@ -35,6 +35,7 @@ struct background_queue {
     struct lease_member members[LEASE_MEMBERS_MAX]; /* as last read */
     struct rows_member member_rows[LEASE_MEMBERS_MAX];
     size_t member_count;
+    struct sightings sightings;
     bool has_pulse_column, has_ready_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };

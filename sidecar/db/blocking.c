@@ -17,6 +17,7 @@
 struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* clocks_boot_ns() */
+    struct sightings sightings;
 };
 
 static void fill_error(struct blocking_error *error, const struct worker *worker,
@@ -177,6 +178,23 @@ void blocking_set_timeout(struct blocking *db, uint64_t limit_ns)
     db->end_ns = clocks_boot_ns() + limit_ns;
 }
 
+uint64_t blocking_time_left_ns(const struct blocking *db)
+{
+    return clocks_until_ns(db->end_ns);
+}
+
+void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
+                             uint64_t renew_ns)
+{
+    sightings_set_timing(&db->sightings, heartbeat_ns, renew_ns);
+    sightings_load(&db->sightings, run_dir);
+}
+
+const struct sightings *blocking_sightings(const struct blocking *db)
+{
+    return &db->sightings;
+}
+
 const struct worker_facts *blocking_facts(const struct blocking *db)
 {
     static const struct worker_facts none;
@@ -262,8 +280,12 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
     if (r != BLOCKING_OK)
         return r;
     *ret_found = table->rows > 0;
-    if (!*ret_found || rows_lease_decode(table, 0, ret_row))
+    if (!*ret_found)
         return BLOCKING_OK;
+    if (rows_lease_decode(table, 0, ret_row)) {
+        sightings_record_lease(&db->sightings, ret_row, clocks_boot_ns() / LEASE_NS_PER_MS);
+        return BLOCKING_OK;
+    }
     *ret_error = (struct blocking_error){
         .error = WORKER_ERROR_MALFORMED, .outcome = LEASE_RESULT_REFUSED, .text = ROWS_MALFORMED_TEXT};
     return BLOCKING_MALFORMED;
@@ -306,6 +328,9 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
     for (size_t i = 0; i < table->rows; i++)
         if (rows_member_decode(table, i, &members[count]))
             count++;
+    sightings_record_members(&db->sightings, members, count, clocks_boot_ns() / LEASE_NS_PER_MS);
+    for (size_t i = 0; i < count; i++)
+        sightings_correct_member(&db->sightings, &members[i]);
     *ret_members = members;
     *ret_count = count;
     return BLOCKING_OK;

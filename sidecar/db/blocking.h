@@ -10,6 +10,7 @@
 #include "db/access.h"
 #include "db/crash_loop.h"
 #include "db/rows.h"
+#include "db/sightings.h"
 #include "db/table.h"
 #include "db/worker.h"
 
@@ -62,6 +63,13 @@ static inline void blocking_closep(struct blocking **db)
 {
     *db = blocking_close(*db);
 }
+
+uint64_t blocking_time_left_ns(const struct blocking *db);
+
+/* From now on, reads of the lease and the members add to the sightings of this host's sidecar. */
+void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t heartbeat_ns,
+                             uint64_t renew_ns);
+const struct sightings *blocking_sightings(const struct blocking *db);
 
 const struct worker_facts *blocking_facts(const struct blocking *db);
 const char *blocking_endpoint(const struct blocking *db);

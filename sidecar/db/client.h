@@ -33,6 +33,7 @@
 #include "db/crash_loop.h"
 #include "db/pulse.h"
 #include "db/rows.h"
+#include "db/sightings.h"
 
 #define CLIENT_ENDPOINTS_MAX LEASE_ENDPOINTS_MAX
 #define CLIENT_QUEUE_MAX     64
@@ -229,6 +230,9 @@ int client_read_crash_loop(struct client *client, struct crash_loop_window windo
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);
 
+/* Does a connection wait for the server? */
+bool client_awaits_answer(const struct client *client);
+
 /* Runs pending retries now, because there may be no next tick. */
 void client_retry_now(struct client *client);
 
@@ -259,3 +263,6 @@ void client_get_status(const struct client *client, struct client_status *ret_st
 
 /* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
 const struct rows_member *client_member_info(const struct client *client, const char *member);
+
+/* The client records the members in them, once the caller has set their timing. */
+struct sightings *client_sightings(struct client *client);

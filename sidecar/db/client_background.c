@@ -110,6 +110,11 @@ const struct rows_member *client_member_info(const struct client *client, const 
     return NULL;
 }
 
+struct sightings *client_sightings(struct client *client)
+{
+    return &client->background.sightings;
+}
+
 bool client_queue_is_empty(const struct client *client)
 {
     return client->background.count == 0;

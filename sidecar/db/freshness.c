@@ -6,9 +6,11 @@
 #include "db/blocking.h"
 #include "db/pulse.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/macro.h"
 
 #define SAMPLE_PAUSE_MS 200
+#define WATCH_PAUSE_MS  100
 #define LONG_QUEUE_MIN  100 /* flow control keeps the queue of a synced node shorter */
 
 bool freshness_backlog_persists(struct backlog first, struct backlog second)
@@ -74,7 +76,8 @@ const char *freshness_describe(const struct freshness *f, const struct lease_row
     "FROM information_schema.global_status WHERE variable_name IN ('wsrep_last_committed', "                 \
     "'wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active')"
 
-static struct freshness_ages read_ages(struct blocking *db, const char *lease)
+/* Only the pulse is stamped by the node that answers. */
+static struct freshness_ages read_stamp_ages(struct blocking *db, const char *lease)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, AGES_SQL, lease, lease, lease);
     struct freshness_ages ages = {FRESHNESS_NEVER, FRESHNESS_NEVER, FRESHNESS_NEVER};
@@ -105,14 +108,79 @@ static bool node_blocked(struct blocking *db)
     return freshness_backlog_persists(first, read_backlog(db));
 }
 
+/* Replaces the ages of stamps that other nodes may have written. */
+static struct freshness_ages correct_ages(struct blocking *db, const char *lease, struct freshness_ages ages)
+{
+    _cleanup_(freep) struct rows_member *members = NULL;
+    struct blocking_error error;
+    uint64_t newest_ms = FRESHNESS_NEVER;
+    size_t count = 0;
+
+    blocking_read_members(db, false, lease, &members, &count, &error);
+    for (size_t i = 0; i < count; i++)
+        if (!rows_member_has_role(&members[i], "ended"))
+            newest_ms = min_u64(newest_ms, members[i].seen_ms);
+    if (newest_ms != FRESHNESS_NEVER)
+        ages.heartbeat_ms = newest_ms;
+    if (ages.renewal_ms != FRESHNESS_NEVER)
+        ages.renewal_ms = sightings_lease_age_ms(blocking_sightings(db), ages.renewal_ms);
+    return ages;
+}
+
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,
                                 uint64_t ttl_ms)
 {
-    struct freshness_ages ages = read_ages(db, lease);
-    struct freshness if_blocked = freshness_classify(row, ttl_ms, ages, true);
+    struct freshness_ages stamps = read_stamp_ages(db, lease), ages = correct_ages(db, lease, stamps);
+    /* A node that is far behind shows changes, too. There the stamps say how old the rows are. */
+    const struct freshness_ages oldest = {max_u64(stamps.renewal_ms, ages.renewal_ms),
+                                          max_u64(stamps.heartbeat_ms, ages.heartbeat_ms), ages.pulse_ms};
+    struct freshness if_blocked = freshness_classify(row, ttl_ms, oldest, true);
 
     /* The samples take time, so they are taken only if the result depends on them. */
-    if (!freshness_leader_unknown(&if_blocked))
+    if (freshness_leader_unknown(&if_blocked) && node_blocked(db))
         return if_blocked;
-    return freshness_classify(row, ttl_ms, ages, node_blocked(db));
+    return freshness_classify(row, ttl_ms, ages, false);
+}
+
+static bool has_unwatched_member(struct blocking *db, const char *lease)
+{
+    _cleanup_(freep) struct rows_member *members = NULL;
+    struct blocking_error error;
+    size_t count = 0;
+
+    blocking_read_members(db, false, lease, &members, &count, &error);
+    for (size_t i = 0; i < count; i++)
+        if (members[i].pace == ROWS_PACE_UNKNOWN)
+            return true;
+    return false;
+}
+
+bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns)
+{
+    uint64_t end_ns = clocks_boot_ns() + limit_ns;
+    bool waited = false;
+
+    while (clocks_boot_ns() < end_ns && has_unwatched_member(db, lease)) {
+        struct blocking_error error;
+        struct lease_row row;
+        bool found;
+
+        poll(NULL, 0, WATCH_PAUSE_MS);
+        blocking_read_lease(db, false, lease, &row, &found, &error); /* for its sighting */
+        waited = true;
+    }
+    return waited;
+}
+
+struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
+                                        uint64_t ttl_ms, uint64_t limit_ns)
+{
+    struct freshness freshness = freshness_read(db, lease, row, ttl_ms);
+    struct blocking_error error;
+    bool found;
+
+    if (freshness.stale_ms > 0 || !freshness_watch(db, lease, limit_ns)) /* a stall has no heartbeats */
+        return freshness;
+    blocking_read_lease(db, false, lease, row, &found, &error);
+    return freshness_read(db, lease, row, ttl_ms);
 }

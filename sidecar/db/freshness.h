@@ -1,10 +1,10 @@
 #pragma once
 /*
  * How current a node's rows are. In a write stall, and on a node that is behind, live members have old
- * heartbeats. This uses wall clocks: it serves displays and refusals, never the lease. The view write_stalls
- * does the same in SQL.
+ * heartbeats. The ages come from db/sightings.h. This serves displays and refusals, never the lease. The view
+ * write_stalls does the same in SQL, with the stamps alone.
  *
- * Only freshness_read() does I/O. It uses plain reads, which answer during a stall. Thread: any.
+ * The functions with a connection use plain reads, which answer during a stall. Thread: any.
  */
 #include "db/rows.h"
 
@@ -57,3 +57,13 @@ const char *freshness_describe(const struct freshness *freshness, const struct l
 /* Works with every schema revision. A query that fails gives no evidence. */
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,
                                 uint64_t ttl_ms);
+
+/*
+ * Waits until each member has sent a heartbeat or missed two, at most for @limit_ns. False: it did not wait.
+ * That is normal where a sidecar runs, because its sightings are used.
+ */
+bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
+
+/* Both. If it has waited, it reads @row again. */
+struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
+                                        uint64_t ttl_ms, uint64_t limit_ns);

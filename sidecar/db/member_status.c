@@ -24,7 +24,8 @@ static bool leads_by_evidence(const struct member_context *s, const struct rows_
 /* The member seems silent, but it was not when writes stopped arriving. */
 static bool heartbeat_stalled(const struct member_context *s, const struct rows_member *m)
 {
-    return !rows_member_has_role(m, "ended") && rows_member_silent(m, s->ttl_ms, s->row) &&
+    return s->freshness.stale_ms > 0 && !rows_member_has_role(m, "ended") &&
+           (m->pace == ROWS_PACE_UNKNOWN || rows_member_silent(m, s->ttl_ms, s->row)) &&
            m->seen_ms <= s->freshness.stale_ms + rows_silence_ms(s->ttl_ms, s->row);
 }
 
@@ -32,7 +33,7 @@ char member_status_state_char(const struct member_context *s, const struct rows_
 {
     if (leads_by_evidence(s, m))
         return 'l';
-    if (heartbeat_stalled(s, m))
+    if (heartbeat_stalled(s, m) || m->pace == ROWS_PACE_UNKNOWN)
         return '?';
     if (rows_member_silent(m, s->ttl_ms, s->row))
         return '-';
@@ -67,6 +68,9 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
     default:
         if (heartbeat_stalled(s, m))
             snprintf(buf, size, "Was %s when writes stopped arriving.", m->role);
+        else if (m->pace == ROWS_PACE_UNKNOWN)
+            snprintf(buf, size, "Was %s at %s; not watched for long enough to see a heartbeat.", m->role,
+                     m->seen_at);
         else
             snprintf(buf, size, "%s: %s", m->role, m->why_not);
     }
@@ -80,6 +84,16 @@ bool member_status_can_take_over(const struct member_context *s, const struct ro
     if (m->has_takeover)
         return m->takeover_ms <= limit_ms;
     return m->member.priority > 0 && starts_with(m->why_not, LEASE_HELD_WORDS);
+}
+
+bool member_status_leader_unknown(const struct member_context *s, const struct rows_member *members,
+                                  size_t count)
+{
+    for (const struct rows_member *m = members; m < members + count; m++)
+        if (member_status_is_holder(s, m) && m->pace == ROWS_PACE_UNKNOWN &&
+            rows_member_has_role(m, "leader"))
+            return !leads_by_evidence(s, m);
+    return freshness_leader_unknown(&s->freshness);
 }
 
 bool member_status_blocked_by_mark(const struct member_context *s, const struct rows_member *members,

@@ -26,6 +26,10 @@ void member_status_comment(const struct member_context *member_context, const st
 bool member_status_can_take_over(const struct member_context *member_context,
                                  const struct rows_member *member, uint64_t limit_ms);
 
+/* The rows are old, or the holder was not watched for long enough. */
+bool member_status_leader_unknown(const struct member_context *member_context,
+                                  const struct rows_member *members, size_t count);
+
 /* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
 bool member_status_blocked_by_mark(const struct member_context *member_context,
                                    const struct rows_member *members, size_t count);

@@ -25,7 +25,8 @@ uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row)
 
 bool rows_member_silent(const struct rows_member *m, uint64_t ttl_ms, const struct lease_row *row)
 {
-    return rows_member_has_role(m, "ended") || m->seen_ms > rows_silence_ms(ttl_ms, row);
+    return rows_member_has_role(m, "ended") || m->pace == ROWS_PACE_STOPPED ||
+           (m->pace == ROWS_PACE_BY_AGE && m->seen_ms > rows_silence_ms(ttl_ms, row));
 }
 
 static bool decode_nonce(const struct table *table, size_t row, size_t column, struct lease_nonce *ret_nonce)

@@ -28,6 +28,13 @@ bool rows_name_ok(const char *name);
 /* A free row has this nonce, and so has a member that has ended. */
 bool rows_nonce_is_zero(const struct lease_nonce *nonce);
 
+/* What this host has seen of a member's heartbeat (db/sightings.h). */
+enum rows_pace {
+    ROWS_PACE_BY_AGE,  /* seen_ms says how long ago it changed */
+    ROWS_PACE_UNKNOWN, /* it was not watched for long enough */
+    ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
+};
+
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
     struct lease_member member; /* drifted: drift is not empty */
@@ -40,7 +47,8 @@ struct rows_member {
     char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
     char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
-    uint64_t seen_ms;                /* age by the answering node's wall clock; display only */
+    uint64_t seen_ms; /* age of that stamp, corrected by db/sightings.h; display only */
+    enum rows_pace pace;
     bool has_pulse_column;           /* member.pulses_at exists, and we can read the pulse */
     bool has_ready_column;           /* member.ready_at exists */
     bool has_takeover;               /* false: it could not take over, or its version does not say */
@@ -74,8 +82,7 @@ enum rows_reason {
 enum rows_reason rows_member_reason(const struct rows_member *member);
 
 /*
- * True if the member has ended or missed a few heartbeats. Uses the answering node's wall clock, so it is for
- * display only, never for a decision.
+ * True if the member has ended or missed a few heartbeats. For displays and refusals, never for the lease.
  * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
  */
 bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);

@@ -13,6 +13,7 @@ struct doctor_login {
     const struct config *config;
     const char *password;
     uint64_t limit_ns; /* for everything asked through one connection */
+    uint64_t watch_ns; /* in addition, for freshness_watch() */
 };
 
 /* Queries all endpoints in parallel, so a silent endpoint does not delay the others. */

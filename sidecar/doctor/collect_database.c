@@ -83,15 +83,28 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
-static void query_lease(struct blocking *db, const struct config *c, struct doctor_database *d)
+/* The watch has a time limit of its own, because it needs more than all the queries together. */
+static void watch_members(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
 {
-    const char *lease = c->name;
+    const struct config *c = l->config;
+    uint64_t left_ns = blocking_time_left_ns(db);
+
+    blocking_set_timeout(db, left_ns + l->watch_ns);
+    d->freshness =
+        freshness_read_watched(db, c->name, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS, l->watch_ns);
+    d->unrenewed_s = sightings_lease_age_ms(blocking_sightings(db), d->unrenewed_s * 1000) / 1000;
+    blocking_set_timeout(db, left_ns);
+}
+
+static void query_lease(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
+{
+    const char *lease = l->config->name;
     struct blocking_error error = {0};
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
     if (r == BLOCKING_OK && d->lease_found) {
         d->pulse_readable = pulse_readable(db, lease);
-        d->freshness = freshness_read(db, lease, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS);
+        watch_members(db, l, d);
         blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
         d->lease_error = error.error ? error.error : CR_SERVER_LOST;
@@ -129,7 +142,9 @@ void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *
     query_lease_summary(db, l->config->name, d);
     cluster_read_accepted(db, accepted);
     d->cluster_recorded = accepted[0] != '\0';
-    query_lease(db, l->config, d);
+    blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
+                            l->config->timing.renew_ns);
+    query_lease(db, l, d);
     blocking_read_crash_loop(db, l->config->name,
                              crash_loop_window(&l->config->timing, l->config->restart_window_ns),
                              &d->crash_loop, &error);

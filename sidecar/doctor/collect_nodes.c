@@ -189,6 +189,7 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     struct lease_row row;
     bool found = false;
 
+    blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
     if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
@@ -224,7 +225,8 @@ static void probe_node(void *userdata)
     query_values(
         db, n,
         "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
-        "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready')");
+        "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "
+        "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')");
     query_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
     query_provider_options(db, n);
     clocks_sleep(pause_ns);

@@ -103,6 +103,8 @@ bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b, 
 {
     if (double_buffer_read(b, BUFFER_MEMBERS, &d->versions[BUFFER_MEMBERS], &d->members, sizeof d->members))
         unpack_table(&d->members, &d->data.members);
+    double_buffer_read(b, BUFFER_SIGHTINGS, &d->versions[BUFFER_SIGHTINGS], &d->data.sightings,
+                       sizeof d->data.sightings);
     if (double_buffer_read(b, BUFFER_HISTORY, &d->versions[BUFFER_HISTORY], &d->history, sizeof d->history))
         unpack_table(&d->history, &d->data.history);
     if (awaits_history(d, v, now))

@@ -31,6 +31,7 @@ struct dashboard_events {
 
 struct dashboard {
     struct dashboard_table members, history;
+    struct sightings sightings;
     struct dashboard_events own_events;
 };
 

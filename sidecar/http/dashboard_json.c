@@ -59,6 +59,7 @@ static void fill_own_member(const struct context *s, struct rows_member *m)
     snprintf(m->sidecar, sizeof m->sidecar, "%s", s->view->constants.version);
     m->member.epoch_seen = s->view->epoch_seen;
     m->seen_ms = 0;
+    m->pace = ROWS_PACE_BY_AGE;
     m->has_takeover = d->takeover_ns != LEASE_NEVER;
     m->takeover_ms = d->takeover_ns / LEASE_NS_PER_MS;
 }
@@ -77,9 +78,11 @@ static void decode_members(struct context *s)
 
         if (!rows_member_decode(t, i, m))
             continue;
+        sightings_correct_member(&s->dashboard->sightings, m);
         newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
         if (strcmp(m->member.name, s->view->constants.member) == 0) {
-            stale = m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
+            stale = m->pace != ROWS_PACE_UNKNOWN &&
+                    m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
             fill_own_member(s, m);
             has_self = true;
         }

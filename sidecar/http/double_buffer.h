@@ -18,6 +18,7 @@ enum double_buffer_part {
     BUFFER_VIEW,    /* struct view */
     BUFFER_KEYPAIR, /* struct keypair */
     BUFFER_MEMBERS, /* this and the rest: http/dashboard.h */
+    BUFFER_SIGHTINGS,
     BUFFER_HISTORY,
     BUFFER_EVENTS,
     BUFFER_PARTS

@@ -136,7 +136,7 @@ def test_every_verb_fails_quickly_without_quorum(group):
                 verb,
                 5,
                 UNREACHABLE,
-                "has no quorum: nobody can lead until the quorum is back" if verb != "init" else "",
+                "has no quorum, so it cannot tell who leads" if verb != "init" else "",
                 *extra,
             )
     finally:

@@ -63,6 +63,7 @@ unit_tests = {
     'sources': ['state/main.c', 'state/fixture.c', 'state/text.c', 'state/disk.c', 'state/saver.c',
       'state/machine.c'],
     'link_args': ['-Wl,--wrap=fsync,--wrap=rename']},
+  'sightings': {'deps': [db_dep]},
   'strbuf': {'deps': [util_dep]},
   'subprocess': {'deps': [util_dep]},
   'trace': {'deps': [trace_dep]},
