@@ -289,6 +289,20 @@ struct client *client_free(struct client *client)
     return NULL;
 }
 
+static bool any_awaits_answer(const struct route_connection *connections, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (connections[i].worker && worker_awaits_answer(connections[i].worker))
+            return true;
+    return false;
+}
+
+bool client_awaits_answer(const struct client *client)
+{
+    return any_awaits_answer(client->route.connections, CLIENT_CONNECTIONS) ||
+           any_awaits_answer(client->probe.connections, CLIENT_ENDPOINTS_MAX);
+}
+
 int client_fd(const struct client *client)
 {
     return client->epoll_fd;

@@ -193,11 +193,13 @@ int worker_new(const struct worker_config *config, struct worker **ret_worker)
     return 0;
 }
 
+/* An idle connection is left to its thread, which says goodbye. Otherwise the server logs a warning. */
 static void cancel_op(struct worker *worker)
 {
     thread_lock(&worker->thread);
+    if (worker->busy && !worker->has_result)
+        link_cancel(&worker->link);
     worker->has_op = false;
-    link_cancel(&worker->link);
     thread_unlock(&worker->thread);
 }
 
@@ -308,6 +310,15 @@ enum worker_scope worker_error_scope(unsigned error)
 bool worker_busy(const struct worker *worker)
 {
     return worker->busy;
+}
+
+bool worker_awaits_answer(struct worker *worker)
+{
+    thread_lock(&worker->thread);
+    bool waits = worker->busy && !worker->has_result;
+
+    thread_unlock(&worker->thread);
+    return waits;
 }
 
 bool worker_connected(const struct worker *worker)

@@ -147,6 +147,7 @@ enum worker_scope {
 enum worker_scope worker_error_scope(unsigned error);
 
 bool worker_busy(const struct worker *worker);
+bool worker_awaits_answer(struct worker *worker);   /* busy, and there is no result yet */
 bool worker_connected(const struct worker *worker); /* as of the last result taken */
 const struct worker_facts *worker_facts(const struct worker *worker);
 const struct worker_config *worker_config(const struct worker *worker);
