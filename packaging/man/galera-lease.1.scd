@@ -122,9 +122,16 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 
 *list* [*--timeout* _10s_] [*--json*] [*--long*] [*--watch*] [*--interval* _TIME_]
 	Lists the members: *l* leads, *f* follows, *-* is not seen, *?* is changing or unknown. Then shows any
-	hold and open alarms. Exits with 3 if there is no leader. If the cause is that writes do not reach the
+	hold and open alarms. Exits with 3 if no leader is seen. If the cause is that writes do not reach the
 	cluster, it says so (_obstacle_ in JSON). *--watch* repeats the list until Ctrl-C, even while the
 	database is down.
+
+	A member counts as seen while its heartbeat changes, so the wall clocks of the nodes may differ. This
+	host's sidecar keeps that record. Without a sidecar, *list*, *status*, *history* and *check* wait for
+	one heartbeat of each member: up to 2 s with the default ttl, and 4.5 s if a member is silent.
+
+	A node without a quorum cannot tell who leads: a controller may run on another host. If no other
+	endpoint answers, the exit code is 4.
 
 	If the rows of a node are old, it reads another endpoint. It exits with 4 if none shows who leads. In
 	JSON, _write_stall_ is null, or has _age_ms_, _leader_ (null: unknown), _pulsing_ (the leader keeps
@@ -153,8 +160,12 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 *check* [*--timeout* _10s_] [*--json*] [*--hooks*]
 	Diagnoses the installation. It connects to every endpoint as the sidecar would, and inspects this
 	host. Each item is good (OK), needs attention (WARN), does not work (FAIL), or could not be checked
-	(SKIP). It gives the cause and the remedy. The first line is a summary. The exit codes are those of
-	monitoring plug-ins; see below.
+	(SKIP). It gives the cause and the remedy. A NOTE names a limit of an ordinary set-up, such as a
+	single endpoint. It is no warning: in JSON its level is OK, and it has a _fix_. The first line is a
+	summary. The exit codes are those of monitoring plug-ins; see below.
+
+	It warns if one node alone carries the quorum, and if an option in the file waits for a restart of the
+	sidecar.
 
 	It warns 14 days before a certificate expires: that of a server which it reaches through TLS, or one
 	in _tls_ca_, _tls_cert_, _http_tls_cert_, _health_ca_ or a webhook's _ca_file_.
@@ -166,8 +177,9 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	after that.
 
 	A stopped or retired lease is a warning. A write stall is a warning while the leader keeps leading,
-	and a failure otherwise. If a future stall would stop the controller, *check* and *enable* name the
-	cause. That does not change the exit status.
+	and a failure otherwise. *check* names the node that holds the others up, if it reaches that node. If
+	a future stall would stop the controller, *check* and *enable* name the cause. That does not change
+	the exit status.
 
 *step-down* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller and to let another member lead. Waits and answers like
@@ -401,7 +413,7 @@ A _TIME_ is a whole number with a unit (ms, s, m, h or d), or several of them: 1
 	not know the schema version.
 
 *3*
-	There is no leader, no such lease, or no sidecar on this host.
+	No leader is seen, or there is no such lease, or no sidecar on this host.
 
 *4*
 	No database node answered, or the one that did has no quorum. *list*: the rows are too old to show who
@@ -432,6 +444,8 @@ rows, from the database.
 :  the member that holds the lease (empty: none); why this member does not lead
 |  *write_stall*
 :  as in *list*
+|  *holder_known*
+:  false if the database does not answer; *holder* is then the last one that this member has read
 |  *action*
 :  what to do first; empty if there is no advice
 |  *reason*
@@ -490,8 +504,8 @@ SIGTERM, SIGINT
 	a leading sidecar, its guardian survives and stops the controller at once.
 
 SIGHUP
-	*run* reads its configuration again; the controller is not touched. A file with any error changes
-	nothing. See *RELOADING* in *galera-lease.conf*(5).
+	*run* reads its configuration again; the controller is not touched. A file that *run* would refuse
+	changes nothing. See *RELOADING* in *galera-lease.conf*(5).
 
 # LOG
 
@@ -612,9 +626,10 @@ A new cluster with the old data
 
 A cluster without a uuid
 	During a schema change, Galera erases the uuid in grastate.dat. If all nodes crash then, they recover
-	without a uuid and without a state transfer. Their data may differ, so no member leads. Stop all nodes
-	and remove their grastate.dat. Bootstrap the node with the best data, and start the others. Then run
-	*init --accept-cluster*. "Recovered position" in each error log shows how far that node had come.
+	without a uuid and without a state transfer. Their data may differ, so no member leads. Stop all
+	nodes, and make sure that those which you cannot reach are off. Remove their grastate.dat. Bootstrap
+	the node with the best data, and start the others. Then run *init --accept-cluster*. "Recovered
+	position" in each error log shows how far that node had come.
 
 The leader's host is dead during a hold
 	Start the host again if you can. Its sidecar knows that the controller is dead, and releases the lease
@@ -667,7 +682,7 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 	Do not touch the internal files: owner, incarnation, adopt, promoting, fenced, controller.0 (and
 	further numbers), controller.exit, controller.env, process.\*, unit.\* (such as unit.record,
 	unit.cgroup and unit.remains), backoff.\*, only-galera-lease-starts-it, started-by-galera-lease,
-	floating-ip.added and event-scheduler.started.
+	sightings, options, floating-ip.added and event-scheduler.started.
 
 	A full file system does not affect the lease, but status.json becomes stale. The log (event=status),
 	*status* (exit code 1) and *check* report that.

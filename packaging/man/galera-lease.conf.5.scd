@@ -33,10 +33,11 @@ beside its original in a hook directory, and a missing comma in a list. The side
 
 # RELOADING
 
-On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has any
-error, nothing changes. Otherwise the options marked *reload* below take effect at once. Other changes need a
-restart of the sidecar; the log and *galera-lease status* list them. The files named by *password_file* and
-the *tls_* options are read at each connect, without a reload.
+On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has an
+error that prevents a start, nothing changes. Otherwise the options marked *reload* below take effect at once,
+even if the file has one of the few errors above. Other changes need a restart of the sidecar; the log,
+*galera-lease status* and *galera-lease check* list them. The files named by *password_file* and the *tls_*
+options are read at each connect, without a reload.
 
 # THE LEASE AND ITS MEMBER
 
@@ -129,7 +130,7 @@ below 1024, and a key that only root can read.
 *http_redirect* (default "http://{address}:{port}/")
 	The target of _/redirect_, so that a bookmark may point to any host. {address} and {port} become the
 	leader's *address* and *controller_port*. Example for a user interface on another port:
-	"https://{address}:9443/ui/". The answer is 503 if there is no leader, or the leader has no *address*.
+	"https://{address}:9443/ui/". The answer is 503 if no leader is seen, or the leader has no *address*.
 	It is also 503 if {port} is used and the leader has no *controller_port*.
 
 ## The dashboard's data
@@ -315,6 +316,9 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	connection to the second. It keeps one more to *controller_endpoint*, if that is not the first. It
 	sometimes needs another for a short time. If many members list the same node second, its
 	max_connections must allow one spare for each. It is better to give each host a different order.
+
+	The leader also keeps one connection to every endpoint, for its pulses in a write stall, unless
+	*stall_timeout* is 0. A candidate opens these connections before it takes the lease.
 
 	While writes are stalled, a member holds at most eight server threads on a node. That includes
 	abandoned commits, and one command at a time with this configuration. A statement that would add a

@@ -30,7 +30,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: "No member leads {{ $labels.lease }}: its controller runs nowhere"
+      summary: "No member that Prometheus reaches leads {{ $labels.lease }}"
       action: >-
         Run "galera-lease check --lease {{ $labels.lease }}" on any host: it says what is wrong and what to
         do. "galera-lease list --lease {{ $labels.lease }}" has each member's reason. If the alert
@@ -40,7 +40,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: "Prometheus reaches no sidecar at all: nobody knows who leads"
+      summary: "Prometheus reaches no sidecar at all, so it cannot tell who leads"
       action: >-
         Check that the hosts are up, and that http_listen and the targets in scrape_configs are the same.
   - alert: GaleraLeaseControllerNotStopped
@@ -98,7 +98,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "Only {{ $value }} member of {{ $labels.lease }} is well: if it fails, no other one takes over"
+      summary: "Only {{ $value }} member of {{ $labels.lease }} is seen to be well: a failover may not come"
       action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
   - alert: GaleraLeaseNoFailover
     expr: >-
@@ -152,7 +152,7 @@ groups:
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.lease }} has been stopped for an hour: its controller runs nowhere"
+      summary: "{{ $labels.lease }} has been stopped for an hour: no member starts its controller"
       action: >-
         Run "galera-lease list --lease {{ $labels.lease }}" to see who stopped it and why, and "galera-lease
         start --lease {{ $labels.lease }}" if the maintenance is over.
@@ -239,7 +239,7 @@ groups:
       summary: >-
         The controller of {{ $labels.lease }} on {{ $labels.instance }} does not answer well at its health_url
       action: >-
-        It is started again, then another member takes over. If it only needs longer to start, raise
+        It is started again, then another member may take over. If it only needs longer to start, raise
         start_timeout.
   - alert: GaleraLeaseCrashLoop
     expr: max by (lease) (galera_lease_crash_loop) == 1

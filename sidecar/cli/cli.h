@@ -1,8 +1,8 @@
 #pragma once
 /*
- * The command line: what the verbs share. Verbs translate between the user and the other layers, and decide
- * nothing. Each ends within --timeout (but `run`) with one of the codes of exit_codes.h; results go to
- * stdout, everything else to stderr.
+ * The command line: what the verbs share. Verbs never decide who leads. `enable` and `disable` do decide
+ * whether a controller keeps running on this host (departure.h). Each verb ends within --timeout (but `run`)
+ * with one of the codes of exit_codes.h; results go to stdout, everything else to stderr.
  */
 #include <stdbool.h>
 #include <stdint.h>

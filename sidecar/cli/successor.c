@@ -120,8 +120,8 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     struct lease_row row;
     size_t count = 0;
 
-    output_error(
-        "the old controller is stopped, but nobody leads yet: galera-lease list will show the new leader");
+    output_error("the old controller is stopped, but no new leader is seen yet: galera-lease list will show "
+                 "the new leader");
     if (session_read_lease(db, false, c->name, &row) != CLI_OK ||
         blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
         return;

@@ -23,6 +23,7 @@ static int exit_code(const struct findings *f, bool unreadable_password)
     case FINDING_WARN: return unreadable_password ? CHECK_UNKNOWN : CHECK_WARN;
     case FINDING_OK:
     case FINDING_SKIP:
+    case FINDING_NOTE:
     case FINDING_NOTICE:
     case FINDING_LEVELS: break;
     }
@@ -44,8 +45,9 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
     const struct finding *worst = findings_first_worst(f);
 
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
-             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_NOTICE], f->level_counts[FINDING_OK],
-             json ? "well" : "passed", f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
+             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_NOTICE],
+             f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], json ? "well" : "passed",
+             f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (worst)
         strbuf_append_or_cut(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "",
                              worst->where, worst->text);
@@ -70,6 +72,12 @@ static void print_text(const char *lease, const struct findings *f, int code)
     }
 }
 
+/* Programs know only four levels. A note is the one "OK" that has a fix. */
+static const char *json_level(enum finding_level level)
+{
+    return finding_level_name(level == FINDING_NOTE ? FINDING_OK : level);
+}
+
 static int print_json(const char *lease, const struct findings *f, int code)
 {
     json_t *list = json_array();
@@ -77,10 +85,10 @@ static int print_json(const char *lease, const struct findings *f, int code)
 
     format_summary(f, true, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s}", "level",
-                                              finding_level_name(f->list[i].level), "topic", f->list[i].topic,
-                                              "where", f->list[i].where, "text", f->list[i].text, "fix",
-                                              f->list[i].fix));
+        json_array_append_new(list,
+                              json_pack("{s:s, s:s, s:s, s:s, s:s}", "level", json_level(f->list[i].level),
+                                        "topic", f->list[i].topic, "where", f->list[i].where, "text",
+                                        f->list[i].text, "fix", f->list[i].fix));
     return output_json(stdout, json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result",
                                          result_name(code), "exit", code, "summary", text, "findings", list));
 }
@@ -175,6 +183,7 @@ static void collect_facts(const struct cli_options *o, const struct config *c, c
     doctor_collect_certificates(facts);
     doctor_collect_nodes(&login, facts);
     login.limit_ns = o->timeout_ns / 4;
+    login.watch_ns = o->timeout_ns / 2;
     doctor_collect_database(&login, facts);
     doctor_collect_http(facts);
     if (o->run_check_hook)

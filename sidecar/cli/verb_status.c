@@ -141,6 +141,16 @@ static void print_protection(const json_t *s)
         print_line("stalls:", "a long write stall stops the controller: galera-lease check says why");
 }
 
+static void print_holder(const json_t *s)
+{
+    const char *holder = status_file_text(s, "holder");
+
+    if (json_is_false(json_object_get(s, "holder_known")) || json_is_false(json_object_get(s, "answers")))
+        print_line("holder:", "unknown%s%s", holder[0] ? "; last known: " : "", holder);
+    else
+        print_field("holder:", s, "holder", "nobody");
+}
+
 static void print_status_text(const json_t *s)
 {
     json_t *e;
@@ -160,7 +170,7 @@ static void print_status_text(const json_t *s)
     print_stall(json_object_get(s, "write_stall"), !json_is_false(json_object_get(s, "answers")));
     print_field("not leader:", s, "why_not_leader", "");
     print_field("do:", s, "action", "");
-    print_field("holder:", s, "holder", "nobody");
+    print_holder(s);
     print_protection(s);
     print_field("drift:", s, "drift", "");
     print_health(json_object_get(s, "health_url"));

@@ -5,6 +5,7 @@
 
 #include "config/reader.h"
 #include "systemd/unit_info.h"
+#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 /* One string of a list. */
@@ -51,6 +52,16 @@ static void add_unit(struct config_reader *r, const struct entry *e)
         reject(r, e, "the names have more than %zu characters", e->option->size - 1);
 }
 
+static void reject_event(struct config_reader *r, const struct entry *e)
+{
+    char names[CONFIG_MESSAGE_SIZE] = "";
+
+    for (enum lease_note note = LEASE_NOTE_ROLE + 1; note <= LEASE_NOTE_LAST; note++)
+        strbuf_append_or_cut(names, sizeof names, "%s%s", names[0] ? ", " : "", lease_note_name(note));
+    reject(r, e, "there is no event \"%.64s\": \"role\", \"alarm\" (any of them), or one of %s", e->text,
+           names);
+}
+
 static void add_event(struct config_reader *r, const struct entry *e)
 {
     struct config_events *events = config_field(r->base, e->option);
@@ -63,10 +74,7 @@ static void add_event(struct config_reader *r, const struct entry *e)
     else if (note <= LEASE_NOTE_LAST)
         events->notes |= 1u << note;
     else
-        reject(r, e,
-               "there is no event \"%s\": \"role\", \"alarm\" (any of them), or one of acquired, released, "
-               "lost, stopped, unstopped, hold, unhold, rogue, regression, no-row, double",
-               e->text);
+        reject_event(r, e);
 }
 
 /* What is wrong with a path or a pattern as an entry of @list; NULL: nothing. */

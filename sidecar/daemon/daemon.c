@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "config/running.h"
 #include "daemon/confinement.h"
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
@@ -205,6 +206,15 @@ static void flush_writes(struct node *n)
                     client_unstored_count(n->client));
 }
 
+/* The server logs a warning for a connection that is closed during a statement. */
+static void await_answers(struct node *n)
+{
+    uint64_t until_ns = clocks_boot_ns() + FLUSH_UNCONNECTED_NS;
+
+    while (client_awaits_answer(n->client) && clocks_boot_ns() < until_ns)
+        poll(NULL, 0, 1);
+}
+
 /* Cleans up. The lease does not depend on any of this. */
 static void clean_up_node(struct node *n)
 {
@@ -220,6 +230,7 @@ static void clean_up_node(struct node *n)
     flush_writes(n);
     tracing_end(&n->tracing);
     saver_free(n->saver);
+    await_answers(n);
     client_free(n->client);
     log_info("end", "The sidecar has ended", NULL, "lease=%s member=%s", n->config->name, n->config->member);
 }
@@ -267,6 +278,7 @@ int daemon_run(struct config *c, const char *trace)
         return r;
     if (tracing_start(n, trace) < 0)
         return EXIT_RUN_CONFIG;
+    config_running_save(c);
     r = reload_start(n, c);
     if (r >= 0)
         r = node_start(n, &saved);

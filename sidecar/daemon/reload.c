@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "daemon/node.h"
-#include "config/options.h"
+#include "config/running.h"
 #include "db/backoff.h"
 #include "util/format.h"
 #include "util/log.h"
@@ -48,30 +48,6 @@ static void *read_file(void *userdata)
 static const void *option_value(const struct config *c, const struct option_row *o)
 {
     return (const char *)c + o->offset;
-}
-
-static bool option_equal(const struct option_row *o, const struct config *a, const struct config *b)
-{
-    switch (o->type) {
-    case OPTION_NAME:
-    case OPTION_TEXT:
-    case OPTION_URL:
-    case OPTION_UNITS:
-    case OPTION_PATH: return strcmp(option_value(a, o), option_value(b, o)) == 0;
-    case OPTION_ENDPOINTS:
-        for (size_t i = 0; i < a->endpoint_count && i < b->endpoint_count; i++)
-            if (strcmp(a->endpoints[i], b->endpoints[i]) != 0)
-                return false;
-        return a->endpoint_count == b->endpoint_count;
-    case OPTION_DURATION:
-    case OPTION_BOOL:
-    case OPTION_NUMBER:
-    case OPTION_EVENTS:
-    case OPTION_PATHS:
-    case OPTION_PATTERNS:
-    case OPTION_WEBHOOKS: break; /* memcmp is safe: both structs were zeroed first */
-    }
-    return memcmp(option_value(a, o), option_value(b, o), o->size) == 0;
 }
 
 static const char *format_option(const struct option_row *o, const struct config *c, char *buf, size_t size)
@@ -132,7 +108,8 @@ static void apply_config(struct reload *r)
 
     r->status.waits_for_restart[0] = '\0';
     for (size_t i = 0; i < option_row_count; i++) {
-        bool changed = !option_equal(&option_rows[i], c, &r->loaded),
+        bool changed = config_option_digest(c, &option_rows[i]) !=
+                       config_option_digest(&r->loaded, &option_rows[i]),
              reloadable = option_rows[i].flags & OPTION_RELOADABLE;
 
         if (changed && !reloadable && warn_needs_restart(r, i)) {

@@ -160,13 +160,13 @@ bool status_record_answer(struct node *n, const struct client_answer *a)
     bool answered = a->outcome == LEASE_RESULT_OK || a->outcome == LEASE_RESULT_MISMATCH ||
                     a->outcome == LEASE_RESULT_NO_ROW;
 
-    if (!n->http_child.double_buffer || !answered)
+    if (!answered)
         return false;
     clocks_sample(&n->clocks);
     n->status.db_answered_fast_ns = n->clocks.fast_ns;
     /* The member table does not show the holder as leader yet. Read it now, not at our next heartbeat. */
-    return n->lease.role == LEASE_FOLLOWER && v->row_known && v->row.state == LEASE_ROW_HELD &&
-           !v->holder_leads;
+    return n->http_child.double_buffer && n->lease.role == LEASE_FOLLOWER && v->row_known &&
+           v->row.state == LEASE_ROW_HELD && !v->holder_leads;
 }
 
 /* ---------------------------------------------------------------- for this host */

@@ -25,8 +25,7 @@ static const struct {
      "--change-password if that file has a new password). Other causes: tls = false while the server "
      "has require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost"},
     {ER_UNKNOWN_COM_ERROR,
-     "bring the other nodes back; if the whole cluster is down, bootstrap it by hand. If that node is "
-     "in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
+     ADVICE_NO_QUORUM ". If that node is in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
     {ER_BAD_DB_ERROR, RUN_INIT},
     {ER_HOST_IS_BLOCKED,
      "that server blocks every client on this host after max_connect_errors failed handshakes. Fix their "

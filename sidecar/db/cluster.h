@@ -16,9 +16,10 @@ bool cluster_lacks_uuid(const struct worker_facts *facts);
 
 #define CLUSTER_LACKS_UUID_TEXT                                                                              \
     "this cluster has no uuid, as after a crash of all nodes during a schema change. The nodes' data may "   \
-    "differ, so no member leads"
+    "differ, so no member leads through it"
 #define CLUSTER_LACKS_UUID_ADVICE                                                                            \
-    "stop its nodes and remove their grastate.dat. Bootstrap the node with the best data, and start the "    \
+    "make sure that all nodes are off, also those that this host cannot reach. Remove their grastate.dat. "  \
+    "Bootstrap the node with the best data, and start the "                                                  \
     "others. Then: galera-lease init --accept-cluster"
 
 /* The uuid that init accepted last; "": none, or it cannot be read. */

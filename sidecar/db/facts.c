@@ -138,7 +138,7 @@ static bool check_cluster(struct link *link, struct worker_result *result)
     return link_set_refused(
         result, WORKER_ERROR_OTHER_CLUSTER,
         "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads "
-        "through it. If this cluster replaces that one: galera-lease init --accept-cluster",
+        "through it. Only if that cluster is off for good: galera-lease init --accept-cluster",
         link->facts.cluster, accepted);
 }
 

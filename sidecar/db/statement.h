@@ -1,7 +1,8 @@
 #pragma once
 /*
- * The text of every statement, built into bounded buffers. Text protocol on purpose: prepared statements
- * needed a server fix (10.11.11). Values are numbers, hex, checked names, or quoted.
+ * The sidecar's statements on the lease, the members, the requests and the history, built into bounded
+ * buffers. Other statements stand beside the code that sends them. Text protocol on purpose: prepared
+ * statements needed a server fix (10.11.11). Values are numbers, hex, checked names, or quoted.
  *
  * All builders return the length, or -E2BIG / -EINVAL. Pure. Thread: any.
  */

@@ -1,8 +1,11 @@
 /* Do the endpoints belong to one cluster, and to one component of it? */
 #include <inttypes.h>
+#include <string.h>
 
 #include "doctor/check.h"
+#include "doctor/provider.h"
 #include "util/macro.h"
+#include "util/parse.h"
 
 static bool same_cluster_uuid(const struct doctor_node *a, const struct doctor_node *b)
 {
@@ -94,6 +97,64 @@ static bool check_views_agree(const struct doctor_facts *facts, const struct doc
     return true;
 }
 
+/* False: unknown. */
+static bool node_weight(const struct doctor_node *n, uint64_t *ret)
+{
+    char text[32];
+
+    return provider_get_value(n->provider_options, "pc.weight", text, sizeof text) &&
+           parse_u64(text, ret) == 0;
+}
+
+static bool is_listed_before(const struct doctor_facts *facts, const struct doctor_node *n)
+{
+    for (const struct doctor_node *other = facts->nodes; other < n; other++)
+        if (other->reached && other->server.instance == n->server.instance)
+            return true;
+    return false;
+}
+
+/* The nodes that remain after a failure need more than half of the weight. */
+static void check_weights(const struct doctor_facts *facts, const struct doctor_node *first,
+                          struct findings *f)
+{
+    static const char fix[] =
+        "set pc.weight in wsrep_provider_options so that each node has less than half of "
+        "the sum, for example 1 on every node";
+    uint64_t total, weight, unseen_nodes = first->view.size;
+
+    if (parse_u64(doctor_node_value(first, "wsrep_cluster_weight"), &total) < 0 || first->view.size < 3)
+        return;
+    uint64_t unseen_weight = total;
+
+    DOCTOR_FOREACH_NODE (n, facts) {
+        if (!n->reached || !n->server.primary || !same_cluster_uuid(first, n) || is_listed_before(facts, n) ||
+            !node_weight(n, &weight))
+            continue;
+        unseen_nodes = sub_u64(unseen_nodes, 1);
+        unseen_weight = sub_u64(unseen_weight, weight);
+        if (2 * weight >= total)
+            findings_add(f, FINDING_WARN, "quorum", n->endpoint, fix,
+                         "this node alone carries the quorum (pc.weight %" PRIu64 " of %" PRIu64
+                         "): if it fails, the controller is stopped everywhere",
+                         weight, total);
+    }
+    if (unseen_nodes == 0 || 2 * unseen_weight < total)
+        return;
+    uint64_t heaviest_min = (unseen_weight + unseen_nodes - 1) / unseen_nodes;
+
+    if (2 * heaviest_min >= total)
+        findings_add(f, FINDING_WARN, "quorum", NULL, fix,
+                     "a node that this host does not reach alone carries the quorum (pc.weight %" PRIu64
+                     " or more of %" PRIu64 "): if it fails, the controller is stopped everywhere",
+                     heaviest_min, total);
+    else if (unseen_weight != unseen_nodes)
+        findings_add(f, FINDING_SKIP, "quorum", NULL, NULL,
+                     "the nodes that this host does not reach have a pc.weight of %" PRIu64 " of %" PRIu64
+                     ": run check on their hosts to see whether one alone carries the quorum",
+                     unseen_weight, total);
+}
+
 static void check_same_cluster(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL;
@@ -109,7 +170,7 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
             continue;
         for (size_t j = 0; j < i; j++)
             if (facts->nodes[j].reached && facts->nodes[j].server.instance == n->server.instance)
-                findings_add(f, FINDING_WARN, "cluster", n->endpoint, "list each node only once",
+                findings_add(f, FINDING_NOTE, "cluster", n->endpoint, "list each node only once",
                              "this is the same server as %s: it adds no redundancy",
                              facts->nodes[j].endpoint);
         if (!first) {
@@ -133,6 +194,16 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
     if (first && doctor_node_value_is(first, "wsrep_cluster_size", "2"))
         findings_add(f, FINDING_WARN, "cluster", NULL, "add a third node, or an arbitrator (garbd)",
                      "the cluster has two nodes: the loss of either can leave the other without a quorum");
+    if (first)
+        check_weights(facts, first, f);
+}
+
+/* What follows the number differs between builds, and has "-log" on a node with a binary log. */
+static bool same_version(const char *a, const char *b)
+{
+    size_t length = strcspn(a, "-");
+
+    return length == strcspn(b, "-") && strncmp(a, b, length) == 0;
 }
 
 static void check_versions_agree(const struct doctor_facts *facts, struct findings *f)
@@ -144,7 +215,7 @@ static void check_versions_agree(const struct doctor_facts *facts, struct findin
         if (!n->reached || !n->server.galera)
             continue;
         for (size_t k = 0; first && k < 2; k++)
-            if (!doctor_node_value_is(first, names[k], doctor_node_value(n, names[k])))
+            if (!same_version(doctor_node_value(first, names[k]), doctor_node_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
                              "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
                              k == 0 ? "MariaDB" : "the Galera provider is", doctor_node_value(n, names[k]),

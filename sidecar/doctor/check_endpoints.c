@@ -75,9 +75,9 @@ static void check_node_state(const struct doctor_facts *facts, const struct doct
         return;
     }
     if (n->server.galera && !n->server.primary)
-        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
-                     "bring the other nodes back; if the whole cluster is down, bootstrap it by hand",
-                     "it is in a component that is %s: without a quorum no member can lead through it",
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint, ADVICE_NO_QUORUM,
+                     "it is in a component that is %s: without a quorum no member can lead through it, and "
+                     "it cannot tell who leads",
                      n->server.cluster_status[0] ? n->server.cluster_status : "not Primary");
     else if (n->server.galera && !n->server.synced)
         findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint,
@@ -134,7 +134,7 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
     }
     check_controller_endpoint(facts, f);
     if (facts->node_count == 1 && !facts->config->standalone)
-        findings_add(f, FINDING_WARN, "endpoint", NULL, "list all nodes of the cluster in endpoints",
+        findings_add(f, FINDING_NOTE, "endpoint", NULL, "list all nodes of the cluster in endpoints",
                      "there is one endpoint only: when that node goes down, this host cannot lead");
 }
 

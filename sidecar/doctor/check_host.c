@@ -5,6 +5,8 @@
 #include "doctor/check.h"
 #include "util/format.h"
 
+#define RESTART_ADVICE "restart it: on a follower at once, on the leader after galera-lease step-down"
+
 static void check_executables(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
@@ -72,9 +74,13 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
             "find out which commits were lost, then run galera-lease alarm ack --lease NAME --reason TEXT",
             "the epoch in the database went back: commits were lost");
     if (h->old_build)
-        findings_add(f, FINDING_WARN, "sidecar", NULL,
-                     "restart it: on a follower at once, on the leader after galera-lease step-down",
+        findings_add(f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
                      "another build is installed: this sidecar runs the old one until it is restarted");
+    if (h->waits_for_restart[0])
+        findings_add(
+            f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
+            "the configuration has changed, but the sidecar keeps the old value until it is restarted: %s",
+            h->waits_for_restart);
     if (!h->guardian_up)
         findings_add(f, FINDING_FAIL, "guardian", NULL, "check the sidecar's log, then restart it",
                      "the sidecar runs without its guardian: it does not lead");

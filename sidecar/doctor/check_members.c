@@ -6,6 +6,7 @@
 #include "db/bar.h"
 #include "db/lease_warning.h"
 #include "doctor/check.h"
+#include "util/format.h"
 #include "util/macro.h"
 
 static struct member_context member_context(const struct doctor_facts *facts)
@@ -33,7 +34,7 @@ static void check_own_name_is_unique(const struct doctor_facts *facts, const str
     static const char fix[] = "give each host its own name: member = \"...\"";
     const struct config *c = facts->config;
 
-    if (!is_alive(facts, m))
+    if (!is_alive(facts, m) || m->pace == ROWS_PACE_UNKNOWN)
         return;
     if (strcmp(m->address, c->address) != 0)
         findings_add(f, FINDING_FAIL, "members", m->member.name, fix,
@@ -117,13 +118,17 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
     const struct doctor_host *h = &facts->host;
     bool has_local_reason = doctor_sidecar_responds(h) && h->reason[0];
     char fix[sizeof h->log_path + 64];
+    /* Only a free row shows that nobody leads. A holder that is not seen may still run its controller. */
+    const char *verdict = d->row.state == LEASE_ROW_FREE
+                              ? "nobody leads"
+                              : FORMAT(128, "%s holds the lease, but is not seen leading", d->row.holder);
 
     findings_add(f, needs_operator(facts, alive_count) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
                  has_local_reason && h->action[0] ? h->action
                  : has_local_reason || alive_count > 0
                      ? "galera-lease list says why each member does not lead"
                      : "start the sidecars",
-                 "nobody leads; %zu member(s) alive%s%s", alive_count,
+                 "%s; %zu member(s) alive%s%s", verdict, alive_count,
                  has_local_reason ? "; this one says: " : "", has_local_reason ? h->reason : "");
     snprintf(fix, sizeof fix, "read %s if the controller should run here", h->log_path);
     if (has_local_reason && h->last_output[0])
@@ -150,7 +155,7 @@ static void check_bar(const struct lease_row *row, struct findings *f)
     if (row->stopped)
         findings_add(
             f, FINDING_WARN, "members", NULL, BAR_START_ADVICE,
-            "the lease is stopped, so nobody leads; galera-lease list shows who stopped it, and why");
+            "the lease is stopped, so no member takes it; galera-lease list shows who stopped it, and why");
     if (row->stopped && row->state != LEASE_ROW_FREE)
         findings_add(f, FINDING_WARN, "members", row->holder, BAR_UNCONFIRMED_ADVICE,
                      "it has not confirmed the stop: its controller may still run");
@@ -183,6 +188,14 @@ static bool leads_here(const struct doctor_facts *facts, const struct rows_membe
     return doctor_sidecar_leads(h) && strcmp(m->member.name, facts->config->member) == 0;
 }
 
+static bool holder_is_unwatched(const struct doctor_facts *facts)
+{
+    const struct doctor_database *d = &facts->database;
+    const struct member_context member_context = {.row = &d->row};
+
+    return member_status_leader_unknown(&member_context, d->members, d->member_count);
+}
+
 void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -210,6 +223,10 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,
                      d->row.version.epoch, alive_count);
+    else if (holder_is_unwatched(facts))
+        findings_add(f, FINDING_WARN, "members", NULL, "check again with a longer --timeout",
+                     "it is unknown whether %s still leads: no heartbeat came within the time limit",
+                     d->row.holder);
     else
         report_no_leader(facts, alive_count, f);
     check_failover(facts, f);

@@ -1,6 +1,7 @@
 /*
  * Would the leader keep leading through a write stall (R15)? If not, the lease still works as it does without
- * pulses. So these warnings do not change the exit code: an upgrade must not alarm monitoring.
+ * pulses. So these warnings do not change the exit code: an upgrade must not alarm monitoring. An ordinary
+ * set-up (garbd, a proxy, only the local socket) gets a note.
  */
 #include <inttypes.h>
 #include <mysqld_error.h>
@@ -12,15 +13,20 @@
 #include "util/macro.h"
 
 /* Returns 1, for counting. */
-static size_t report_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
+static size_t report_at(enum finding_level level, struct findings *f, const char *where, const char *cause,
+                        const char *remedy)
 {
     const char *fix = FORMAT(
         FINDINGS_TEXT_MAX,
         "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT", remedy);
 
-    findings_add(f, FINDING_NOTICE, "stall", where, fix, "a long write stall stops the controller: %s",
-                 cause);
+    findings_add(f, level, "stall", where, fix, "a long write stall stops the controller: %s", cause);
     return 1;
+}
+
+static size_t report_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
+{
+    return report_at(FINDING_NOTICE, f, where, cause, remedy);
 }
 
 static size_t check_members_read_pulse(const struct doctor_database *d, struct findings *f)
@@ -97,14 +103,12 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
     if (reachable < facts->node_count && facts->node_count - reachable + nodes >= size)
         return report_unprotected(f, NULL, cause, "make all endpoints reachable from this host");
     if (facts->node_count == 1 && starts_with(facts->nodes[0].endpoint, "unix:"))
-        return report_unprotected(
-            f, NULL, cause,
-            "the local socket is not enough: list every node in endpoints, set tls_ca, run "
-            "galera-lease init with --account-host, and restart the sidecar");
-    return report_unprotected(
-        f, NULL, cause,
-        "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
-        "arbitrator (garbd) takes no pulses: replace it with a database node");
+        return report_at(FINDING_NOTE, f, NULL, cause,
+                         "the local socket is not enough: list every node in endpoints, set tls_ca, run "
+                         "galera-lease init with --account-host, and restart the sidecar");
+    return report_at(FINDING_NOTE, f, NULL, cause,
+                     "list each node's own address in endpoints, not a proxy, and restart the sidecar. An "
+                     "arbitrator (garbd) takes no pulses: replace it with a database node");
 }
 
 static bool protection_enabled(const struct doctor_facts *facts)
@@ -145,8 +149,10 @@ void doctor_check_stall_protection(const struct doctor_facts *facts, struct find
         findings_add(f, FINDING_OK, "stall", NULL, NULL, "%s would keep leading through a write stall",
                      d->row.holder);
     else
-        report_unprotected(
-            f, d->row.holder, "the leader is not ready to pulse",
-            "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that finds "
-            "no cause, run galera-lease init, and restart the leader's sidecar");
+        report_at(/* only the leader's host can tell a fault from the limit of its set-up */
+                  doctor_sidecar_leads(&facts->host) ? FINDING_NOTICE : FINDING_NOTE, f, d->row.holder,
+                  "the leader is not ready to pulse",
+                  "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that "
+                  "finds "
+                  "no cause, run galera-lease init, and restart the leader's sidecar");
 }

@@ -63,7 +63,7 @@ const struct finding *findings_first_worst(const struct findings *f)
 
 const char *finding_level_name(enum finding_level level)
 {
-    static const char *const names[FINDING_LEVELS] = {"OK", "SKIP", "WARN", "WARN", "FAIL"};
+    static const char *const names[FINDING_LEVELS] = {"OK", "SKIP", "NOTE", "WARN", "WARN", "FAIL"};
 
     return names[level];
 }

@@ -12,6 +12,7 @@
 enum finding_level {
     FINDING_OK,
     FINDING_SKIP,   /* not checked; the text says why */
+    FINDING_NOTE,   /* nothing is wrong, but this set-up has a limit. It counts as OK */
     FINDING_NOTICE, /* it works; fix it when convenient. A warning that needs no alarm */
     FINDING_WARN,   /* it works, but needs attention */
     FINDING_FAIL,   /* it does not work, or will fail when needed */
@@ -43,4 +44,5 @@ enum finding_level findings_worst_level(const struct findings *f);
 /* The first finding of the worst level; NULL when all is well. */
 const struct finding *findings_first_worst(const struct findings *f);
 
-const char *finding_level_name(enum finding_level level); /* "OK", "SKIP", "WARN" (NOTICE, too), "FAIL" */
+/* "OK", "SKIP", "NOTE", "WARN" (NOTICE, too), "FAIL" */
+const char *finding_level_name(enum finding_level level);

@@ -112,6 +112,14 @@ static void add_optional_fields(const struct view *v, json_t *o)
                                       w->fault, "advice", w->advice));
 }
 
+/* False: "holder" is only the last that this member has read. */
+static bool holder_is_known(const struct view *v)
+{
+    const struct view_now now = {.clocks = v->at};
+
+    return view_is_leader(v, &now) || (v->row_known && !view_database_is_silent(v, &now));
+}
+
 json_t *view_json(const struct view *v)
 {
     const struct view_details *d = &v->details;
@@ -131,6 +139,7 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "takeover_ms",
                         d->takeover_ns == LEASE_NEVER ? json_null() : ms_json(d->takeover_ns));
     json_object_set_new(o, "holder", json_string(held ? v->row.holder : ""));
+    json_object_set_new(o, "holder_known", json_boolean(holder_is_known(v)));
     json_object_set_new(o, "guardian", json_boolean(v->guardian_up));
     json_object_set_new(o, "regression", json_boolean(v->regression));
     json_object_set_new(o, "last_error", json_string(d->last_error));

@@ -259,7 +259,7 @@ def test_switchover_reports_hung_successor(slow_demote_group):
     done = leader.cli("switchover", "--to", other.name, "--timeout", "8s")
     assert (done.returncode, len(done.stdout.splitlines())) == (0, 1), done
     assert (
-        "nobody leads yet" in done.stderr
+        "no new leader is seen yet" in done.stderr
         and f"  {other.name}: promoting: Its promote hook is running.\n" in done.stderr
     ), done.stderr
     assert other.role() == "promoting"

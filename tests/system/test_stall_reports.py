@@ -144,6 +144,7 @@ def test_every_report_names_leader_in_stall(group, kind):
                 assert done.returncode == OK and message in done.stdout + done.stderr, done
             summary = run_check(member).splitlines()[0]
             assert summary.startswith("LEASE WARN") and message in summary, summary
+            assert ("has paused the cluster" in summary) == (kind == "flow-control"), summary
             page = json.loads(http_get(member, "/status.json").body)
             assert (page["state"], page["write_stall"]["text"]) == ("leads", message)
             assert 'leader="m1"} 1' in http_get(member, "/metrics").body

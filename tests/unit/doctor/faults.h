@@ -310,3 +310,12 @@ FAULT(hook_slow, set_check_result("leader", DOCTOR_HOOK_RUNNING);
       facts.host.check_elapsed_ns = 1500 * LEASE_NS_PER_MS)
 
 #endif
+FAULT(heavy_node, set_value(&facts.nodes[0], "wsrep_cluster_weight", "4");
+      strstr(facts.nodes[1].provider_options, "pc.weight = 1")[strlen("pc.weight = ")] = '2')
+FAULT(heavy_node_unseen, facts.node_count = 2; set_value(&facts.nodes[0], "wsrep_cluster_weight", "5"))
+FAULT(weights_unseen, facts.node_count = 1; set_value(&facts.nodes[0], "wsrep_cluster_weight", "5"))
+FAULT(equal_weights, set_value(&facts.nodes[0], "wsrep_cluster_weight", "3"))
+FAULT(one_node_with_binary_log, set_value(&facts.nodes[1], "version", "10.11.14-MariaDB-log"))
+FAULT(option_waits, strcpy(facts.host.waits_for_restart, "ttl, endpoints"))
+FAULT(holder_not_seen, members[0].seen_ms = 60000; strcpy(facts.host.role, "follower"))
+FAULT(holder_not_watched, holder_not_seen(); members[0].pace = ROWS_PACE_UNKNOWN)

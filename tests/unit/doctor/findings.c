@@ -21,10 +21,10 @@ static const struct {
     {CASE(all_unreachable), FINDING_SKIP, "schema", "no endpoint is usable", NULL},
     {CASE(all_silent), FINDING_FAIL, "endpoint", "no answer in time", "hangs"},
     {CASE(wrong_password), FINDING_FAIL, "endpoint", "Access denied (error 1045)", "password_file"},
-    {CASE(one_endpoint), FINDING_WARN, "endpoint", "one endpoint only", "all nodes"},
+    {CASE(one_endpoint), FINDING_NOTE, "endpoint", "one endpoint only", "all nodes"},
     {CASE(one_cut_off), FINDING_WARN, "quorum", "component that is non-Primary",
      "bring the other nodes back"},
-    {CASE(no_quorum), FINDING_FAIL, "quorum", "component that is non-Primary", "bring the other nodes back"},
+    {CASE(no_quorum), FINDING_FAIL, "quorum", "component that is non-Primary", "all other nodes are off"},
     {CASE(no_galera), FINDING_FAIL, "quorum", "not a member of a Galera cluster", "remove it from"},
     {CASE(wsrep_off), FINDING_WARN, "replication", "wsrep_on is OFF for sessions",
      "SET GLOBAL wsrep_on = ON"},
@@ -48,8 +48,16 @@ static const struct {
      "the same version on every node"},
     {CASE(other_cluster), FINDING_FAIL, "cluster", "another cluster (bbbb) than unix:/s (aaaa)",
      "remove the endpoints"},
-    {CASE(same_node), FINDING_WARN, "cluster", "the same server as 10.0.0.2:3306", "once"},
+    {CASE(same_node), FINDING_NOTE, "cluster", "the same server as 10.0.0.2:3306", "once"},
     {CASE(two_nodes), FINDING_WARN, "cluster", "has two nodes", "garbd"},
+    {CASE(heavy_node), FINDING_WARN, "quorum", "this node alone carries the quorum (pc.weight 2 of 4)",
+     "pc.weight"},
+    {CASE(heavy_node_unseen), FINDING_WARN, "quorum", "(pc.weight 3 or more of 5)", "pc.weight"},
+    {CASE(weights_unseen), FINDING_SKIP, "quorum", "run check on their hosts", NULL},
+    {CASE(option_waits), FINDING_WARN, "sidecar", "until it is restarted: ttl, endpoints", "step-down"},
+    {CASE(holder_not_seen), FINDING_WARN, "members", "node1 holds the lease, but is not seen leading",
+     "list"},
+    {CASE(holder_not_watched), FINDING_WARN, "members", "unknown whether node1 still leads", "--timeout"},
     {CASE(view_is_changing), FINDING_WARN, "cluster", "the membership is changing", "check again"},
     {CASE(views_read_at_different_times), FINDING_WARN, "cluster", "the membership is changing",
      "check again"},
@@ -225,6 +233,10 @@ static const struct {
     void (*change)(void);
 } harmless_changes[] = {{CASE(boolean_synonyms)},
                         {CASE(on_hold)},
+                        {CASE(equal_weights)},
+                        {CASE(one_node_with_binary_log)},
+                        {CASE(one_endpoint)},
+                        {CASE(same_node)},
                         {CASE(only_other_member_eligible)},
                         {CASE(cluster_not_recorded)},
                         {CASE(grant_on_whole_table)},
@@ -291,9 +303,9 @@ static void test_each_fault_has_its_finding_and_fix(void **state)
             fail_msg("%s: finding is missing: %s %s: %s", cases[i].name, finding_level_name(cases[i].level),
                      cases[i].topic, cases[i].text);
         }
-        /* Every problem has a fix, and no other finding has one. */
+        /* Every problem and every note has a fix, and no other finding has one. */
         for (size_t j = 0; j < findings.count; j++)
-            assert_int_equal(findings.list[j].fix[0] != '\0', findings.list[j].level >= FINDING_NOTICE);
+            assert_int_equal(findings.list[j].fix[0] != '\0', findings.list[j].level >= FINDING_NOTE);
     }
 }
 

@@ -58,9 +58,9 @@ static void test_forget_is_advised_only_after_long_silence(void **state)
 }
 
 /* The warning has its remedy and names hold. Afterwards the facts are healthy again. */
-static void assert_unprotected(const char *cause, const char *remedy)
+static void assert_unprotected_at(enum finding_level level, const char *cause, const char *remedy)
 {
-    assert_int_equal(finding_level_for(cause), FINDING_NOTICE);
+    assert_int_equal(finding_level_for(cause), level);
     const struct finding *last = &findings.list[findings.count - 1];
 
     assert_non_null(strstr(last->fix, remedy));
@@ -68,16 +68,63 @@ static void assert_unprotected(const char *cause, const char *remedy)
     fixture_reset();
 }
 
-static void test_missing_stall_protection_is_only_a_notice(void **state)
+static void assert_unprotected(const char *cause, const char *remedy)
+{
+    assert_unprotected_at(FINDING_NOTICE, cause, remedy);
+}
+
+static void assert_no_warning(const char *cause, const char *remedy)
+{
+    finding_level_for(cause);
+    assert_int_equal(findings_worst_level(&findings), FINDING_OK);
+    assert_unprotected_at(FINDING_NOTE, cause, remedy);
+}
+
+static void test_ordinary_set_up_gets_only_a_note(void **state)
 {
     (void)state;
     fixture_reset();
     facts.node_count = 1;
-    assert_unprotected("reaches 1 of the cluster's 3", "the local socket is not enough");
+    assert_no_warning("reaches 1 of the cluster's 3", "the local socket is not enough");
     facts.node_count = 2;
-    assert_unprotected("reaches 2 of", "garbd");
+    assert_no_warning("reaches 2 of", "garbd");
     facts.nodes[2].server.instance = facts.nodes[1].server.instance;
-    assert_unprotected("reaches 2 of", "not a proxy");
+    assert_no_warning("reaches 2 of", "not a proxy");
+    config.priority = 0;
+    strcpy(facts.host.role, "follower");
+    facts.database.freshness.evidence = EVIDENCE_RENEWAL;
+    assert_no_warning("not ready to pulse", "leader's host");
+}
+
+static void set_position(size_t node, const char *committed, const char *asks_for_pause)
+{
+    set_value(&facts.nodes[node], "wsrep_last_committed", committed);
+    set_value(&facts.nodes[node], "wsrep_flow_control_requested", asks_for_pause);
+    set_value(&facts.nodes[node], "wsrep_flow_control_active", "true");
+}
+
+static void test_stall_names_its_cause(void **state)
+{
+    (void)state;
+    simulate_stall(EVIDENCE_PULSE);
+    for (size_t i = 0; i < 3; i++)
+        set_position(i, "50", "true");
+    assert_int_equal(finding_level_for("no node that answers is behind"), FINDING_WARN);
+    set_position(0, "50", "false");
+    set_position(1, "49", "false");
+    assert_int_equal(finding_level_for("n2 (10.0.0.2:3306) is 1 write set(s) behind"), FINDING_WARN);
+    set_position(2, "30", "true");
+    assert_int_equal(finding_level_for("n3 (10.0.0.3:3306) has paused the cluster"), FINDING_WARN);
+    facts.nodes[2].server.synced = false; /* a donor */
+    assert_int_equal(finding_level_for("n2 (10.0.0.2:3306) is 1"), FINDING_WARN);
+    facts.node_count = 1;
+    assert_int_equal(finding_level_for("a node that this host does not reach has paused"), FINDING_WARN);
+}
+
+static void test_missing_stall_protection_is_only_a_notice(void **state)
+{
+    (void)state;
+    fixture_reset();
     facts.nodes[2].reached = false;
     assert_unprotected("reaches 2 of", "reachable");
     facts.database.schema.older_revision = true;
@@ -124,6 +171,8 @@ int doctor_stall_tests(void)
         cmocka_unit_test(test_stall_without_pulses_fails),
         cmocka_unit_test(test_forget_is_advised_only_after_long_silence),
         cmocka_unit_test(test_missing_stall_protection_is_only_a_notice),
+        cmocka_unit_test(test_ordinary_set_up_gets_only_a_note),
+        cmocka_unit_test(test_stall_names_its_cause),
         cmocka_unit_test(test_mark_that_prevents_a_takeover_fails),
     };
 

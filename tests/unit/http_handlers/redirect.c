@@ -10,17 +10,19 @@ static void test_follower_redirects_to_a_live_leader(void **state)
     assert_int_equal(get("/redirect"), 307);
     assert_string_equal(reply.location, "https://10.0.0.2:9501/ui");
     view.holder_leads = false;
-    assert_response("/redirect", 503, "nobody leads right now\n");
+    assert_response("/redirect", 503, "no leader is seen right now\n");
     view.holder_leads = true;
     view.row.state = LEASE_ROW_HANDOVER;
     assert_int_equal(get("/redirect"), 503);
+    view.row.state = LEASE_ROW_FREE;
+    assert_response("/redirect", 503, "nobody leads right now\n");
     view.row.state = LEASE_ROW_HELD;
     /* If the row is unchanged for this long, its holder is about to be stopped. */
     view.db_answered_fast_ns += 100 * S;
     run_loop_ns(12 * S - 1);
     assert_int_equal(get("/redirect"), 307);
     run_loop_ns(1);
-    assert_response("/redirect", 503, "nobody leads right now\n");
+    assert_response("/redirect", 503, "no leader is seen right now\n");
     view.row_ttl_ns = 600 * S; /* a hold */
     assert_int_equal(get("/redirect"), 307);
 }

@@ -41,7 +41,7 @@ static void test_status_file_has_all_released_fields(void **state)
         text,
         "{'lease':'cmon','member':'m1','pid':0,'written':0,'role':'leader','reason':'none',"
         "'why_not_leader':'','epoch':42,'time_left_ms':20000,'hold_left_ms':0,'takeover_ms':null,'holder':'',"
-        "'guardian':true,"
+        "'holder_known':true,'guardian':true,"
         "'regression':false,'last_error':'','guardian_pid':0,'loop_stall_max_us':0,"
         "'endpoints':[{'endpoint':'','in_use':false,'failures':0,'error':''}],'loop_stall_own_max_us':0,"
         "'containment':'session','receivers':[{'name':'','put':0,'delivered':0,'failed':0,'dropped':0,"
