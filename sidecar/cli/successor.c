@@ -94,6 +94,7 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
     uint64_t wait_ns = 2 * c->timing.poll_ns + HEARTBEAT_LAG_NS;
     uint64_t until_ns = clocks_boot_ns() + min_u64(wait_ns, o->timeout_ns / 4);
     struct listing listing = {.lease = c->name, .row = row, .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS};
+    bool watched = false;
 
     for (;; poll(NULL, 0, POLL_MS)) {
         _cleanup_(freep) struct rows_member *members = NULL;
@@ -106,8 +107,14 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
 
         if (availability == AVAILABILITY_UNCLEAR && clocks_boot_ns() < until_ns)
             continue;
+        if (availability == AVAILABILITY_READY || o->to_member)
+            return;
+        if (!watched && freshness_watch(db, c->name, o->timeout_ns / 4)) { /* for the members' reasons */
+            watched = true;
+            continue;
+        }
         /* In a stall all members look silent, also the leader. */
-        if (availability != AVAILABILITY_READY && !o->to_member && listing_has_leader(&listing))
+        if (listing_has_leader(&listing))
             warn_about_no_candidate(&listing);
         return;
     }

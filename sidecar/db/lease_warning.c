@@ -108,6 +108,8 @@ static bool lacks_ready_follower(const struct lease_warning_facts *f)
     if (f->failover_ms == 0 || bar_is_set(f->context.row) || f->context.freshness.stale_ms > 0)
         return false;
     for (const struct rows_member *m = f->members; m < f->members + f->member_count; m++) {
+        if (m->pace == ROWS_PACE_UNKNOWN) /* it may be ready */
+            return false;
         if (member_status_can_take_over(&f->context, m, f->hold_until ? UINT64_MAX : f->failover_ms))
             return false;
         has_leader = has_leader || member_status_state_char(&f->context, m) == 'l';

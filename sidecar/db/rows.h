@@ -47,12 +47,12 @@ struct rows_member {
     char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
     char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
     char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
-    uint64_t seen_ms; /* age of that stamp, corrected by db/sightings.h; display only */
+    uint64_t seen_ms;                /* age of that stamp, corrected by db/sightings.h; display only */
     enum rows_pace pace;
-    bool has_pulse_column;           /* member.pulses_at exists, and we can read the pulse */
-    bool has_ready_column;           /* member.ready_at exists */
-    bool has_takeover;               /* false: it could not take over, or its version does not say */
-    uint64_t takeover_ms;            /* see lease_takeover_ns() */
+    bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
+    bool has_ready_column; /* member.ready_at exists */
+    bool has_takeover;     /* false: it could not take over, or its version does not say */
+    uint64_t takeover_ms;  /* see lease_takeover_ns() */
 };
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)

@@ -191,9 +191,9 @@ static bool leads_here(const struct doctor_facts *facts, const struct rows_membe
 static bool holder_is_unwatched(const struct doctor_facts *facts)
 {
     const struct doctor_database *d = &facts->database;
-    const struct member_context member_context = {.row = &d->row};
+    const struct member_context context = member_context(facts);
 
-    return member_status_leader_unknown(&member_context, d->members, d->member_count);
+    return member_status_leader_unknown(&context, d->members, d->member_count);
 }
 
 void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
