@@ -188,7 +188,7 @@ class Run:
     def _hold_s(self):
         """By how much a hold in the row lengthens the lease."""
         sql = "SELECT IF(state = 'free', 0, ttl_ms) FROM galera_lease.lease WHERE name = %s"
-        return max(0.0, self.testbed.causal(sql, (self.testbed.group.lease,))[0][0] / 1000 - TTL_S)
+        return max(0.0, int(self.testbed.causal(sql, (self.testbed.group.lease,))[0][0]) / 1000 - TTL_S)
 
     def _promotes_within(self, since, limit_s, excuse=lambda: False):
         """Does a promote hook begin in time? That is not needed once EXCUSE() is true."""
