@@ -541,7 +541,8 @@ cmon.service was skipped because of an unmet condition check
 ```
 
 The unit may stay enabled. *systemctl restart* on the leader stops the controller, and the sidecar starts it
-again, with a new epoch; the same happens after *systemctl stop*. To move it, type *galera-lease step-down*.
+again, with a new epoch; the same happens after *systemctl stop*. Neither counts as a crash. To move the
+controller, type *galera-lease step-down*; to keep it stopped, *galera-lease stop*.
 The unit gets GALERA_LEASE_NAME, GALERA_LEASE_MEMBER, GALERA_LEASE_EPOCH and GALERA_LEASE_NONCE in its
 environment. A stop by force does not need systemd: it works while that hangs, too. The exception is a oneshot
 unit that leaves no process: only systemd can run its ExecStop. Needs cgroup v2 and systemd 247 or later.

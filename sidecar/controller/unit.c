@@ -18,6 +18,7 @@
 #include "util/fsio.h"
 
 #define SUSPENDED_GATE "unit.suspended-gate"
+#define CANCELLED_FILE "unit.cancelled"
 #define DETACHED_FILE  "unit.detached"
 #define TRACK_MAX_NS   UINT64_C(100000000) /* the most that following escaped processes delays a kill */
 
@@ -211,6 +212,21 @@ void unit_gate_close(const char *run_dir)
 {
     unlink(FSIO_PATH(run_dir, SUSPENDED_GATE));
     unlink(FSIO_PATH(run_dir, UNIT_GATE));
+}
+
+void unit_mark_start_cancelled(const char *run_dir, uint64_t epoch)
+{
+    /* If this fails, the start counts as failed. */
+    fsio_replace_printf(FSIO_PATH(run_dir, CANCELLED_FILE), 0644, "%" PRIu64, epoch);
+}
+
+bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch)
+{
+    char wanted[32], found[32];
+
+    snprintf(wanted, sizeof wanted, "%" PRIu64, epoch);
+    return fsio_read(FSIO_PATH(run_dir, CANCELLED_FILE), found, sizeof found, NULL) == 0 &&
+           strcmp(found, wanted) == 0;
 }
 
 int unit_gate_mark_started(const char *run_dir, const char *unit)

@@ -7,7 +7,8 @@
  *
  * The gate is a file in run_dir, and exists for one epoch. A unit can start only while it exists. systemd
  * reads the gate in each new process, after that process joins the cgroup and before it runs the unit's
- * command. So once we remove the gate and kill the cgroups, even a pending start fails.
+ * command. So once we remove the gate and kill the cgroups, even a pending start fails. systemd/shape.c knows
+ * the commands for which it does not.
  *
  * Any process, any thread. No function waits for another process.
  */
@@ -63,6 +64,10 @@ void unit_gate_close(const char *run_dir);
 
 /* Refuses further starts of @unit in this epoch. 0 or a negative errno. */
 int unit_gate_mark_started(const char *run_dir, const char *unit);
+
+/* The promote hook tells the sidecar that a stop job has replaced its start. That is no failure (R9). */
+void unit_mark_start_cancelled(const char *run_dir, uint64_t epoch);
+bool unit_start_was_cancelled(const char *run_dir, uint64_t epoch);
 
 /*
  * The drop-in of 0.1.0 does not know UNIT_STARTED_DIR, so its gate is moved aside after the start. It can be

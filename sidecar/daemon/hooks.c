@@ -107,6 +107,8 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 static void finish_hook(struct node *n, enum hook_outcome outcome)
 {
     record_outcome(n, outcome);
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE && outcome != HOOK_OK)
+        unit_watch_explain_failed_start(n);
     queue_result(n, n->hooks.id, outcome);
     if (n->hooks.kind == LEASE_HOOK_PROMOTE) {
         controller_watch_take_trees(n, &n->hooks.run);

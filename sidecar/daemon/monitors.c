@@ -66,6 +66,8 @@ static void on_health(void *userdata)
 
     if (!poller_take_result(m->health, &result) || result.tag == 0)
         return;
+    if (!result.ok && n->unit_watch.stopping) /* R9: a daemon may close its port long before it exits */
+        return;
     bool changed = result.tag != m->last_health.tag || result.ok != m->last_health.ok ||
                    strcmp(result.text, m->last_health.text) != 0;
     struct lease_event e = {.type = LEASE_EVENT_HEALTH,

@@ -2,10 +2,12 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "controller/controller.h"
+#include "controller/unit.h"
 #include "daemon/node.h"
 #include "systemd/watch.h"
 #include "util/cleanup.h"
@@ -19,34 +21,70 @@
 struct watch_task {
     int fd;
     uint64_t epoch;
-    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX];
+    char unit_names[CONFIG_UNITS_SIZE], run_dir[CONFIG_PATH_MAX], sidecar_unit[UNIT_NAME_SIZE];
     struct health health;
 };
 
 struct watch_report {
-    bool dead, stopped_cleanly;
+    enum watch_result result; /* WATCH_CANCELLED: they still run */
+    bool stopping, stopped_cleanly;
     char text[HEALTH_TEXT_SIZE];
 };
+
+static void report_stopping(const struct watch_spec *spec, bool stopping)
+{
+    struct watch_report m = {.result = WATCH_CANCELLED, .stopping = stopping};
+
+    send(spec->cancel_fd, &m, sizeof m, MSG_NOSIGNAL);
+}
 
 static void *watch_thread(void *userdata)
 {
     _cleanup_(freep) struct watch_task *t = userdata;
     _cleanup_(closep) int fd = t->fd;
     struct pollfd closed = {.fd = fd, .events = POLLIN};
+    const struct watch_spec spec = {t->unit_names, t->run_dir, t->sidecar_unit, fd, report_stopping};
     enum watch_result result;
 
     /* The loop closes the socket when this member stops leading. */
-    while ((result = watch_units(t->unit_names, t->run_dir, fd, &t->health)) != WATCH_CANCELLED &&
-           poll(&closed, 1, 0) == 0) {
-        struct watch_report m = {.dead = result == WATCH_DEAD, .stopped_cleanly = t->health.stopped_cleanly};
+    while ((result = watch_units(&spec, &t->health)) != WATCH_CANCELLED && poll(&closed, 1, 0) == 0) {
+        struct watch_report m = {.result = result, .stopped_cleanly = t->health.stopped_cleanly};
 
         strcpy(m.text, t->health.text);
-        if (m.dead)
+        if (result == WATCH_DEAD)
             controller_record_exit(t->run_dir, t->epoch, m.text);
         send(fd, &m, sizeof m, MSG_NOSIGNAL);
         poll(&closed, 1, REPORT_REPEAT_MS);
     }
     return NULL;
+}
+
+static void apply_requested_stop(struct node *n, enum watch_result result, const char *text)
+{
+    bool stays = result == WATCH_STOPPED;
+    struct lease_event leave = {
+        .type = LEASE_EVENT_REQUEST,
+        .request = {.kind = LEASE_REQUEST_LEAVE,
+                    .reason = result == WATCH_SHUTDOWN ? LEASE_REASON_SHUTDOWN : LEASE_REASON_STEP_DOWN}};
+
+    log_info(
+        "controller",
+        stays ? "systemd has stopped the controller on request"
+              : "systemd has stopped the controller, and it cannot start here now. The lease is handed over",
+        stays ? HEALTH_RESTART_HINT : NULL, "lease=%s epoch=%" PRIu64 " why=%s", n->config->name,
+        n->lease.own.epoch, LOG_QUOTE(text));
+    if (!stays)
+        event_queue_push(&n->events, &leave);
+    event_queue_push(&n->events,
+                     &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
+                                           .ended = {.parts_left = true, .dead = true, .requested = true}});
+}
+
+void unit_watch_explain_failed_start(struct node *n)
+{
+    if (n->lease.role == LEASE_PROMOTING && n->config->controller_unit[0] &&
+        unit_start_was_cancelled(n->config->run_dir, n->lease.own.epoch))
+        apply_requested_stop(n, WATCH_STOPPED, "it was stopped during its start");
 }
 
 static void on_watch_report(void *userdata)
@@ -60,13 +98,22 @@ static void on_watch_report(void *userdata)
         loop_unwatch(n->loop, w->fd);
     if (size != (ssize_t)sizeof m)
         return;
-    if (m.dead && !w->death_logged)
+    w->stopping = m.stopping;
+    if (m.result == WATCH_CANCELLED)
+        return;
+    bool dead = m.result == WATCH_DEAD;
+
+    if (!dead && m.result != WATCH_LEGACY_CGROUP_EMPTY) {
+        apply_requested_stop(n, m.result, m.text);
+        return;
+    }
+    if (dead && !w->death_logged)
         log_warning("controller", "The controller has ended. What is left of it is stopped",
                     m.stopped_cleanly ? HEALTH_RESTART_HINT : "journalctl -u with the unit's name says why",
                     "lease=%s epoch=%" PRIu64 " why=%s", n->config->name, w->epoch, LOG_QUOTE(m.text));
     w->death_logged = true;
     event_queue_push(&n->events, &(struct lease_event){.type = LEASE_EVENT_PART_ENDED,
-                                                       .ended = {.parts_left = m.dead, .dead = m.dead}});
+                                                       .ended = {.parts_left = dead, .dead = dead}});
 }
 
 static void stop_thread(struct node *n)
@@ -91,6 +138,7 @@ static void start_thread(struct node *n, uint64_t epoch)
     t->epoch = epoch;
     strcpy(t->unit_names, n->config->controller_unit);
     strcpy(t->run_dir, n->config->run_dir);
+    snprintf(t->sidecar_unit, sizeof t->sidecar_unit, "galera-lease@%s.service", n->config->name);
     if (loop_watch(n->loop, fds[0], on_watch_report, n) < 0 ||
         thread_start_detached(watch_thread, t, STACK_SIZE) < 0) {
         stop_thread(n);

@@ -5,6 +5,7 @@
 #include "controller/unit.h"
 #include "hook/hook.h"
 #include "libexec/unit_hook.h"
+#include "systemd/stop_request.h"
 #include "util/fsio.h"
 #include "util/wordlist.h"
 
@@ -122,6 +123,12 @@ int unit_hook_check(struct unit_hook *h)
         return report_probe(h, unit_hook_record_matches(h) ? unit_probe(h->run_dir) : CONTROLLER_UNKNOWN);
     if (h->health.state == HEALTH_RUNNING && (leads || unit_info_active(&h->set.units[0])))
         return 0;
+    /* "Stopped" would count as a crash. The sidecar's watch is about to report this stop (R9). */
+    if (strcmp(h->role, "leader") == 0 && !is_read_only_check(h) &&
+        stop_request_read(&h->manager, &h->set, &h->health, 0) == STOP_REQUESTED) {
+        printf("%s. " HEALTH_RESTART_HINT "\n", h->health.text);
+        return 1;
+    }
     enum controller_state state = close_gate_and_probe(h);
 
     if (!leads)

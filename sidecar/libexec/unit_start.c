@@ -122,8 +122,15 @@ static bool wants_stopped_service(struct unit_hook *h)
 /* A start script may run su. systemd reports its new scope, and that wakes us. */
 static int await_start(struct unit_hook *h, const struct unit_info *u)
 {
-    while (manager_has_job(&h->manager, u->id) > 0 && manager_await_change(&h->manager))
+    char job[MANAGER_STATE_SIZE];
+
+    while (manager_get_job_type(&h->manager, u->id, job) == 0 && job[0]) {
+        if (strcmp(job, "stop") == 0 && !u->stop_when_unneeded)
+            unit_mark_start_cancelled(h->run_dir, h->epoch);
+        if (!manager_await_change(&h->manager))
+            break;
         unit_track_escaped(h->run_dir);
+    }
     return manager_await_job(&h->manager, u->id);
 }
 

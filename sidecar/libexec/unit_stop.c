@@ -65,6 +65,17 @@ static void await_jobs(struct unit_hook *h)
     }
 }
 
+/* Our stop would cancel an administrator's systemctl restart, which then fails. Its start skips a daemon. */
+static void await_restarts(struct unit_hook *h)
+{
+    UNIT_SET_FOREACH (u, &h->set) {
+        enum unit_role role = unit_set_role(&h->set, u);
+
+        if (role == UNIT_DAEMON ? u->job != 0 : role != UNIT_JOB && strcmp(u->job_type, "restart") == 0)
+            manager_await_job(&h->manager, u->id);
+    }
+}
+
 /* cron and atd use KillMode=process so that their jobs can finish. A leftover daemon gets SIGTERM. */
 static void await_leftover_children(const struct unit_hook *h, uint64_t deadline_ns)
 {
@@ -104,6 +115,8 @@ int unit_hook_demote(struct unit_hook *h)
         unit_gate_close(h->run_dir);
     h->manager.deadline_ns = term_ns;
     unit_hook_refresh(h);
+    if (strcmp(h->reason, "restart") == 0)
+        await_restarts(h);
     if (planned)
         await_jobs(h);
     unit_gate_close(h->run_dir);

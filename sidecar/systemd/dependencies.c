@@ -49,7 +49,7 @@ static bool was_stopped(const struct unit_info *u, uint64_t since_us)
                           u->exec_main_code == CLD_KILLED || strcmp(u->restart, "always") == 0;
 
     if (u->job != 0)
-        return wordlist_has("active deactivating", u->active_state);
+        return strcmp(u->job_type, "restart") != 0 && wordlist_has("active deactivating", u->active_state);
     if (strcmp(u->active_state, "failed") == 0) /* the stop took too long, or ended a JVM */
         end_means_stop = strcmp(u->result, "timeout") == 0 || u->exec_main_status == 128 + SIGTERM;
     return unit_info_inactive(u) && end_means_stop && u->active_exit_timestamp > since_us;

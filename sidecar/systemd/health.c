@@ -14,11 +14,6 @@
 
 #define EXIT_PENDING_WAIT_NS UINT64_C(200000000)
 
-static bool has_failed(const struct unit_info *u)
-{
-    return strcmp(u->active_state, "failed") == 0 || (u->result[0] && strcmp(u->result, "success") != 0);
-}
-
 /* An active service whose main process systemd does not know. */
 static enum health_state assess_without_main(const struct unit_set *set, const struct unit_info *u,
                                              struct record_entry *e)
@@ -60,7 +55,7 @@ static bool condition_failed(const struct unit_info *u)
 /* May this worker be without a process now? */
 static bool worker_may_idle(const struct unit_set *set, const struct unit_info *u)
 {
-    if (has_failed(u))
+    if (unit_info_has_failed(u))
         return false;
     if (!unit_info_inactive(u) || u->job != 0)
         return true;
@@ -92,7 +87,7 @@ static enum health_state assess_service(const struct unit_set *set, const struct
         e->main = pidref_alive(e->main) ? e->main : 0;
         return HEALTH_RUNNING;
     }
-    bool starting = strcmp(u->active_state, "activating") == 0 && !has_failed(u);
+    bool starting = strcmp(u->active_state, "activating") == 0 && !unit_info_has_failed(u);
 
     return starting || (!unit_info_inactive(u) && pidref_alive(e->main)) ? HEALTH_RUNNING : HEALTH_DEAD;
 }
@@ -130,7 +125,7 @@ static enum health_state assess_member(const struct unit_set *set, const struct 
                                        struct record_entry *e)
 {
     enum unit_role role = unit_set_role(set, u);
-    bool stop_unproven = e->kind == RECORD_EXTERNAL && has_failed(u) && needs_successful_stop(u);
+    bool stop_unproven = e->kind == RECORD_EXTERNAL && unit_info_has_failed(u) && needs_successful_stop(u);
 
     if (role == UNIT_SLICE)
         return assess_slice(set, e);
@@ -154,10 +149,10 @@ static void describe_end(const struct unit_info *u, const struct record_entry *e
     char how[128] = "ended, or was stopped by hand";
 
     h->stopped_cleanly = false;
-    if (has_failed(u) && u->exec_main_status != 0)
+    if (unit_info_has_failed(u) && u->exec_main_status != 0)
         snprintf(how, sizeof how, "%s %" PRIu64,
                  u->exec_main_code == CLD_EXITED ? "exit status" : "killed by signal", u->exec_main_status);
-    else if (has_failed(u))
+    else if (unit_info_has_failed(u))
         snprintf(how, sizeof how, "failed with result %s", u->result);
     else if (unit_info_active(u))
         strcpy(how, e->kind == RECORD_EXTERNAL ? "active without a process" : "its main process has ended");
@@ -195,6 +190,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
 {
     load_entries(set, run_dir, h);
     h->state = HEALTH_RUNNING;
+    h->dead_members = 0;
     for (size_t i = 0; i < set->count; i++) {
         const struct unit_info *u = &set->units[i];
         struct record_entry *e = &h->entries[i], before = *e;
@@ -206,8 +202,9 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
         snprintf(e->name, sizeof e->name, "%s", u->id);
         enum health_state state = assess_member(set, u, e);
 
+        h->dead_members |= (uint64_t)(state != HEALTH_RUNNING) << i;
         /* A failure is the cause; other members may have been stopped for it. */
-        if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && has_failed(u))) {
+        if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && unit_info_has_failed(u))) {
             h->state = state;
             describe_end(u, e, h);
         }

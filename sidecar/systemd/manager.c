@@ -146,6 +146,22 @@ int manager_has_job(struct manager *m, const char *unit)
     return r < 0 ? r : job != 0;
 }
 
+int manager_get_job_type(struct manager *m, const char *unit, char ret[MANAGER_STATE_SIZE])
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *job = NULL, *reply = NULL;
+    struct call c = {NULL, PROPERTIES, "Get", SERVICE ".Job", "JobType"};
+    const char *type = "";
+    uint32_t id = 0;
+    int r = get_property(m, unit, "Job", &job);
+
+    if (r >= 0)
+        r = sd_bus_message_read(job, "v", "(uo)", &id, &c.object);
+    if (r >= 0 && id != 0 && call(m, &c, &reply) == 0) /* it fails if the job has ended meanwhile */
+        r = sd_bus_message_read(reply, "v", "s", &type);
+    snprintf(ret, MANAGER_STATE_SIZE, "%s", type);
+    return r < 0 ? r : 0;
+}
+
 int manager_start_unit(struct manager *m, const char *unit, const char *mode)
 {
     return call(m, &(struct call){OBJECT, SERVICE ".Manager", "StartUnit", unit, mode}, NULL);

@@ -35,6 +35,9 @@ int manager_get_active_state(struct manager *manager, const char *unit, char ret
 /* 1: a job of @unit is queued or runs. */
 int manager_has_job(struct manager *manager, const char *unit);
 
+/* "start", "stop", "restart" and so on; empty: @unit has no job. */
+int manager_get_job_type(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
+
 /* These only queue the job. @mode is one of systemctl's --job-mode. */
 int manager_start_unit(struct manager *manager, const char *unit, const char *mode);
 int manager_stop_unit(struct manager *manager, const char *unit);

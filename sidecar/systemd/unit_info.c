@@ -28,6 +28,7 @@ static const struct property text_properties[] = {
     {"Type", FIELD(type)},
     {"KillMode", FIELD(kill_mode)},
     {"Restart", FIELD(restart)},
+    {"NotifyAccess", FIELD(notify_access)},
     {"PAMName", FIELD(pam_name)},
     {"Slice", FIELD(slice)},
     {"ControlGroup", FIELD(control_group)},
@@ -80,6 +81,10 @@ static const struct property number_properties[] = {
     {"ConditionResult", FIELD(condition_result)},
     {"ConditionTimestamp", FIELD(condition_timestamp)},
     {"ActiveExitTimestamp", FIELD(active_exit_timestamp)},
+    {"ActiveExitTimestampMonotonic", FIELD(active_exit_us)},
+    {"ExecMainExitTimestampMonotonic", FIELD(exec_main_exit_us)},
+    {"RuntimeMaxUSec", FIELD(runtime_max_us)},
+    {"RemainAfterElapse", FIELD(remain_after_elapse)},
 };
 
 static void set_text(struct unit_info *u, const struct property *p, const char *text)
@@ -251,6 +256,8 @@ int unit_info_read(struct manager *m, const char *name, struct unit_info *u)
         unit_info_deinit(&fresh);
         return manager_set_error(m, r, "its answer cannot be read: %s", strerror(-r));
     }
+    if (fresh.job != 0)
+        manager_get_job_type(m, fresh.id, fresh.job_type);
     unit_info_deinit(u);
     *u = fresh;
     return 0;
@@ -269,6 +276,16 @@ bool unit_info_active(const struct unit_info *u)
 bool unit_info_inactive(const struct unit_info *u)
 {
     return wordlist_has("inactive failed", u->active_state);
+}
+
+bool unit_info_has_failed(const struct unit_info *u)
+{
+    return strcmp(u->active_state, "failed") == 0 || (u->result[0] && strcmp(u->result, "success") != 0);
+}
+
+bool unit_info_has_stop_job(const struct unit_info *u)
+{
+    return wordlist_has("stop restart", u->job_type);
 }
 
 /* systemd puts "_" before a name that the kernel might use for a file. @length: of the name's stem. */

@@ -13,7 +13,7 @@
  */
 struct unit_info {
     const char *id, *names, *load_state, *active_state, *sub_state, *result, *unit_file_state;
-    const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group;
+    const char *type, *kill_mode, *restart, *pam_name, *slice, *control_group, *notify_access;
     const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
     const char *wants, *upholds, *on_success, *requires_, *required_by, *after, *before;
     const char *exec_start, *exec_start_post, *exec_stop;
@@ -25,6 +25,9 @@ struct unit_info {
     uint64_t remain_after_exit, accept, persistent, transient, stop_when_unneeded, need_daemon_reload;
     uint64_t job, main_pid, exec_main_pid, exec_main_code, exec_main_status;
     uint64_t condition_result, condition_timestamp, active_exit_timestamp;
+    uint64_t active_exit_us, exec_main_exit_us; /* CLOCK_MONOTONIC; 0: never */
+    uint64_t runtime_max_us, remain_after_elapse;
+    char job_type[MANAGER_STATE_SIZE]; /* empty: no job */
     bool mount_sandbox; /* one of the settings that give it a mount namespace, such as PrivateTmp= */
 
     char *text_storage; /* the memory of the texts */
@@ -38,8 +41,10 @@ int unit_info_read(struct manager *manager, const char *name, struct unit_info *
 void unit_info_deinit(struct unit_info *unit);
 
 bool unit_info_loaded(const struct unit_info *unit);
-bool unit_info_active(const struct unit_info *unit);   /* also while it reloads */
-bool unit_info_inactive(const struct unit_info *unit); /* also if it has failed */
+bool unit_info_active(const struct unit_info *unit);     /* also while it reloads */
+bool unit_info_inactive(const struct unit_info *unit);   /* also if it has failed */
+bool unit_info_has_failed(const struct unit_info *unit); /* also while it still stops, or waits to restart */
+bool unit_info_has_stop_job(const struct unit_info *unit); /* also the first half of a restart */
 
 /* The directory in which it runs or will run; empty if its type has none. 0 or a negative errno. */
 int unit_info_cgroup(const struct unit_info *unit, char ret[CGROUP_PATH_MAX]);

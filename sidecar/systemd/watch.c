@@ -6,6 +6,9 @@
 
 #include "controller/unit.h"
 #include "proc/pidref.h"
+#include "systemd/job_watch.h"
+#include "systemd/startable.h"
+#include "systemd/stop_request.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/wordlist.h"
@@ -14,7 +17,8 @@
 #define TIMEOUT_NS          UINT64_C(400000000) /* for systemd, and a tenth of it more for each unit */
 #define REFRESH_TICKS       120
 #define TRACK_ESCAPED_TICKS 20
-#define GUESS_MAIN_TICKS    6 /* a daemon may write its pid file after its start */
+#define GUESS_MAIN_TICKS    6                   /* a daemon may write its pid file after its start */
+#define JOB_SIGNAL_NS       UINT64_C(100000000) /* the D-Bus daemon may be slower than we are */
 #define SESSIONS_DIRECTORY  "/run/systemd/sessions"
 
 struct watch {
@@ -22,6 +26,8 @@ struct watch {
     int cancel_fd, sessions_fd;
     struct manager manager;
     struct unit_set set;
+    struct job_watch jobs;
+    bool stopping;
     struct health *health;
     bool read_ok;                 /* set and health are from the last attempt to read them */
     bool is_daemon[UNIT_SET_MAX]; /* by the last answer of systemd */
@@ -32,6 +38,7 @@ struct watch {
 static void watch_deinit(struct watch *w)
 {
     closep(&w->sessions_fd);
+    job_watch_close(&w->jobs);
     manager_close(&w->manager);
     unit_set_deinit(&w->set);
 }
@@ -79,16 +86,34 @@ static bool detect_death_without_systemd(struct watch *w)
     return false;
 }
 
+static void set_deadline(struct watch *w)
+{
+    w->manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS + wordlist_count(w->names) * TIMEOUT_NS / 10;
+}
+
+/* The units run, so a job that has ended explains no later stop. */
+static void forget_ended_jobs(struct watch *w)
+{
+    w->stopping = false;
+    for (size_t i = 0; i < w->set.count; i++) {
+        const struct unit_info *u = &w->set.units[i];
+
+        w->stopping = w->stopping || (unit_info_has_stop_job(u) && unit_set_role(&w->set, u) != UNIT_JOB);
+        w->jobs.had_job = (w->jobs.had_job & ~(UINT64_C(1) << i)) | (uint64_t)unit_info_has_stop_job(u) << i;
+    }
+}
+
 static bool detect_death(struct watch *w)
 {
-    bool stale = !w->read_ok || ++w->idle_ticks % REFRESH_TICKS == 0;
+    bool stale = !w->read_ok || ++w->idle_ticks % REFRESH_TICKS == 0 || w->jobs.had_job != 0;
 
     if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
         w->health->stopped_cleanly = false;
+        w->health->dead_members = 0;
         snprintf(w->health->text, sizeof w->health->text, "%s: its gate was removed", w->set.units[0].id);
         return true;
     }
-    w->manager.deadline_ns = clocks_boot_ns() + TIMEOUT_NS + wordlist_count(w->names) * TIMEOUT_NS / 10;
+    set_deadline(w);
     for (size_t i = 0; !stale && i < w->set.count; i++)
         stale = may_have_changed(w, &w->set.units[i], &w->health->entries[i]);
     if (!stale)
@@ -98,6 +123,8 @@ static bool detect_death(struct watch *w)
         return detect_death_without_systemd(w);
     if (w->health->state != HEALTH_RUNNING)
         return true;
+    job_watch_open(&w->jobs, &w->set);
+    forget_ended_jobs(w);
     for (size_t i = 0; i < w->set.count; i++)
         w->is_daemon[i] = unit_set_role(&w->set, &w->set.units[i]) == UNIT_DAEMON;
     if (w->health->record_outdated && !await_cancel(w->cancel_fd, 0) &&
@@ -106,18 +133,50 @@ static bool detect_death(struct watch *w)
     return false;
 }
 
+static bool was_stop_requested(struct watch *w)
+{
+    uint64_t end_ns = clocks_boot_ns() + JOB_SIGNAL_NS;
+
+    for (;;) {
+        job_watch_process(&w->jobs);
+        enum stop_request request = stop_request_read(&w->manager, &w->set, w->health, w->jobs.had_job);
+        struct pollfd signal = job_watch_pollfd(&w->jobs);
+
+        if (request != STOP_REQUESTED_IF_JOB || signal.fd < 0 || clocks_boot_ns() >= end_ns ||
+            poll(&signal, 1, (int)(clocks_until_ns(end_ns) / 1000000)) <= 0)
+            return request == STOP_REQUESTED;
+    }
+}
+
+static enum watch_result explain_death(struct watch *w, const char *sidecar_unit)
+{
+    char job[MANAGER_STATE_SIZE];
+    struct start_problem problem = {0};
+
+    if (!w->read_ok)
+        return WATCH_DEAD;
+    set_deadline(w);
+    if (manager_get_job_type(&w->manager, sidecar_unit, job) == 0 && wordlist_has("stop restart", job))
+        return WATCH_SHUTDOWN;
+    if (!was_stop_requested(w))
+        return WATCH_DEAD;
+    return startable_find_problem(&w->manager, &w->set, w->run_dir, &problem) > 0 ? WATCH_STOPPED_FOR_GOOD
+                                                                                  : WATCH_STOPPED;
+}
+
 static void await_event(const struct watch *w)
 {
-    struct pollfd fds[UNIT_SET_MAX + 2] = {{.fd = w->cancel_fd, .events = POLLIN},
-                                           {.fd = w->sessions_fd, .events = POLLIN}};
-    nfds_t count = 2;
+    struct pollfd fds[UNIT_SET_MAX + 3] = {{.fd = w->cancel_fd, .events = POLLIN},
+                                           {.fd = w->sessions_fd, .events = POLLIN},
+                                           job_watch_pollfd(&w->jobs)};
+    nfds_t count = 3;
 
     for (size_t i = 0; i < w->health->count; i++)
         if (pidref_alive(w->health->entries[i].main))
             fds[count++] = (struct pollfd){.fd = pidref_open_pid(pidref_pid(w->health->entries[i].main)),
                                            .events = POLLIN};
     poll(fds, count, TICK_MS);
-    while (count > 2)
+    while (count > 3)
         closep(&fds[--count].fd);
 }
 
@@ -144,23 +203,29 @@ static enum watch_result watch_legacy_record(const char *run_dir, int cancel_fd)
     return WATCH_CANCELLED;
 }
 
-enum watch_result watch_units(const char *names, const char *run_dir, int cancel_fd, struct health *ret)
+enum watch_result watch_units(const struct watch_spec *spec, struct health *ret)
 {
-    if (!unit_has_record(run_dir))
-        return watch_legacy_record(run_dir, cancel_fd);
-    _cleanup_(watch_deinit) struct watch w = {.names = names,
-                                              .run_dir = run_dir,
-                                              .cancel_fd = cancel_fd,
+    if (!unit_has_record(spec->run_dir))
+        return watch_legacy_record(spec->run_dir, spec->cancel_fd);
+    _cleanup_(watch_deinit) struct watch w = {.names = spec->names,
+                                              .run_dir = spec->run_dir,
+                                              .cancel_fd = spec->cancel_fd,
                                               .sessions_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC),
                                               .health = ret};
 
     ret->count = 0;
-    while (!await_cancel(cancel_fd, 0)) {
+    while (!await_cancel(w.cancel_fd, 0)) {
+        bool was_stopping = w.stopping;
+
         track_escaped_if_due(&w);
         if (detect_death(&w))
-            return WATCH_DEAD;
+            return explain_death(&w, spec->sidecar_unit);
         manager_close(&w.manager);
+        w.stopping = w.stopping && w.read_ok;
+        if (w.stopping != was_stopping)
+            spec->on_stopping(spec, w.stopping);
         await_event(&w);
+        job_watch_process(&w.jobs);
     }
     return WATCH_CANCELLED;
 }

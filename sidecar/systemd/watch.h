@@ -2,17 +2,28 @@
 /*
  * Watches running units for their end, and follows the processes that leave their cgroups.
  *
- * A pidfd shows the end of a main process at once. Members without one are polled twice a second. There is no
- * subscription: systemd would queue its signals for a frozen sidecar.
+ * A pidfd shows the end of a main process at once. Members without one are polled twice a second. systemd's
+ * signals only help to tell a requested stop from a crash (job_watch.h).
  */
 #include "systemd/health.h"
 
 enum watch_result {
     WATCH_CANCELLED,
-    WATCH_DEAD,                /* the health says why */
+    WATCH_DEAD,             /* the health says why */
+    WATCH_STOPPED,          /* on request (stop_request.h) */
+    WATCH_STOPPED_FOR_GOOD, /* ... and they could not start again: masked, or a required service is stopped */
+    WATCH_SHUTDOWN,         /* they ended while systemd is about to stop the sidecar, too */
     WATCH_LEGACY_CGROUP_EMPTY, /* a copied hook of 0.1.0 runs the unit, and its cgroup has emptied: that hook
                                   decides */
 };
 
-/* Blocks until the units in the list @names end, or @cancel_fd is readable or hung up. */
-enum watch_result watch_units(const char *names, const char *run_dir, int cancel_fd, struct health *ret);
+struct watch_spec {
+    const char *names; /* a list */
+    const char *run_dir, *sidecar_unit;
+    int cancel_fd;
+    /* A member that still runs has got a stop job, or none has one any more. */
+    void (*on_stopping)(const struct watch_spec *spec, bool stopping);
+};
+
+/* Blocks until the units end, or cancel_fd is readable or hung up. */
+enum watch_result watch_units(const struct watch_spec *spec, struct health *ret);

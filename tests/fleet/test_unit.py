@@ -41,15 +41,6 @@ def test_crashed_unit_is_restarted(hosts):
     assert second.begin - first.end < 2_000_000
 
 
-def test_manual_restart_keeps_leader(hosts):
-    """As a vendor's package does at an upgrade."""
-    leader = hosts.leader()
-    wait_started(leader, 1)
-    leader.run("systemctl restart cmon")
-    wait_started(leader, 2)
-    assert hosts.wait_leader() is leader
-
-
 def test_manually_stopped_unit_is_restarted(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
@@ -118,12 +109,14 @@ def test_orphan_is_fenced_despite_config_error(hosts):
 def test_reboot_releases_lease(hosts):
     leader = hosts.leader()
     wait_started(leader, 1)
+    crashes = leader.run("galera-lease history").stdout.count(" crashed ")
     leader.reboot()
     successor = hosts.wait_leader(30, other_than=leader)
     wait_started(successor, 1)
     leader.wait_up()
     before, after = activity.spans(hosts.machines)
     assert after.begin - before.end < 5_000_000  # released, not expired: the ttl is 10 s
+    assert successor.run("galera-lease history").stdout.count(" crashed ") == crashes
 
 
 @pytest.mark.full

@@ -6,7 +6,7 @@
 #include "controller/unit.h"
 #include "fixture.h"
 #include "proc/pidref.h"
-#include "systemd/health.h"
+#include "systemd/stop_request.h"
 
 static struct health health;
 
@@ -166,6 +166,51 @@ static void test_oneshot_with_old_drop_in_outlives_its_helper(void **state)
     assert_int_equal(assess(), HEALTH_RUNNING);
 }
 
+static void test_only_a_stop_job_is_a_requested_stop(void **state)
+{
+    enum { UNKNOWN = 0, BEFORE = 1, LEFT_ACTIVE = 2, AFTER = 3 }; /* when the main process ended */
+    static const struct {
+        const char *id, *state, *result, *job, *notify;
+        uint64_t main_exit_us;
+        enum stop_request expected;
+        struct unit_info rest;
+    } rows[] = {
+        {"a.service", "inactive", "success", "", "none", AFTER, STOP_REQUESTED},
+        {"a.service", "failed", "exit-code", "", "none", AFTER, STOP_REQUESTED, {.exec_main_status = 143}},
+        {"a.service", "failed", "timeout", "", "none", AFTER, STOP_REQUESTED, {.runtime_max_us = UINT64_MAX}},
+        {"a.service", "failed", "timeout", "", "none", AFTER, STOP_UNREQUESTED, {.runtime_max_us = 5}},
+        {"a.service", "failed", "watchdog", "", "main", AFTER, STOP_UNREQUESTED},
+        {"a.service", "failed", "oom-kill", "", "none", AFTER, STOP_UNREQUESTED},
+        {"a.service", "inactive", "success", "", "none", BEFORE, STOP_UNREQUESTED},
+        {"a.service", "activating", "signal", "restart", "none", BEFORE, STOP_UNREQUESTED},
+        {"a.service", "inactive", "success", "", "main", AFTER, STOP_REQUESTED_IF_JOB},
+        {"a.service", "deactivating", "success", "stop", "main", AFTER, STOP_REQUESTED},
+        {"a.service", "inactive", "success", "", "none", UNKNOWN, STOP_REQUESTED_IF_JOB},
+        {"a.service", "inactive", "success", "", "none", AFTER, STOP_UNREQUESTED, {.stop_when_unneeded = 1}},
+        {"a.service", "inactive", "success", "", "none", BEFORE, STOP_REQUESTED, {.remain_after_exit = 1}},
+        {"a.service", "active", "success", "", "none", BEFORE, STOP_UNREQUESTED, {.remain_after_exit = 1}},
+        {"a.target", "inactive", "", "", "", UNKNOWN, STOP_REQUESTED},
+        {"a.timer", "inactive", "success", "", "", UNKNOWN, STOP_REQUESTED, {.remain_after_elapse = 1}},
+        {"a.timer", "inactive", "success", "", "", UNKNOWN, STOP_UNREQUESTED},
+        {"a.socket", "failed", "service-start-limit-hit", "", "", UNKNOWN, STOP_REQUESTED_IF_JOB},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct unit_info u = rows[i].rest;
+
+        u.id = rows[i].id;
+        u.active_state = rows[i].state;
+        u.result = rows[i].result;
+        u.notify_access = rows[i].notify;
+        u.active_exit_us = LEFT_ACTIVE;
+        u.exec_main_exit_us = rows[i].main_exit_us;
+        strcpy(u.job_type, rows[i].job);
+        if (stop_request_of(&u) != rows[i].expected)
+            fail_msg("row %zu", i);
+    }
+}
+
 int health_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +224,7 @@ int health_tests(void)
         TEST(test_set_of_skipped_workers_is_dead),
         TEST(test_timer_with_old_drop_in_is_stopped_only_by_systemd),
         TEST(test_oneshot_with_old_drop_in_outlives_its_helper),
+        TEST(test_only_a_stop_job_is_a_requested_stop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
