@@ -221,27 +221,40 @@ static void check_gate(const struct member *m)
                     u->id);
 }
 
-/* Older versions of systemd apply LoadCredential= only to the first ExecStart=. */
-static void check_old_systemd(const struct member *m)
+/*
+ * A fence may come between two commands of a start, and systemd then runs the next one. So each must read the
+ * gate. From 256 on, systemd reuses what the first ExecStart= has read. An ExecCondition= only tests.
+ */
+static const char *find_ungated_command(const struct unit_info *u, unsigned version)
+{
+    if (u->pre_program[0] && version != 0 && version < 252)
+        return "ExecStartPre=";
+    if (strchr(u->exec_start, '\n') && (version < 252 || version >= 256))
+        return "a second ExecStart=";
+    return u->exec_start_post[0] ? "ExecStartPost=" : NULL;
+}
+
+static void check_start_commands(const struct member *m)
 {
     const struct unit_info *u = m->unit;
     unsigned version = m->shape->systemd_version;
+    const char *ungated = find_ungated_command(u, version);
 
-    if (version == 0 || version >= 252)
-        return;
     if (version == 247 && u->mount_sandbox && (u->pre_program[0] || u->condition_program[0]))
         add_problem(
             m, REFUSED,
             "could not start with our LoadCredential=: systemd 247 fails on ExecStartPre= or ExecCondition= "
             "in a mount sandbox, such as PrivateTmp=\n"
             "move those commands into one ExecStart=, with sh -c 'FIRST && exec DAEMON'; or upgrade systemd");
-    else if (u->pre_program[0] || strchr(u->exec_start, '\n'))
+    else if (ungated)
         add_problem(
             m, RISK,
-            "has %s, which systemd %u starts without reading the gate: it could run once after a fence\n"
-            "join the commands in one ExecStart=, with sh -c 'FIRST && exec DAEMON'. A command that only "
-            "changes this host, such as mkdir, is harmless",
-            u->pre_program[0] ? "ExecStartPre=" : "a second ExecStart=", version);
+            "has %s, which this systemd starts without reading the gate: it could run once after a fence\n"
+            "%s. A command that only changes this host, such as mkdir, is harmless",
+            ungated,
+            strcmp(ungated, "ExecStartPost=") == 0
+                ? "move that command into ExecStart=, or into a service of its own in the set"
+                : "join the commands in one ExecStart=, with sh -c 'FIRST && exec SECOND'");
 }
 
 static void check_member(const struct member *m)
@@ -253,7 +266,7 @@ static void check_member(const struct member *m)
         check_job(m);
     if (unit_name_has_type(m->unit->id, "service")) {
         check_processes(m);
-        check_old_systemd(m);
+        check_start_commands(m);
     }
     if (m->role == UNIT_SLICE)
         add_problem(m, RISK,

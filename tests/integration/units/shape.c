@@ -191,13 +191,14 @@ static void test_members_start_in_their_order(void **state)
     assert_string_equal(names, "a.socket b.service c.service");
 }
 
-static void test_old_systemd_gates_only_the_first_start_command(void **state)
+static void test_each_start_command_must_read_the_gate(void **state)
 {
     static const struct {
         unsigned version;
         const char *condition, *pre, *start;
         bool sandbox;
         enum verdict verdict;
+        const char *post;
     } rows[] = {
         {247, "", "", "/bin/a a", true, ACCEPTED},
         {247, "", "/bin/pre", "/bin/a a", false, RISK},
@@ -207,6 +208,13 @@ static void test_old_systemd_gates_only_the_first_start_command(void **state)
         {251, "", "/bin/pre", "/bin/a a", true, RISK},
         {251, "", "", "/bin/a a\n/bin/b b", false, RISK},
         {252, "", "/bin/pre", "/bin/a a\n/bin/b b", true, ACCEPTED},
+        {255, "", "", "/bin/a a\n/bin/b b", false, ACCEPTED},
+        {256, "", "", "/bin/a a\n/bin/b b", false, RISK},
+        {0, "", "", "/bin/a a\n/bin/b b", false, RISK},
+        {256, "/bin/if", "/bin/pre", "/bin/a a", true, ACCEPTED},
+        {247, "", "", "/bin/a a", false, RISK, "/bin/post post"},
+        {252, "", "", "/bin/a a", false, RISK, "/bin/post post"},
+        {257, "", "", "/bin/a a", false, RISK, "/bin/post post"},
     };
     struct unit_info *u = add_unit("a.service");
 
@@ -216,6 +224,7 @@ static void test_old_systemd_gates_only_the_first_start_command(void **state)
         u->condition_program = rows[i].condition;
         u->pre_program = rows[i].pre;
         u->exec_start = rows[i].start;
+        u->exec_start_post = rows[i].post ? rows[i].post : "";
         u->mount_sandbox = rows[i].sandbox;
         enum verdict found = verdict();
 
@@ -235,7 +244,7 @@ int shape_tests(void)
         TEST(test_job_needs_its_timer),
         TEST(test_service_without_process_is_a_risk),
         TEST(test_weakened_gate_is_a_risk),
-        TEST(test_old_systemd_gates_only_the_first_start_command),
+        TEST(test_each_start_command_must_read_the_gate),
         TEST(test_members_start_in_their_order),
     };
 
