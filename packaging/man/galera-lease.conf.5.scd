@@ -325,6 +325,10 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	waiting thread is not sent (error 65020). The limit relies on SHOW PROCESSLIST, and is off if that
 	lists over 1024 threads. So do not give the account the PROCESS privilege.
 
+	While the nodes are overloaded, a member keeps its slow connections, and waits up to four times as
+	long for them. A follower then sends fewer heartbeats and reads, so *galera-lease list* may show it as
+	not seen. The leader renews as usual.
+
 	A sidecar sets the character set, _sql_mode_, transaction mode and limits of its own sessions, and
 	turns _wsrep_dirty_reads_ and the query cache off in them. So do the commands. These settings
 	override the server, the account and _init_connect_. *galera-lease check* reports what a session

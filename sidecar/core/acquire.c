@@ -83,6 +83,9 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
 
 void acquire_decide(struct lease *l, struct lease_commands *out)
 {
+    bool start_has_turn = l->writes.start_has_turn;
+
+    l->writes.start_has_turn = false;
     if (l->guardian.fencing && !l->controller.stopped) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
@@ -122,7 +125,10 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, reason);
         return;
     }
-    if (send_renewal_if_due(l, out) || unconfirmed)
+    /* After a write that took longer than renew, the next renewal is due at once. The start comes first. */
+    if (start_has_turn && !unconfirmed)
+        prepare_start(l, out);
+    if (l->role != LEASE_ACQUIRING || send_renewal_if_due(l, out) || unconfirmed)
         return;
     prepare_start(l, out);
 }

@@ -28,7 +28,7 @@ static uint64_t rank_delay_after_expiry_ns(const struct lease *l, unsigned rank)
 uint64_t follow_claim_due_slow_ns(const struct lease *l)
 {
     unsigned rank = lease_rank(l);
-    uint64_t at = watch_expiry_slow_ns(l);
+    uint64_t at = add_ns(watch_expiry_slow_ns(l), peers_overload_delay_ns(l, rank));
 
     if (l->row.state != LEASE_ROW_FREE)
         return add_ns(at, rank_delay_after_expiry_ns(l, rank));

@@ -103,6 +103,11 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
 void peers_update(struct lease *l, const struct lease_event *e, struct lease_commands *out);
 bool peers_other_can_lead(const struct lease *l);
 bool peers_other_is_target(const struct lease *l);
+bool peers_reads_are_slow(const struct lease *l);
+bool peers_among_first_candidates(const struct lease *l);
+uint64_t peers_poll_pause_ns(const struct lease *l);
+uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank);
+void peers_record_read_time(struct lease *l, const struct lease_op *op);
 
 /* send.c */
 enum read_kind { READ_PLAIN, READ_CAUSAL, READ_ON_CONTROLLER_NODE /* and causal */ };

@@ -1,6 +1,8 @@
 /* The member table: which members are alive, our rank among them (R11), and who owns our name (R10). */
 #include "core/internal.h"
 
+#define FIRST_CANDIDATES 3
+
 /* ------------------------------------------------------------------ our name */
 
 static const struct lease_member *find_own_row(const struct lease *l, const struct lease_event *e)
@@ -107,6 +109,12 @@ static struct lease_peer *find_or_add_peer(struct lease *l, const struct lease_e
     return p;
 }
 
+static bool heartbeat_is_late(const struct lease *l, uint64_t last_slow_ns)
+{
+    return last_slow_ns != 0 &&
+           sub_ns(l->now.slow_ns, last_slow_ns) > lease_timing_heartbeat_ns(&l->config.timing) * 7 / 4;
+}
+
 /* R11: a member is alive if its heartbeat changed recently, on our clock. The first value is no change. */
 static void record_members(struct lease *l, const struct lease_event *e)
 {
@@ -118,6 +126,8 @@ static void record_members(struct lease *l, const struct lease_event *e)
             l->election.drifted = m->drifted;
         if (!p)
             continue;
+        if (p->member.heartbeat != m->heartbeat && is_our_name(l, m->name))
+            l->election.heartbeat_was_late = heartbeat_is_late(l, p->heartbeat_slow_ns);
         if (p->member.heartbeat != m->heartbeat || !nonce_equal(&p->member.incarnation, &m->incarnation))
             p->heartbeat_slow_ns = l->now.slow_ns;
         p->member = *m;
@@ -161,8 +171,31 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
     return strcmp(m->name, l->config.member) < 0;
 }
 
+/*
+ * R11: in a stall or an overload all heartbeats are late. If the others then counted as dead, every member
+ * would be the first candidate. So their silence counts only while we see our own heartbeats arrive.
+ */
+static bool keeps_rank(const struct lease *l, const struct lease_peer *p, uint64_t own_heartbeat_slow_ns)
+{
+    const struct lease_timing *t = &l->config.timing;
+
+    return lease_peer_alive(l, p) ||
+           (p->heartbeat_slow_ns != 0 && own_heartbeat_slow_ns != 0 &&
+            sub_ns(own_heartbeat_slow_ns, p->heartbeat_slow_ns) + lease_timing_heartbeat_ns(t) <=
+                lease_timing_peer_timeout_ns(t));
+}
+
+static uint64_t own_heartbeat_seen_slow_ns(const struct lease *l)
+{
+    for (uint32_t i = 0; i < l->peer_count; i++)
+        if (is_our_name(l, l->peers[i].member.name))
+            return l->peers[i].heartbeat_slow_ns;
+    return 0;
+}
+
 unsigned lease_rank(const struct lease *l)
 {
+    uint64_t own_heartbeat_slow_ns = own_heartbeat_seen_slow_ns(l);
     unsigned rank = 0;
 
     if (l->row.target[0] != '\0' && is_our_name(l, l->row.target))
@@ -173,7 +206,8 @@ unsigned lease_rank(const struct lease *l)
         bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0;
         bool other = !is_our_name(l, p->member.name) && !last_holder;
 
-        if (other && p->member.priority != 0 && lease_peer_alive(l, p) && ranks_before_us(l, &p->member))
+        if (other && p->member.priority != 0 && keeps_rank(l, p, own_heartbeat_slow_ns) &&
+            ranks_before_us(l, &p->member))
             rank++;
     }
     return rank;
@@ -197,4 +231,42 @@ bool peers_other_is_target(const struct lease *l)
             /* We may have just started, and not have seen the target's heartbeat change yet. */
             return l->peers[i].heartbeat_slow_ns == 0 || lease_peer_alive(l, &l->peers[i]);
     return false;
+}
+
+/* ------------------------------------------------------------------ overload */
+
+bool peers_reads_are_slow(const struct lease *l)
+{
+    return l->election.slow_read_pause_ns != 0;
+}
+
+bool peers_among_first_candidates(const struct lease *l)
+{
+    return lease_rank(l) < FIRST_CANDIDATES;
+}
+
+/* R11: after a slow read the other members pause, so that the first candidates get through. */
+uint64_t peers_poll_pause_ns(const struct lease *l)
+{
+    return peers_reads_are_slow(l) && !peers_among_first_candidates(l) ? l->election.slow_read_pause_ns : 0;
+}
+
+/* Call for each plain read, also for one that has timed out. */
+void peers_record_read_time(struct lease *l, const struct lease_op *op)
+{
+    uint64_t took_ns = l->now.fast_ns - op->sent_fast_ns, ttl_ns = l->config.timing.ttl_ns;
+
+    l->election.slow_read_pause_ns = took_ns > ttl_ns / 40 ? min_u64(10 * took_ns, ttl_ns * 2 / 5) : 0;
+    if (peers_poll_pause_ns(l) != 0)
+        l->election.next_poll_fast_ns =
+            max_u64(l->election.next_poll_fast_ns, from_now(l, peers_poll_pause_ns(l)));
+}
+
+/* R11: a claim takes longer while reads are slow or heartbeats are late, so each rank waits longer. */
+uint64_t peers_overload_delay_ns(const struct lease *l, unsigned rank)
+{
+    bool writes_late = rank >= FIRST_CANDIDATES && (l->election.heartbeat_was_late ||
+                                                    heartbeat_is_late(l, own_heartbeat_seen_slow_ns(l)));
+
+    return rank * max_u64(l->election.slow_read_pause_ns, writes_late ? l->config.timing.ttl_ns / 10 : 0);
 }

@@ -138,13 +138,16 @@ void roster_expire_probe(struct lease *l)
     l->probe = (struct lease_probe){0};
 }
 
+/* A survey costs a login on each node. That must not delay the claim. */
 static bool claim_is_near(const struct lease *l)
 {
+    if (peers_reads_are_slow(l))
+        return false;
     if (l->role == LEASE_ACQUIRING)
         return true;
     if (l->role == LEASE_BOOT)
         return l->watch.row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
-    return follow_may_compete(l) &&
+    return follow_may_compete(l) && peers_among_first_candidates(l) &&
            (l->row.state == LEASE_ROW_HANDOVER ||
             add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_claim_due_slow_ns(l));
 }

@@ -80,6 +80,8 @@ static void handle_confirmed_write(struct lease *l, struct lease_commands *out, 
     }
     accept_version(l, &op->wanted.version);
     l->writes.retry_now = false;
+    l->writes.start_has_turn =
+        l->role == LEASE_ACQUIRING && l->now.fast_ns >= add_ns(op->sent_fast_ns, l->config.timing.renew_ns);
     if (op->kind == LEASE_WRITE_BUMP && l->start_phase == LEASE_START_BUMP)
         l->start_phase = LEASE_START_SAVE;
     l->deadline_ns =
@@ -270,6 +272,8 @@ static void settle_read(struct lease *l, struct lease_commands *out, const struc
 void settle_result(struct lease *l, struct lease_commands *out, const struct lease_op *op,
                    enum lease_result result, const struct lease_row *row)
 {
+    if (!op->is_write && !op->causal)
+        peers_record_read_time(l, op);
     if (op->is_write)
         settle_write(l, out, op, result);
     else

@@ -150,6 +150,7 @@ struct lease_writes {
     uint64_t renewal_sent_fast_ns;   /* when the last renewal was sent */
     uint64_t retry_limit_ns;         /* fast; the latest deadline for a retry of an unknown write; 0: none */
     bool retry_now;                  /* the last write was not confirmed: try again, don't wait for R */
+    bool start_has_turn;             /* a slow write was confirmed in this step */
     bool unsettled;                  /* a causal read must show whether our writes were applied */
 };
 
@@ -269,6 +270,8 @@ struct lease_election {
     bool fit;     /* as the shell last reported */
     bool drifted; /* our own row says that our files differ from the last leader's */
     uint64_t next_poll_fast_ns, quick_poll_until_fast_ns;
+    bool heartbeat_was_late;        /* the last one of ours that we saw */
+    uint64_t slow_read_pause_ns;    /* 0: the last plain read was quick */
     uint64_t backoff_until_fast_ns; /* do not compete before */
 };
 

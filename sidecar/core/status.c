@@ -82,7 +82,7 @@ bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, u
     *ret_left_ns = sub_ns(watch_expiry_slow_ns(l), now);
     return l->role == LEASE_FOLLOWER && l->watch.row_known && l->row.state != LEASE_ROW_FREE &&
            *ret_unchanged_ns > 2 * l->config.timing.renew_ns && !watch_pulse_seen_recently(l) &&
-           !watch_barred(l);
+           !watch_barred(l) && peers_poll_pause_ns(l) == 0;
 }
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)

@@ -5,6 +5,7 @@
 #include "daemon/node.h"
 #include "daemon/why_not.h"
 #include "util/build_version.h"
+#include "util/clocks.h"
 
 static bool can_take_over_in_time(const struct lease *l)
 {
@@ -49,6 +50,22 @@ void members_read(struct node *n)
 {
     client_read_members(n->client,
                         n->members.read_causally || lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_WAIT);
+}
+
+/*
+ * These two are most of the load of a large group: each heartbeat is replicated, and each member reads all
+ * rows. So a follower skips them while the nodes are overloaded, and a claim gets through.
+ */
+void members_exchange(struct node *n)
+{
+    uint64_t now_ns = clocks_boot_ns(), pause_ns = n->lease.holding ? 0 : client_overload_pause_ns(n->client);
+
+    if (pause_ns != 0 &&
+        now_ns - n->members.exchanged_ns < lease_timing_heartbeat_ns(&n->config->timing) + pause_ns)
+        return;
+    n->members.exchanged_ns = now_ns;
+    members_send_heartbeat(n);
+    members_read(n);
 }
 
 bool members_accept_list(struct node *n, const struct client_answer *a)

@@ -9,12 +9,14 @@ struct node;
 
 struct members {
     uint64_t heartbeat;
-    uint32_t priority; /* in the last heartbeat */
-    bool ready;        /* the last heartbeat said that it could take over in time */
+    uint32_t priority;     /* in the last heartbeat */
+    bool ready;            /* the last heartbeat said that it could take over in time */
+    uint64_t exchanged_ns; /* the last routine heartbeat and read */
     char duplicate_address[ROWS_ADDRESS_MAX + 1]; /* the address of another sidecar with our name (R10) */
     bool read_causally; /* there may be such a sidecar: only a causal read can tell */
 };
 
+void members_exchange(struct node *node); /* each heartbeat interval */
 void members_send_heartbeat(struct node *node);
 void members_announce_priority(struct node *node); /* after the steps of the core */
 void members_read(struct node *node);

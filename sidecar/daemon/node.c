@@ -245,7 +245,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
         errors_report_if_failed(n, a);
         stop_if_schema_foreign(n, a);
     }
-    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(n, a))
+    if ((a->kind == CLIENT_READ || a->kind == CLIENT_WRITE) && status_record_answer(n, a) &&
+        client_overload_pause_ns(n->client) == 0)
         members_read(n);
     switch (a->kind) {
     case CLIENT_READ: on_read(n, a); break;
@@ -290,8 +291,7 @@ static void on_heartbeat_timer(void *userdata)
 {
     struct node *n = userdata;
 
-    members_send_heartbeat(n);
-    members_read(n);
+    members_exchange(n);
     status_write(n);
     warnings_check_servers(n);
     loop_set_inexact_timer(n->loop, NODE_TIMER_HEARTBEAT, lease_timing_heartbeat_ns(&n->config->timing),

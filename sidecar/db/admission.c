@@ -12,12 +12,16 @@
 
 #define POLL_MIN_NS (2 * LEASE_NS_PER_MS) /* without a stall, the other statement ends this soon */
 #define POLL_MAX_NS (100 * LEASE_NS_PER_MS)
+#define HIDDEN_MAX  64
 
-enum { COLUMN_USER = 1, COLUMN_COMMAND = 4, COLUMN_TIME, COLUMN_STATE, COLUMN_INFO };
+enum { COLUMN_ID, COLUMN_USER, COLUMN_COMMAND = 4, COLUMN_TIME, COLUMN_STATE, COLUMN_INFO };
 
 struct lane {
     bool occupied;
-    uint64_t age_s; /* of the statement that occupies it */
+    uint64_t age_s;              /* of the statement that occupies it */
+    bool listed;                 /* the last list showed no statement with our tag ... */
+    uint64_t hidden[HIDDEN_MAX]; /* ... and these threads have hidden theirs in each list so far */
+    size_t hidden_count;
 };
 
 void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,
@@ -29,39 +33,63 @@ void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, cons
     snprintf(ret_tag, WORKER_TAG_SIZE, "/* %016" PRIx64 " */ ", hash_text(name));
 }
 
-/*
- * The server hides the statement of a "Busy" thread for a moment. A thread that writes to a dead client does
- * not wait for the cluster.
- */
-static struct lane find_lane_occupant(const struct table *threads, const struct worker_config *config)
+static bool is_own_account(const struct table *threads, size_t row, const struct worker_config *config)
 {
-    struct lane lane = {0};
+    return table_equals(threads, row, COLUMN_USER, config->user);
+}
 
-    for (size_t i = 0; i < threads->rows; i++) {
-        if (!table_equals(threads, i, COLUMN_USER, config->user) ||
-            table_equals(threads, i, COLUMN_STATE, "Writing to net"))
+/*
+ * The server hides the statement of a "Busy" thread for a moment. With many members, each list may have such
+ * a thread. So one counts only if it was Busy in every list of this wait.
+ */
+static bool narrow_hidden(struct lane *lane, const struct table *threads, const struct worker_config *config)
+{
+    uint64_t id, hidden[HIDDEN_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < threads->rows && count < HIDDEN_MAX; i++) {
+        bool as_before = !lane->listed;
+
+        if (!is_own_account(threads, i, config) || !table_equals(threads, i, COLUMN_COMMAND, "Busy") ||
+            !table_u64(threads, i, COLUMN_ID, &id))
             continue;
-        if (strstr(table_text(threads, i, COLUMN_INFO), config->tag)) {
-            lane.occupied = true;
-            table_u64(threads, i, COLUMN_TIME, &lane.age_s);
-        } else if (table_equals(threads, i, COLUMN_COMMAND, "Busy")) {
-            lane.occupied = true;
-        }
+        for (size_t k = 0; k < lane->hidden_count; k++)
+            as_before = as_before || lane->hidden[k] == id;
+        if (as_before)
+            hidden[count++] = id;
     }
-    return lane;
+    memcpy(lane->hidden, hidden, count * sizeof *hidden);
+    lane->hidden_count = count;
+    lane->listed = true;
+    return count > 0;
+}
+
+/* A thread that writes to a dead client does not wait for the cluster. */
+static void update_lane(struct lane *lane, const struct table *threads, const struct worker_config *config)
+{
+    lane->occupied = narrow_hidden(lane, threads, config);
+    lane->age_s = 0;
+    for (size_t i = 0; i < threads->rows; i++) {
+        if (!is_own_account(threads, i, config) || table_equals(threads, i, COLUMN_STATE, "Writing to net") ||
+            !strstr(table_text(threads, i, COLUMN_INFO), config->tag))
+            continue;
+        lane->occupied = true;
+        lane->listed = false; /* the next list may hide this one */
+        table_u64(threads, i, COLUMN_TIME, &lane->age_s);
+    }
 }
 
 /* Not information_schema.processlist: that needs a temporary table, and the disk may be full. */
-static bool read_lane(struct link *link, struct worker_result *result, struct lane *ret)
+static bool read_lane(struct link *link, struct worker_result *result, struct lane *lane)
 {
     _cleanup_(table_freep) struct table *threads = NULL;
 
     if (link_run_auxiliary(link, "SHOW PROCESSLIST", result, &threads)) {
-        *ret = find_lane_occupant(threads, link->config);
+        update_lane(lane, threads, link->config);
         return true;
     }
     /* A conflict can hit any statement: repeat the query. */
-    *ret = (struct lane){.occupied = result->error == ER_LOCK_DEADLOCK};
+    *lane = (struct lane){.occupied = result->error == ER_LOCK_DEADLOCK};
     return !answer_disconnected(result->error) && link_ignore_error(result);
 }
 
@@ -76,8 +104,9 @@ static bool wait_expired(const struct link *link, const struct lane *lane, uint6
 
 bool admission_wait(struct link *link, bool writes, struct worker_result *result)
 {
-    uint64_t started_ns = clocks_boot_ns(), pause_ns = link->admission_refused ? POLL_MAX_NS : POLL_MIN_NS;
-    struct lane lane;
+    uint64_t pause_max_ns = max_u64(POLL_MAX_NS, link->config->admission_poll_ns);
+    uint64_t started_ns = clocks_boot_ns(), pause_ns = link->admission_refused ? pause_max_ns : POLL_MIN_NS;
+    struct lane lane = {0};
 
     if (!link->config->tag[0] || (writes && started_ns < link->admitted_until_ns))
         return true;
@@ -93,7 +122,7 @@ bool admission_wait(struct link *link, bool writes, struct worker_result *result
                 "writes are stalled on this node: an earlier statement still waits for the cluster");
         }
         clocks_sleep(pause_ns);
-        pause_ns = min_u64(2 * pause_ns, POLL_MAX_NS);
+        pause_ns = min_u64(4 * pause_ns, pause_max_ns);
     }
     return false;
 }

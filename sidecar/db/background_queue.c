@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "db/route_slow.h"
 #include "db/route_stall.h"
 #include "util/clocks.h"
 
@@ -242,13 +243,15 @@ size_t background_queue_unstored_count(const struct background_queue *queue)
 void background_queue_tick(struct background_queue *queue)
 {
     struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
-    uint64_t silent_ns = queue->route->now_ns - c->since_ns;
+    uint64_t silent_ns = route_slow_silence_ns(queue->route, c);
 
     queue->paused = queue->low_priority_paused = false;
-    if (queue->first_sent && silent_ns > queue->config->silence_ns && silent_ns > SILENCE_MIN_NS) {
+    if (queue->first_sent && silent_ns > route_slow_timeout_ns(queue->route) && silent_ns > SILENCE_MIN_NS) {
         struct worker_result result = worker_timeout_result(!is_read(queue->entries[0].kind));
 
         queue->dropped++;
+        if (result.outcome == LEASE_RESULT_UNKNOWN)
+            route_slow_set_write_hangs(queue->route, true);
         route_stall_set_suspect(queue->route, c->endpoint);
         background_queue_on_result(queue, &result);
         queue->paused = false;

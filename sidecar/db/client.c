@@ -10,10 +10,12 @@
 
 #include "db/advice.h"
 #include "db/client_internal.h"
+#include "db/route_slow.h"
 #include "db/route_stall.h"
 #include "db/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 
 /* ------------------------------------------------------------------ hedged reads */
 
@@ -43,7 +45,7 @@ static void hedge_begin(struct client *client)
         client->config.endpoints[endpoint].socket[0])
         return;
     op->hedge = HEDGE_ARMED;
-    hedge_set_timer(client, client->config.hedge_ns);
+    hedge_set_timer(client, client->config.hedge_ns + route_slow_extra_ns(&client->route));
 }
 
 static void hedge_send_if_due(struct client *client)
@@ -91,6 +93,9 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
             set_malformed(&answer);
     }
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
+    if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK &&
+        answer.row.version.counter != client->mark.counter)
+        route_slow_set_write_hangs(&client->route, false);
     mark_record_answer(&client->mark, &answer, client->route.now_ns);
     if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK) {
         client->background.has_pulse_column = answer.row.pulse != 0;
@@ -357,6 +362,27 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
     return probe_send(&client->probe, id, endpoints, nonce);
 }
 
+/*
+ * Is the lease connection only slow? Then another login would add to the load, and take longer than the
+ * core waits. Another server would also restart the watch on a marked row (R15). A late plain read is
+ * harmless. A write or a causal read may wait for something that another node does not wait for.
+ */
+static bool is_worth_keeping(const struct client *client)
+{
+    const struct route *route = &client->route;
+    const struct route_connection *c = &route->connections[CLIENT_LEASE];
+    const struct client_lease_op *op = &client->op;
+
+    if (op->role != CLIENT_LEASE || op->is_write || (op->sent && op->causal) || !c->worker ||
+        !worker_busy(c->worker))
+        return false;
+    bool logs_in = worker_login_silence_ns(c->worker) < route->config->silence_ns / 2;
+    bool overloaded =
+        max_u64(route_slow_silence_ns(route, c), route->config->silence_ns) < route_slow_extra_ns(route);
+
+    return logs_in || overloaded || route_spare_can_decide(route);
+}
+
 const char *client_cancel(struct client *client, uint32_t id)
 {
     if (!client->op.active || client->op.id != id)
@@ -366,12 +392,21 @@ const char *client_cancel(struct client *client, uint32_t id)
     client->outcome_unknown = true;
     client->mark.last_accepted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
+    if (is_worth_keeping(client)) {
+        route_race_with_spare(&client->route);
+        return client->config.endpoints[endpoint].text;
+    }
     route_stall_set_suspect(&client->route, endpoint);
     if (client->op.role == CLIENT_LEASE)
         route_replace_suspect(&client->route);
     else
         route_close_role(&client->route, client->op.role);
     return client->config.endpoints[endpoint].text;
+}
+
+uint64_t client_overload_pause_ns(const struct client *client)
+{
+    return route_slow_pause_ns(&client->route);
 }
 
 bool client_connected(const struct client *client)

@@ -199,8 +199,8 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
                        const char *hold_reason);
 
 /*
- * Cancels a lease statement. It gets no callback, and the next statement uses another connection. Unknown ids
- * are ignored. Returns the abandoned endpoint, or NULL.
+ * Cancels a lease statement. It gets no callback, and the next statement uses another connection, unless all
+ * are slow (route_slow.h). Unknown ids are ignored. Returns the silent endpoint, or NULL.
  */
 const char *client_cancel(struct client *client, uint32_t id);
 
@@ -235,6 +235,9 @@ bool client_awaits_answer(const struct client *client);
 
 /* Runs pending retries now, because there may be no next tick. */
 void client_retry_now(struct client *client);
+
+/* How much longer to wait between routine statements, because the nodes are overloaded; mostly 0. */
+uint64_t client_overload_pause_ns(const struct client *client);
 
 /* The lease connection is open and idle, so the database seems to be available. */
 bool client_connected(const struct client *client);

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/utf8.h"
 
 void link_init(struct link *link, const struct worker_config *config)
@@ -169,5 +170,9 @@ bool link_run_submitted(struct link *link, enum answer_stage stage, const char *
 bool link_run_auxiliary(struct link *link, const char *sql, struct worker_result *result,
                         struct table **ret_table)
 {
-    return link_run_submitted(link, ANSWER_STAGE_CONNECT, sql, result, ret_table);
+    bool ok = link_run_submitted(link, ANSWER_STAGE_CONNECT, sql, result, ret_table);
+
+    if (link->login_step_ns != 0)
+        link->login_step_ns = clocks_boot_ns();
+    return ok;
 }

@@ -4,7 +4,7 @@
  * statements through the connector. It knows nothing about leases and never retries. Only workers own
  * links.
  *
- * Thread: the worker's. Any thread may call link_cancel() and link_clear_cancel().
+ * Thread: the worker's. Any thread may call link_cancel() and link_clear_cancel(), and read login_step_ns.
  */
 #include <mysql.h>
 #include <pthread.h>
@@ -22,6 +22,7 @@ struct link {
     char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
     uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
     bool admission_refused;             /* the last admission was refused */
+    _Atomic uint64_t login_step_ns;     /* when a running login last got an answer; 0: none runs */
 
     pthread_mutex_t lock; /* protects the fields below */
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */

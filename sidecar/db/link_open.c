@@ -230,8 +230,10 @@ bool link_open(struct link *link, struct worker_result *result)
     set_options(link);
     bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
-    if (ok && facts_read(link, result))
-        return true;
-    link_close(link);
-    return false;
+    link->login_step_ns = clocks_boot_ns();
+    ok = ok && facts_read(link, result);
+    link->login_step_ns = 0;
+    if (!ok)
+        link_close(link);
+    return ok;
 }

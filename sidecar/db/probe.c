@@ -1,6 +1,7 @@
 #include "db/probe.h"
 
 #include "db/pulse.h"
+#include "db/route_slow.h"
 
 static bool is_busy(const struct route_connection *c)
 {
@@ -87,9 +88,9 @@ void probe_tick(struct probe *probe)
 
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
         struct route_connection *c = &probe->connections[i];
-        uint64_t limit_ns = is_busy(c) ? config->silence_ns : config->probe_idle_ns;
+        uint64_t limit_ns = is_busy(c) ? route_slow_timeout_ns(probe->route) : config->probe_idle_ns;
 
-        if (probe->route->now_ns - c->since_ns > limit_ns + LEASE_NS_PER_S) /* since_ns is a tick early */
+        if (route_slow_silence_ns(probe->route, c) > limit_ns + LEASE_NS_PER_S) /* it counts a tick early */
             route_close(probe->route, c);
     }
     send_unsent(probe);

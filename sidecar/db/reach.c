@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "db/facts.h"
+#include "db/route_slow.h"
 #include "db/route_stall.h"
 
 #define TEST_SQL     "SELECT MAX(version), @@read_only FROM galera_lease.schema_version"
@@ -14,7 +15,8 @@
 
 static bool has_recent_commit(const struct reach *reach, const struct route *route)
 {
-    return reach->committed_ns != 0 && route->now_ns - reach->committed_ns < COMMIT_VALID_NS;
+    return reach->committed_ns != 0 &&
+           route->now_ns - reach->committed_ns < COMMIT_VALID_NS + route_slow_extra_ns(route);
 }
 
 /*
@@ -47,17 +49,18 @@ void reach_tick(struct reach *reach, struct route *route, bool in_use)
     }
     if (c->worker && worker_busy(c->worker)) {
         /* Keep the connection: a late answer then counts at once. */
-        if (route->now_ns - c->since_ns > route->config->silence_ns)
+        if (route_slow_silence_ns(route, c) > route_slow_timeout_ns(route))
             record_timeout(reach);
         return;
     }
     if (!route_stall_has_room(route, CLIENT_CONTROLLER, route->config->controller)) {
         /* The background connection is on that server. Its next commit replaces the test. */
-        if (route->now_ns - reach->committed_ns > COMMIT_VALID_NS + route->config->silence_ns)
+        if (route->now_ns - reach->committed_ns > COMMIT_VALID_NS + route_slow_timeout_ns(route))
             record_timeout(reach);
         return;
     }
-    if (c->worker && reach->reachable && !reach->read_only && route->now_ns - c->since_ns < TEST_INTERVAL_NS)
+    if (c->worker && reach->reachable && !reach->read_only &&
+        route->now_ns - c->since_ns < TEST_INTERVAL_NS + route_slow_extra_ns(route))
         return;
     c->endpoint = route->config->controller;
     route_submit(route, CLIENT_CONTROLLER, 0, WORKER_READ, true, TEST_SQL);

@@ -6,6 +6,7 @@
 #include <sys/epoll.h>
 
 #include "db/admission.h"
+#include "db/route_slow.h"
 #include "db/route_stall.h"
 #include "db/version.h"
 #include "util/macro.h"
@@ -47,7 +48,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                                    .standalone = route->config->standalone};
     bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER;
     struct epoll_event event = {.events = EPOLLIN};
-    uint64_t limit_s = (route->config->silence_ns + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
+    uint64_t limit_s = (route_slow_timeout_ns(route) + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;
 
     route_close(route, c);
     c->endpoint = endpoint;
@@ -59,13 +60,14 @@ static int open_connection(struct route *route, struct route_connection *c, enum
                          for_lease ? ADMISSION_LEASE : ADMISSION_OTHER);
     config.admission_wait_ns =
         role == CLIENT_CONTROLLER ? route->config->silence_ns * 2 : route->config->silence_ns / 4;
+    config.admission_poll_ns = for_lease ? 0 : route->config->silence_ns / 4;
     config.admission_valid_ns = route->config->silence_ns;
     strcpy(config.backoff_dir, route->config->run_dir);
     if (c == &route->connections[role]) /* not a probe */
         config.local_socket = access_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)max_u64(limit_s, 1);
-    config.io_timeout_s = config.connect_timeout_s * 3; /* the loop's timeouts expire first */
+    config.io_timeout_s = config.connect_timeout_s * 5; /* the loop's timeouts expire first */
     if (for_lease)
         config.io_timeout_s = LEASE_IO_TIMEOUT_S;
     int r = worker_new(&config, &c->worker);
@@ -191,26 +193,44 @@ static void adjust_failback_pause(struct route *route)
 }
 
 /* Returns the endpoint that failed. */
-static size_t leave_endpoint(struct route *route)
+static size_t note_move(struct route *route)
 {
     size_t failed = route->connections[CLIENT_LEASE].endpoint;
 
     if (failed == 0)
         adjust_failback_pause(route);
-    route_close_role(route, CLIENT_LEASE);
     route_close_role(route, CLIENT_FAILBACK);
     route->status.switches++;
     route->lease_moved_ns = route->now_ns; /* delays the return */
     return failed;
 }
 
+static size_t leave_endpoint(struct route *route)
+{
+    route_close_role(route, CLIENT_LEASE);
+    return note_move(route);
+}
+
 void route_replace_with_spare(struct route *route)
 {
-    size_t failed = leave_endpoint(route);
-
-    route->status.endpoints[failed].failures++;
+    route->status.endpoints[note_move(route)].failures++;
     swap_roles(route, CLIENT_LEASE, CLIENT_SPARE);
-    open_spare(route, route_next_endpoint(route, failed));
+}
+
+bool route_spare_can_decide(const struct route *route)
+{
+    return !route->racing_with_spare && is_established(route, CLIENT_LEASE) &&
+           is_established(route, CLIENT_SPARE) &&
+           route->connections[CLIENT_SPARE].endpoint != route->connections[CLIENT_LEASE].endpoint;
+}
+
+void route_race_with_spare(struct route *route)
+{
+    if (!route->racing_with_spare)
+        note_move(route);
+    if (route_connected(route, CLIENT_SPARE))
+        ping(route, CLIENT_SPARE);
+    route->racing_with_spare = true;
 }
 
 void route_defer_reconnect(struct route *route)
@@ -301,6 +321,7 @@ static void tick_failback(struct route *route, bool can_move)
             route->lease_moved_ns = route->now_ns;
         }
     } else if (route->connections[CLIENT_LEASE].endpoint != 0 && can_move && !route_stall_known(route, 0) &&
+               route_slow_extra_ns(route) == 0 &&
                route->now_ns - route->lease_moved_ns >= failback_pause_ns(route)) {
         connect_to(route, CLIENT_FAILBACK, 0);
     }
@@ -317,7 +338,7 @@ static void tick_spare(struct route *route)
     if (!spare->worker) {
         open_spare(route, spare->endpoint);
     } else if (worker_busy(spare->worker)) {
-        if (route->now_ns - spare->since_ns > route->config->silence_ns + LEASE_NS_PER_S)
+        if (route_slow_silence_ns(route, spare) > route_slow_timeout_ns(route) + LEASE_NS_PER_S)
             open_spare(route, route_next_endpoint(route, spare->endpoint));
     } else if (route->now_ns - spare->since_ns >= PING_INTERVAL_NS) {
         ping(route, CLIENT_SPARE);
@@ -334,6 +355,7 @@ static void tick_background(struct route *route, bool background_queue_busy)
 
     if (background->endpoint != 0 && !background_queue_busy && !route_stall_known(route, 0) &&
         route->connections[CLIENT_LEASE].endpoint == 0 && !route->status.endpoints[0].error &&
+        route_slow_extra_ns(route) == 0 &&
         route->now_ns - max_u64(route->lease_moved_ns, route->background_back_ns) >=
             failback_pause_ns(route)) {
         route_close_role(route, CLIENT_BACKGROUND);

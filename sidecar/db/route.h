@@ -35,6 +35,13 @@ struct route_server {
     uint64_t failed_ns;
 };
 
+/* What route_slow.c knows about the time that statements take. */
+struct route_latency {
+    uint64_t read_ns;
+    uint64_t write_ns, earlier_write_ns; /* the last two of the background queue */
+    bool write_hangs; /* its last one has timed out, and nothing has been seen to commit since */
+};
+
 struct route {
     const struct client_config *config;         /* the client's; outlives the route */
     int epoll_fd;                               /* the client's: workers are added to it */
@@ -50,6 +57,7 @@ struct route {
     struct route_unusable unusable[CLIENT_ENDPOINTS_MAX];
     struct route_server servers[CLIENT_ENDPOINTS_MAX];
     uint64_t server_full_ns; /* when a server last had no free connection */
+    struct route_latency latency;
 };
 
 /* Starts to connect the spare. @extra_condition: see struct worker_config. */
@@ -93,8 +101,14 @@ void route_swap_with_spare(struct route *route);
  */
 void route_defer_reconnect(struct route *route);
 
-/* The spare answered a read first, so it becomes the lease connection. */
+/* The spare answered a read first, so the two change roles. The slow one is closed if it stays silent. */
 void route_replace_with_spare(struct route *route);
+
+/* Can a race show whether only the lease connection's endpoint is silent? Not if one has just failed to. */
+bool route_spare_can_decide(const struct route *route);
+
+/* The lease connection is busy and slow, but it stays open. The spare takes its role if it answers first. */
+void route_race_with_spare(struct route *route);
 
 /* Remembers what an endpoint answered. */
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result);

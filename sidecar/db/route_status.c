@@ -4,6 +4,7 @@
 
 #include "db/advice.h"
 #include "db/route.h"
+#include "db/route_slow.h"
 #include "db/route_stall.h"
 
 static bool is_replication_error(unsigned error)
@@ -57,6 +58,7 @@ static const char *recent_unusable_reason(const struct route *route, size_t endp
 void route_record_result(struct route *route, size_t endpoint, const struct worker_result *result)
 {
     update_unusable(route, endpoint, result);
+    route_slow_record_result(route, result);
     route_stall_record_result(route, endpoint, result);
     route->status.endpoints[endpoint].error = result->error;
     memcpy(route->status.endpoints[endpoint].error_text, result->text, sizeof(result->text));

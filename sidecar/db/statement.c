@@ -173,7 +173,8 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         return -EINVAL;
     strbuf_init(&s, buffer, size);
     strbuf_add(&s, "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-                   "COALESCE(galera_lease.file_drift(m.digest, h.digest), ''), m.port, m.http_port, "
+                   "IF(m.digest IN ('', h.digest), '', " /* the call would cost more than the rest of a row */
+                   "COALESCE(galera_lease.file_drift(m.digest, h.digest), '')), m.port, m.http_port, "
                    "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
                    "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
     if (has_pulse)

@@ -111,10 +111,14 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     /* For this statement only, so that a lost answer cannot leave the session changed. */
     snprintf(text, sizeof(text), "%s%s%s", waits ? worker->config.tag : "",
              causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "", sql);
+    uint64_t started_ns = clocks_boot_ns();
+
     ok = (!waits || admission_wait(&worker->link, writes, result)) &&
          (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
          link_run_submitted(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
+    if (ok && !causal)
+        result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)
         admission_record_write(&worker->link, ok);
     if (ok && writes && result->changed_rows == 0)
@@ -305,6 +309,13 @@ enum worker_scope worker_error_scope(unsigned error)
         error == WORKER_ERROR_ENGINE)
         return WORKER_SCOPE_DATABASE;
     return WORKER_SCOPE_ENDPOINT;
+}
+
+uint64_t worker_login_silence_ns(const struct worker *worker)
+{
+    uint64_t step_ns = worker->link.login_step_ns;
+
+    return step_ns != 0 ? clocks_boot_ns() - step_ns : UINT64_MAX;
 }
 
 bool worker_busy(const struct worker *worker)

@@ -53,6 +53,7 @@ struct worker_config {
     char extra_condition[WORKER_CONDITION_MAX]; /* SQL, evaluated with each lease write; empty: none */
     char tag[WORKER_TAG_SIZE];   /* from admission_format_tag(); empty: every statement is sent at once */
     uint64_t admission_wait_ns;  /* then a statement is refused; 0: it waits until it is cancelled */
+    uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
     uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
     char backoff_dir[ACCESS_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
     bool for_command;                  /* it belongs to a command, not to the sidecar */
@@ -102,6 +103,7 @@ struct worker_result {
     unsigned error;                 /* 0: none */
     char text[WORKER_TEXT_MAX + 1]; /* of the error, sanitised */
     uint64_t changed_rows;
+    uint64_t took_ns; /* of a plain read or a write that has succeeded; else 0 */
     bool extra_condition_known;
     bool extra_condition; /* for a lease write: the value of config.extra_condition */
     struct worker_facts facts;
@@ -145,6 +147,9 @@ enum worker_scope {
     WORKER_SCOPE_ENDPOINT,
 };
 enum worker_scope worker_error_scope(unsigned error);
+
+/* For how long a running login has had no answer. UINT64_MAX: none runs, or it has had none yet. */
+uint64_t worker_login_silence_ns(const struct worker *worker);
 
 bool worker_busy(const struct worker *worker);
 bool worker_awaits_answer(struct worker *worker);   /* busy, and there is no result yet */

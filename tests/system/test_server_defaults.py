@@ -63,7 +63,7 @@ def test_scheduler_hook_uses_its_own_settings(event_schema, tmp_path):
     for name in ("a", "b"):
         first.query(f"CREATE EVENT ev.{name} ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DO 0")
     create_lock_target(first)
-    enabled = "SELECT COUNT(*) FROM information_schema.events WHERE status = 'ENABLED'"
+    enabled = "SELECT SUM(status = 'ENABLED') FROM information_schema.events WHERE event_schema = 'ev'"
     node.causal("SELECT COUNT(*) FROM app.lock_target")
     with global_variable(node, "sql_select_limit", 1), global_variable(node, "wsrep_OSU_method", "RSU"):
         assert run_scheduler_hook(node, "promote", tmp_path).returncode == 0
