@@ -149,7 +149,7 @@ int session_read_lease(struct blocking *db, bool causal, const char *lease, stru
         return CLI_OK;
     return output_fail(CLI_NO_LEADER,
                        "there is no lease %s in this database: run galera-lease init. If galera-lease "
-                       "disable removed it, its controller still runs on the host where disable was run: "
+                       "disable removed it, its controller may still run on the host where disable was run: "
                        "start on that host, or stop the controller first",
                        lease);
 }

@@ -219,7 +219,7 @@ static const char *departure_text(enum departure departure)
     case DEPARTURE_HAS_SUCCESSOR: return " Another member can run it.";
     case DEPARTURE_LEASE_STOPPED:
         return " The lease is stopped, so no host runs it until galera-lease start.";
-    case DEPARTURE_RETIRED_BY_OTHER: return " The last member runs it without the lease.";
+    case DEPARTURE_RETIRED_BY_OTHER: return " The last member may run it without the lease.";
     case DEPARTURE_CANNOT_LEAD:
         return " This host could not lead: galera-lease list shows whether another does.";
     case DEPARTURE_OTHER_MAY_LEAD:

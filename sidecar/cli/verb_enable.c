@@ -98,7 +98,8 @@ static int check_retirement(const struct enable *e)
         return CLI_OK;
     return output_fail(
         CLI_FAILED,
-        "the lease %s is retired: its last member, %s, runs the controller without it. Nothing was changed\n"
+        "the lease %s is retired: its last member, %s, may run the controller without it. Nothing was "
+        "changed\n"
         "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped and "
         "disabled the controller there, add --i-stopped-it here",
         e->config.name, e->lease.retired_by);

@@ -39,7 +39,7 @@ def test_retired_lease_blocks_returning_members(hosts):
         assert f"its last member, {last.name}," in machine.run("! galera-lease enable").stderr
     wait_for("the reason", lambda: all("retired" in m.run("galera-lease status").stdout for m in others), 30)
     assert hosts.leader() is None and controller_pid(last) == pid
-    assert "The last member runs it" in others[0].run("galera-lease disable").stdout
+    assert "The last member may run it" in others[0].run("galera-lease disable").stdout
     assert_blocked(others[0])
 
     assert "revive the lease" in last.run("galera-lease enable").stdout

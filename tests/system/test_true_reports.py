@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import signal
 
 import pytest
@@ -91,19 +92,15 @@ def test_node_without_quorum_does_not_say_who_leads(running_group):
         member.node.heal()
 
 
-def aborted_connections(lab):
-    """Counts of the servers, and lines in their logs."""
-    return [
-        (
-            dict(node.query("SHOW GLOBAL STATUS LIKE 'Aborted\\_%'")),
-            (node.dir / "error.log").read_text().count("Aborted connection"),
-        )
-        for node in lab.nodes
-    ]
+def logged_warnings(node, first_connection):
+    """A connection that an earlier test has cut off may be logged late."""
+    lines = re.findall(r" (\d+) (\[(?:Warning|ERROR)\] .*)", (node.dir / "error.log").read_text())
+    return [text for connection, text in lines if int(connection) >= first_connection]
 
 
-def test_verbs_and_sidecars_abort_no_connection(healthy_group):
-    before = aborted_connections(healthy_group.lab)
+def test_verbs_and_sidecars_leave_no_warning_in_the_server(group, request):
+    first_connections = {node: node.query("SELECT CONNECTION_ID()")[0][0] for node in group.lab.nodes}
+    healthy_group = request.getfixturevalue("healthy_group")
     member = healthy_group.leader()
     for verb in (
         ["check"],
@@ -112,13 +109,16 @@ def test_verbs_and_sidecars_abort_no_connection(healthy_group):
         ["init", "--socket", str(member.node.socket)],
         ["hold", "--for", "1m", "--reason", "test"],
         ["unhold"],
+        ["restart"],
         ["step-down"],
     ):
         assert member.cli(*verb).returncode in (OK, WARN if verb == ["check"] else OK), verb
     for member in sorted(healthy_group.members, key=lambda m: m.role() == "leader"):
         assert member.terminate() == 0
     assert member.cli("status").returncode == NO_LEADER
-    assert aborted_connections(healthy_group.lab) == before
+    for node, first in first_connections.items():
+        assert node.query("SELECT @@log_warnings")[0][0] >= 2  # else an aborted connection is not logged
+        assert logged_warnings(node, first) == []
 
 
 @pytest.mark.deep
