@@ -118,3 +118,21 @@ def test_drifted_member_does_not_lead_with_require_match(group):
     assert group.leader() is None and second.starts() == []
     second.file.write_text(CONFIG_TEXT.format("m2"))
     assert group.wait_leader(15) is second
+
+
+@pytest.mark.deep
+def test_init_replaces_function_that_the_server_cannot_parse(group):
+    """As after an upgrade to MariaDB 12.3 with an earlier schema. Here, the keyword NAMES stands for PATH."""
+    member = group.add(1)
+    group.init()
+    for node in group.lab.nodes:  # this table is not replicated
+        node.query(
+            "UPDATE mysql.proc SET body = REPLACE(body, 'file_path', 'names'), body_utf8 = body "
+            "WHERE db = 'galera_lease' AND name = 'file_drift'"
+        )
+    try:
+        assert member.cli("list").returncode == 1
+    finally:
+        done = member.cli("init", "--socket", str(member.node.socket))
+    assert done.returncode == 0 and "replaced FUNCTION file_drift" in done.stdout, done
+    assert group.start().wait_leader(10) is member
