@@ -81,6 +81,18 @@ static void drive_claim(struct lease *l, struct lease_commands *out)
         leave_fence(l, out, LEASE_REASON_LOST);
 }
 
+static void renew_and_start(struct lease *l, struct lease_commands *out, bool start_has_turn)
+{
+    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry_now);
+
+    /* After a write that took longer than renew, the next renewal is due at once. The start comes first. */
+    if (start_has_turn && !unconfirmed)
+        prepare_start(l, out);
+    if (l->role != LEASE_ACQUIRING || send_renewal_if_due(l, out) || unconfirmed)
+        return;
+    prepare_start(l, out);
+}
+
 void acquire_decide(struct lease *l, struct lease_commands *out)
 {
     bool start_has_turn = l->writes.start_has_turn;
@@ -109,7 +121,6 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
-    bool unconfirmed = l->deadline_ns == 0 || (l->start_phase == LEASE_START_RENEW && l->writes.retry_now);
     bool overdue = ((l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l)) ||
                    (l->controller.stopped && leave_start_to_others(l));
     bool guardian_unstable = l->guardian.deaths >= GUARDIAN_DEATHS_MAX;
@@ -125,10 +136,5 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, reason);
         return;
     }
-    /* After a write that took longer than renew, the next renewal is due at once. The start comes first. */
-    if (start_has_turn && !unconfirmed)
-        prepare_start(l, out);
-    if (l->role != LEASE_ACQUIRING || send_renewal_if_due(l, out) || unconfirmed)
-        return;
-    prepare_start(l, out);
+    renew_and_start(l, out, start_has_turn);
 }
