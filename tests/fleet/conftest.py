@@ -12,10 +12,10 @@ import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
-pytest.register_assert_rewrite("cmon_hosts")
+pytest.register_assert_rewrite("cmon_hosts", "drills")
 
+import drills
 import product
-import released
 from certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
 from leases import Lease
@@ -130,19 +130,16 @@ def builds(request, tmp_path_factory):
             started["opt"] = pool.submit(
                 product.install_from_clone, tmp_path_factory.mktemp("clone"), "/opt/lease"
             )
-        if any("released_package" in test.fixturenames for test in request.session.items):
-            started["released"] = pool.submit(released.SECOND.package)
+        for test in request.session.items:
+            arguments = test.callspec.params if hasattr(test, "callspec") else {}
+            if release := arguments.get("release", getattr(test.module, "RELEASE", None)):
+                pool.submit(release.package)  # the test waits for its lock
         yield started
 
 
 @pytest.fixture(scope="session")
 def package(builds):
     return builds["package"].result()
-
-
-@pytest.fixture(scope="session")
-def released_package(builds):
-    return builds["released"].result()
 
 
 @pytest.fixture(scope="session")
@@ -192,6 +189,13 @@ def hosts(fleet):
         machine.run("systemctl enable --quiet cmon")  # the gate must hold at a boot, too
     yield hosts
     hosts.assert_exclusive()
+
+
+@pytest.fixture
+def drill_hosts(hosts, endpoints):
+    """The hosts, with the endpoints of a drill."""
+    with drills.using(hosts, endpoints):
+        yield hosts
 
 
 @pytest.fixture

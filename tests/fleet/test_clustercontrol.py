@@ -12,8 +12,10 @@ import types
 import activity
 import cmon_stand_in as stand_in
 import product
+import drills
 import pytest
 from cmon_hosts import REMOVE_CONFIG, DROP_SCHEMA, UNIT, Hosts, controller_pid
+from failover import drill
 from machines import ADDRESS
 from steps import switch_over, wait_for, write
 
@@ -197,6 +199,12 @@ def site(installed_site):
     installed_site.assert_exclusive()
 
 
+@pytest.fixture
+def drill_site(site, endpoints):
+    with drills.using(site, endpoints):
+        yield site
+
+
 @contextlib.contextmanager
 def file_copying_stopped(*machines):
     for machine in machines:
@@ -308,9 +316,21 @@ def test_documented_setup_fails_over(site):
         wait_healthy(successor)
 
 
-@pytest.mark.full
-def test_follower_with_old_files_leads_only_when_accepted(site):
+@drill(
+    "clustercontrol.md: 1. Prepare the hosts",
+    "clustercontrol.md: 2. The first host",
+    "clustercontrol.md: 3. Each other host",
+    "clustercontrol.md: 4. The user interface",
+)
+def test_documented_setup_fails_over_in_time(drill_site, endpoints):
+    drill_site.wait_files_synced()
+    drills.cut_leader_off(drill_site, endpoints)
+
+
+@drill("clustercontrol.md: No leader, because the files differ")
+def test_follower_with_old_files_leads_only_when_accepted(drill_site, endpoints):
     """A follower with old files is not elected, until the operator accepts them. The newer file is kept."""
+    site = drill_site
     leader, accepted, other = site.wait_files_synced()
     with file_copying_stopped(accepted, other):
         added = add_cluster(leader)
@@ -333,6 +353,8 @@ def test_follower_with_old_files_leads_only_when_accepted(site):
         "sed -i 's/^require_match = false/require_match = true/' /etc/galera-lease/cmon.conf && "
         "systemctl restart galera-lease@cmon"
     )
+    site.wait_files_synced()
+    drills.cut_leader_off(site, endpoints)
 
 
 @pytest.mark.full
@@ -418,8 +440,9 @@ def test_unhealthy_cmon_is_restarted(site):
     site.wait_web_interface(leader, leader)
 
 
-@pytest.mark.full
-def test_documented_upgrade_works(site, tmp_path):
+@drill("clustercontrol.md: Upgrade cmon")
+def test_documented_upgrade_works(drill_site, tmp_path, endpoints):
+    site = drill_site
     leader, *_ = site.wait_files_synced()
     package = stand_in.build(tmp_path, 2)
 
@@ -438,3 +461,4 @@ def test_documented_upgrade_works(site, tmp_path):
     assert migrated()
     switch_over(leader, successor)
     site.wait_web_interface(leader, successor, "2")
+    drills.cut_leader_off(site, endpoints)

@@ -1,7 +1,10 @@
 """disable blocks a host while others may lead. The last member retires the lease and keeps its controller."""
 
+import activity
+import drills
 import pytest
 from cmon_hosts import UNIT, assert_blocked, assert_ungated, controller_pid
+from failover import drill
 from steps import track_changes, wait_for, write
 
 SIDECAR = "galera-lease@cmon"
@@ -22,9 +25,12 @@ def enable_all(hosts, first):
     hosts.wait_settled()
 
 
-def test_retired_lease_blocks_returning_members(hosts):
+@drill("operating.md: Take a host out", in_ci="no-cut")
+def test_retired_lease_blocks_returning_members(drill_hosts, endpoints):
     """The others are down when the last member leaves. They cannot lead until it is enabled again."""
+    hosts = drill_hosts
     last, others = hosts.leader(), hosts.followers()
+    last.run("galera-lease restart")  # an adopted controller would have no epoch
     pid = running_controller(last)
     for machine in others:
         machine.run(f"systemctl stop {SIDECAR}")
@@ -44,6 +50,10 @@ def test_retired_lease_blocks_returning_members(hosts):
 
     assert "revive the lease" in last.run("galera-lease enable").stdout
     enable_all(hosts, last)
+    assert controller_pid(last) == pid
+    epoch = activity.spans([last])[-1].epoch  # as the controller has it
+    last.run(f"""mariadb -e "BEGIN; CALL galera_lease.guard('cmon', {epoch}); COMMIT" """)
+    drills.cut_leader_off(hosts, endpoints)
 
 
 @pytest.mark.full
@@ -57,6 +67,28 @@ def test_i_stopped_it_revives_without_last_member(hosts):
     others[0].run("galera-lease enable --i-stopped-it")
     running_controller(others[0])
     enable_all(hosts, others[0])
+
+
+@pytest.mark.full
+def test_last_member_waits_for_a_forgotten_holder(hosts):
+    """The database has lost a leader, whose controller runs until its deadline. The last member must not
+    start a second one."""
+    hosts.may_run_without_lease = True
+    leader, (last, other) = hosts.leader(), hosts.followers()
+    running_controller(leader)
+    for machine in last, other:
+        machine.run(f"systemctl stop {SIDECAR}")
+    signal = f"kill -%s $(systemctl show -p MainPID --value {SIDECAR})"
+    leader.run(signal % "STOP")
+    try:
+        last.run(f"""mariadb galera_lease -e "UPDATE lease SET state = 'free', mark = NULL,
+            nonce = UNHEX(REPEAT('0', 32)) WHERE name = 'cmon';
+            DELETE FROM member WHERE lease = 'cmon' AND name = '{leader.name}'" """)
+        assert "keeps running here without a lease" in last.run("galera-lease disable").stdout
+        wait_for("its work", lambda: activity.spans([last]), 30)
+    finally:
+        leader.run(signal % "CONT", check=False)
+    enable_all(hosts, last)
 
 
 def test_only_electable_member_is_successor(hosts):

@@ -5,8 +5,10 @@ import subprocess
 
 import activity
 import product
+import drills
 import pytest
 from cmon_hosts import DROP_IN, UNIT, assert_blocked, assert_ungated, controller_pid
+from failover import drill
 from steps import apt, switch_over, wait_for, write
 
 FIND_LEFTOVERS = "find / -xdev -name '*galera-lease*' -not -path '/root/*' -not -path '/proc/*'"
@@ -32,8 +34,8 @@ def test_upgrade_on_leader_restarts_nothing(hosts, package, tmp_path):
     assert "another build is installed" not in leader.run("galera-lease check", check=False).stdout
 
 
-@pytest.mark.full
-def test_last_host_keeps_controller_after_removal(hosts):
+@drill("galera-lease.1: Removal of the package")
+def test_last_host_keeps_controller_after_removal(hosts, endpoints):
     """Removes the package from a follower, the leader and the last member. After a purge, a new install
     works."""
     hosts.may_run_without_lease = True
@@ -79,6 +81,8 @@ def test_last_host_keeps_controller_after_removal(hosts):
         apt(machine, "install ./build-deb/galera-lease_*.deb")
     hosts.join(hosts.machines[1:])
     hosts.wait_settled()
+    with drills.using(hosts, endpoints):  # only now, because the purge removes the configuration
+        drills.cut_leader_off(hosts, endpoints)
 
 
 @pytest.mark.full
@@ -116,9 +120,11 @@ def test_removal_blocks_unit_despite_config_error(hosts):
     hosts.wait_settled()
 
 
-def test_reinstalled_host_rejoins(hosts):
+@drill("galera-lease.1: A reinstalled host", in_ci="no-cut")
+def test_reinstalled_host_rejoins(drill_hosts, endpoints):
     """The host has lost its state. galera-lease is installed first, so the vendor's package starts
     nothing."""
+    hosts = drill_hosts
     leader, machine = hosts.leader(), hosts.followers()[0]
     machine.run("dpkg --purge galera-lease && rm /etc/systemd/system/cmon.service && systemctl daemon-reload")
     try:
@@ -135,6 +141,7 @@ def test_reinstalled_host_rejoins(hosts):
     switch_over(leader, machine)
     wait_controller(machine)
     assert "cmon.service is not installed here" in output
+    drills.cut_leader_off(hosts, endpoints)
 
 
 @pytest.mark.full

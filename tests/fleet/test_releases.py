@@ -5,9 +5,11 @@ import shutil
 import subprocess
 
 import activity
+import drills
 import pytest
 import released
 from cmon_hosts import Hosts
+from failover import drill
 from steps import apt, wait_for, write
 
 SERVICE = "sidecar-of-cmon"  # users chose this name themselves
@@ -67,7 +69,7 @@ def released_hosts(fleet):
 
 
 @pytest.fixture
-def old_hosts(released_hosts):
+def old_hosts(released_hosts, endpoints):
     """Runs the released version. The second time, it runs after the package, on the package's schema."""
     for machine in released_hosts.machines:
         machine.run("systemctl disable --now galera-lease@cmon", check=False)
@@ -77,7 +79,8 @@ def old_hosts(released_hosts):
     released_hosts.wait_settled()
     released_hosts.assert_exclusive()  # this checks the downgrade, too
     wait_for("its controller", lambda: len(activity.spans(released_hosts.machines)) == 1, 10)
-    yield released_hosts
+    with drills.using(released_hosts, endpoints, SERVICE):
+        yield released_hosts
     released_hosts.assert_exclusive()
 
 
@@ -88,7 +91,8 @@ def migrate(machine):
     )
 
 
-def test_rolling_upgrade_causes_one_handover(old_hosts):
+@drill("galera-lease.1: From a build in /usr/local to the package", in_ci="no-cut")
+def test_rolling_upgrade_causes_one_handover(old_hosts, endpoints):
     leader = old_hosts.leader()
     before = activity.spans(old_hosts.machines)
     for machine in old_hosts.machines:
@@ -105,9 +109,11 @@ def test_rolling_upgrade_causes_one_handover(old_hosts):
     assert gap < 5
     leader.run("galera-lease init")
     assert " 0 failed" in leader.run("galera-lease check", check=False).stdout
+    drills.cut_leader_off(old_hosts, endpoints)
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("endpoints", ["all"])
 def test_simultaneous_upgrade_causes_one_handover(old_hosts):
     old_hosts.on_all(lambda m: apt(m, "install ./build-deb/galera-lease_*.deb"))
     old_hosts.on_all(migrate)

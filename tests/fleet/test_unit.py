@@ -5,8 +5,10 @@ import signal
 import time
 
 import activity
+import drills
 import pytest
 from cmon_hosts import DROP_IN, assert_blocked
+from failover import drill
 from steps import switch_over, wait_for
 
 REASON = "only-galera-lease-starts-it"
@@ -132,7 +134,9 @@ def test_lease_fails_over_after_power_cut(hosts):
     assert len(starts(leader)) == 1
 
 
-def test_disable_hands_over_and_blocks_unit(hosts):
+@drill("README.md: Install", in_ci="no-cut")
+def test_disable_hands_over_and_blocks_unit(drill_hosts, endpoints):
+    hosts = drill_hosts
     leader = hosts.leader()
     wait_started(leader, 1)
     output = leader.run("galera-lease disable").stdout
@@ -142,6 +146,7 @@ def test_disable_hands_over_and_blocks_unit(hosts):
     assert_blocked(leader)
     leader.run("galera-lease enable")
     hosts.wait_settled()
+    drills.cut_leader_off(hosts, endpoints)
 
 
 def test_enable_stops_second_controller(hosts):

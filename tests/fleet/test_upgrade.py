@@ -1,4 +1,4 @@
-"""Hosts run the package of the latest release, and get this one. A fence works in each state on the way.
+"""Hosts run the package of 0.1.0, and get this one. A fence works in each state on the way.
 
 Each test has its own lease, which the released package has set up.
 """
@@ -6,10 +6,14 @@ Each test has its own lease, which the released package has set up.
 import shutil
 
 import pytest
+import released
 import shapes
 from cmon_hosts import Hosts
 from leases import Lease, now
 from steps import wait_for
+
+# Its drop-in and its records are of an older kind. test_rolling_upgrade.py has the later releases.
+RELEASE = released.SECOND
 
 DAEMONS = ("old-guardian", "old-drop-in", "new-drop-in", "old-last")
 # enable would refuse it today, because the script names a container engine.
@@ -33,7 +37,7 @@ INCOMPLETE_SET = shapes.Shape(
 
 
 @pytest.fixture(scope="module")
-def upgraded(fleet, package, released_package):
+def upgraded(fleet, package):
     """The new files are installed. All sidecars and guardians are still the released ones."""
     hosts = Hosts(fleet)
     all_shapes = (*(shapes.daemon(name, "KillMode=mixed") for name in DAEMONS), RISKY, INCOMPLETE_SET)
@@ -47,7 +51,7 @@ def upgraded(fleet, package, released_package):
 
     hosts.purge()
     try:
-        install(released_package)
+        install(RELEASE.package())
         for lease in leases.values():
             lease.install().start_by_hand()
             lease.enable()

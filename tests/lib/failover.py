@@ -22,7 +22,8 @@ def seconds(text):
 
 def bound_of_config_s(text):
     """The bound for the output of `galera-lease run --print-config`."""
-    return bound_s(*(seconds(re.search(rf'(?m)^{name} = "(.*?)"', text)[1]) for name in ("ttl", "poll")))
+    ttl, poll = (re.search(rf'(?m)^(?:# )?{name} = "(.*?)"', text)[1] for name in ("ttl", "poll"))
+    return bound_s(seconds(ttl), seconds(poll))
 
 
 def first_promote(members, after):
@@ -37,6 +38,7 @@ def first_promote(members, after):
 
 def drill(*procedures, in_ci=None):
     """Marks a test that follows PROCEDURES, and then cuts the leader off. tests/lint/check-drills reads their
-    names. The test runs with all `endpoints`, and with only the local socket. CI runs the case IN_CI."""
+    names. The test runs with all `endpoints`, and with only the local socket. CI runs the case IN_CI. With
+    "no-cut" it runs a third case, which saves the time of the failover."""
     cases = [pytest.param(case, marks=() if case == in_ci else pytest.mark.full) for case in ("all", "local")]
-    return pytest.mark.parametrize("endpoints", cases)
+    return pytest.mark.parametrize("endpoints", cases + ["no-cut"] * (in_ci == "no-cut"))

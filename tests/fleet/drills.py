@@ -1,0 +1,73 @@
+"""The two ends of a drill: the endpoints before a procedure, and the loss of the leader after it."""
+
+import contextlib
+import re
+import time
+
+import activity
+import failover
+from steps import wait_for
+
+CONFIG = "etc/galera-lease/cmon.conf"
+ENDPOINTS = re.compile(r"(?m)^endpoints = [^;]*;")
+CLUSTER_SIZE = """mariadb -Ne 'SHOW STATUS LIKE "wsrep_cluster_size"'"""
+
+
+def _set_endpoints(hosts, lines, service):
+    """Restarts the leader's sidecar last. A host that a test has left without a configuration is skipped."""
+    leader = hosts.leader()
+    for machine in sorted(hosts.machines, key=lambda m: m is leader):
+        if (config := machine.root / CONFIG).exists():
+            config.write_text(ENDPOINTS.sub(lines[machine], config.read_text()))
+            machine.run(f"systemctl try-restart {service}")
+
+
+@contextlib.contextmanager
+def using(hosts, endpoints, service="galera-lease@cmon"):
+    if endpoints != "local":
+        yield hosts
+        return
+    before = {m: ENDPOINTS.search((m.root / CONFIG).read_text())[0] for m in hosts.machines}
+    _set_endpoints(hosts, dict.fromkeys(before, 'endpoints = ("unix:/run/mysqld/mysqld.sock");'), service)
+    hosts.wait_settled()
+    hosts.assert_exclusive()
+    wait_for("its controller", lambda: activity.spans(hosts.machines), 30)
+    try:
+        yield hosts
+    finally:
+        _set_endpoints(hosts, before, "galera-lease@cmon")
+
+
+def _cluster_size(machine):
+    return int(machine.run(CLUSTER_SIZE).stdout.split()[1])
+
+
+def _first_promote(machines, after):
+    journal = f"journalctl -q -o short-unix --since @{after:.6f} -u galera-lease@cmon"
+    text = "".join(machine.run(journal).stdout for machine in machines)
+    times = re.findall(r"(?m)^(\S+) .*: hook-start .* hook=promote ", text)
+    return min(map(float, times), default=None)
+
+
+def cut_leader_off(hosts, endpoints):
+    """Another member must begin its start in time. The bound counts from the end of Galera's own stall."""
+    if endpoints == "no-cut":
+        return
+    hosts.wait_database()
+    leader = hosts.wait_leader()
+    others = [machine for machine in hosts.machines if machine is not leader]
+    wait_for("a follower", hosts.followers, 30)
+    bound_s = failover.bound_of_config_s(leader.run("galera-lease run --print-config").stdout)
+    cut = time.time()
+    leader.set_link(False)
+    try:
+        wait_for("a cluster of two", lambda: all(_cluster_size(m) == 2 for m in others), 60)
+        healthy = time.time()
+        promoted = wait_for("a promote hook", lambda: _first_promote(others, cut), 3 * bound_s)
+        print(f"replaced {promoted - cut:.1f} s after the cut; the cluster took {healthy - cut:.1f} s")
+        assert promoted - healthy <= bound_s
+        wait_for("its controller", lambda: activity.spans(hosts.machines)[-1].begin > cut * 1e6, 30)
+    finally:
+        leader.set_link(True)
+    wait_for("a cluster of three", lambda: _cluster_size(leader) == 3, 120)
+    hosts.wait_database()

@@ -1,0 +1,503 @@
+"""Each test follows a documented procedure, and then cuts the leader off. The failover must come in time, and
+the observer demands a higher epoch at every start. tests/fleet has the drills that need systemd."""
+
+import signal
+import subprocess
+import time
+
+import pytest
+
+import failover
+import released
+import write_stall
+from certificates import Authority
+from db_faults import update_trigger
+from disks import reset_host
+from failover import drill
+from lab import NO_UUID
+from lease_row import alarms, is_marked, wait_marked, wait_renewals
+from member_steps import reload, start_follower
+from mixed_versions import drop_schema
+from observer import spans, wait_stopped
+from sidecars import BINARY, HOOK_DIR, LIBEXEC, Raw, wait_for
+from sql_leases import APP_SCHEMA
+from sql_session import NO_REFERENCED_ROW, Session
+from stall_steps import assert_undisturbed
+
+pytestmark = pytest.mark.deep
+
+TTL_S = 6
+
+
+class Site:
+    """Three members. Only start() starts them."""
+
+    def __init__(self, group, endpoints):
+        self.group, self.lab, self.local = group, group.lab, endpoints == "local"
+        self.members = [self.add(index) for index in (1, 2, 3)]
+
+    def add(self, index, **options):
+        member = self.group.add(index, **options)
+        member.endpoints = [f"unix:{member.node.socket}"] if self.local else None
+        return member
+
+    def start(self):
+        """Returns the leader, then the followers."""
+        self.group.init().start()
+        return self.settle()
+
+    def running(self):
+        return [m for m in self.group.members if m.process and m.process.poll() is None]
+
+    def settle(self):
+        """Waits until one member runs its controller, and the others follow. Returns the leader first."""
+
+        def settled():
+            members = sorted(self.running(), key=lambda m: m.role() != "leader")
+            roles = [m.role() for m in members]
+            acting = [name for name, _, _ in list(self.group.observer.watched)]
+            others_follow = all(role == "follower" for role in roles[1:])
+            return roles[0] == "leader" and others_follow and acting == [members[0].name] and members
+
+        return wait_for("a leader and its followers", settled, 20)
+
+    def run(self, member, *args):
+        done = member.cli(*args, inside=True, timeout=90)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done
+
+    def init(self, member, *options):
+        return self.run(member, "init", "--socket", str(member.node.socket), *options)
+
+    def wait_electable(self, member):
+        listed = f" {member.name} "
+        wait_for(
+            f"{member.name} in the list",
+            lambda: any(
+                row.startswith("f ") and listed in row and row.endswith("Accepting heartbeats.")
+                for row in member.cli("list", inside=True).stdout.splitlines()
+            ),
+            20,
+        )
+
+    def switch_to(self, member):
+        self.wait_electable(member)
+        self.run(member, "switchover", "--to", member.name, "--reason", "a drill")
+        assert self.settle()[0] is member
+
+    def restart(self, member):
+        assert member.terminate() == 0
+        start_follower(member)
+
+    def stop_cluster(self):
+        for node in self.lab.nodes:
+            node.stop()
+
+    def bootstrap_new_cluster(self):
+        for node in self.lab.nodes:
+            (node.dir / "data/grastate.dat").unlink()
+        for node in self.lab.nodes:
+            node.start(bootstrap=node is self.lab.nodes[0])
+            node.wait_synced()
+
+    def sql_client(self, program, *args, **options):
+        socket = f"--socket={self.lab.nodes[0].socket}"
+        command = [program, "--no-defaults", socket, "--user=root", *args]
+        return subprocess.run(command, stdout=subprocess.PIPE, check=True, **options).stdout
+
+    def cut_leader_off(self):
+        """Returns the next leader. The bound counts from the end of Galera's own stall."""
+        self.lab.wait_complete()
+        leader, *followers = self.settle()
+        bound_s = failover.bound_s(TTL_S, failover.seconds(leader.times()["poll"]))
+        others, cut = [node for node in self.lab.nodes if node is not leader.node], time.time()
+        leader.node.cut()
+        wait_for("a cluster of two", lambda: all(n.synced() and n.cluster_size() == 2 for n in others), 30)
+        healthy = time.time()
+        promoted = wait_for("a promote hook", lambda: failover.first_promote(followers, cut), bound_s)
+        print(f"replaced {promoted - cut:.1f} s after the cut; the cluster took {healthy - cut:.1f} s")
+        assert promoted - healthy <= bound_s
+        successor = self.group.wait_leader(10, other_than=leader)
+        wait_for("its controller", lambda: spans(self.group)[-1][0] == successor.name, 10)
+        leader.node.heal()
+        self.lab.wait_complete()
+        return successor
+
+
+@pytest.fixture
+def site(group, endpoints):
+    return Site(group, endpoints)
+
+
+# ---------------------------------------------------------------- the controller
+
+
+@drill("operating.md: Move the controller", "README.md: Use it")
+def test_move_the_controller(site):
+    _, second, _ = site.start()
+    site.switch_to(second)
+    site.run(second, "step-down", "--reason", "any other host")
+    site.cut_leader_off()
+
+
+@drill("operating.md: In SQL", "galera-lease.1: WITHOUT ROOT", "galera-lease-sql.7: REQUESTS")
+def test_operator_moves_the_controller(site):
+    leader, second, third = site.start()
+    account = "alice@localhost"
+    for sql in (
+        f"CREATE OR REPLACE USER {account} IDENTIFIED BY 'secret'",
+        f"GRANT galera_lease_operator TO {account}",
+        f"SET DEFAULT ROLE galera_lease_operator FOR {account}",
+    ):
+        leader.node.query(sql)
+    site.wait_electable(second)
+    call = f"CALL galera_lease.switchover('{site.group.lease}', '{second.name}', 'new kernel')"
+    subprocess.run(
+        ["mariadb", "--no-defaults", f"-S{leader.node.socket}", "-ualice", "-psecret", "-e", call], check=True
+    )
+    assert site.group.wait_leader(20, other_than=leader) is second
+    third.config = third.dir / "alice.conf"
+    third.config.write_text((third.dir / "config").read_text().replace('"sidecar"', '"alice"'))
+    site.switch_to(third)
+    leader.node.query(f"DROP USER {account}")
+    site.cut_leader_off()
+
+
+@drill("operating.md: Upgrade the controller", "galera-lease-sql.7: STOPPING AND RETIRING")
+def test_stop_and_start(site):
+    leader, second, _ = site.start()
+    site.run(second, "stop", "--reason", "upgrade to 2.4")
+    wait_stopped(site.group, 1)
+    site.restart(leader)
+    site.run(second, "start")
+    site.cut_leader_off()
+
+
+@drill("operating.md: Restart the controller")
+def test_restart_the_controller(site):
+    _, second, _ = site.start()
+    site.run(second, "restart", "--reason", "new settings")
+    site.cut_leader_off()
+
+
+@drill("operating.md: Change who may lead")
+def test_change_priority(site):
+    _, second, third = site.start()
+    reload(second, priority=0)
+    reload(third, priority=0)
+    reload(third, priority=50)
+    assert site.cut_leader_off() is third
+
+
+@drill("operating.md: Keep the controllers' files the same")
+def test_copy_the_leaders_files(site):
+    for member in site.members:
+        member.cwd = member.dir  # all members need the same path
+        (member.dir / "cmon.cnf").write_text("jobs = 4\n")
+        member.options |= {"files": Raw('("/proc/self/cwd/cmon.cnf")'), "require_match": True}
+    leader, second, third = site.start()
+    (leader.dir / "cmon.cnf").write_text("jobs = 8\n")
+    wait_for("the drift", lambda: second.status().get("drift") and third.status().get("drift"), 20)
+    (third.dir / "cmon.cnf").write_text("jobs = 8\n")
+    site.wait_electable(third)
+    assert site.cut_leader_off() is third
+
+
+# ---------------------------------------------------------------- hosts and members
+
+
+@drill("operating.md: Restart or patch a host")
+def test_restart_a_host(site):
+    leader, second, _ = site.start()
+    site.switch_to(second)
+    assert leader.terminate() == 0
+    leader.node.stop()
+    leader.start()
+    leader.node.start()
+    site.cut_leader_off()
+
+
+@drill("galera-lease.1: A new member")
+def test_new_member(site):
+    first, second, new = site.members
+    second.options["priority"] = 0
+    site.group.init()
+    first.start()
+    second.start()
+    site.settle()
+    start_follower(new)
+    assert site.cut_leader_off() is new
+
+
+@drill("galera-lease.1: A member that leaves, or is renamed")
+def test_rename_a_member(site):
+    """The renamed leader keeps its state_dir. Its old epoch is not another member's."""
+    leader, *_ = site.start()
+    site.run(leader, "stop", "--reason", "a new name")
+    assert leader.terminate() == 0
+    renamed = site.add(leader.node.index, name="renamed", priority=200)
+    renamed.state = leader.state
+    start_follower(renamed)
+    site.run(renamed, "forget", "--member", leader.name)
+    site.run(renamed, "start")
+    site.cut_leader_off()
+    assert "regression" not in [what for _, what, _ in alarms(site.group)]
+
+
+@drill("galera-lease.1: The leader's host is dead during a hold")
+@pytest.mark.parametrize("remedy", ["boot", "release"])
+def test_host_dies_during_a_hold(site, remedy):
+    leader, second, _ = site.start()
+    site.run(leader, "hold", "--for", "30m", "--reason", "new disks")
+    wait_renewals(site.group)
+    reset_host(leader)
+    if remedy == "release":
+        release = ("release", "--i-stopped-it", "--reason", "host off")  # refused while the heartbeat is new
+        wait_for("the release", lambda: second.cli(*release, inside=True).returncode == 0, 2 * TTL_S)
+    else:
+        leader.start()
+    wait_for("the next controller", lambda: len(spans(site.group)) == 2, 3 * TTL_S)
+    site.cut_leader_off()
+
+
+# ---------------------------------------------------------------- versions
+
+
+def install(member, release=None):
+    """The next start runs RELEASE, or this build."""
+    libexec = release.tree() / "usr/local/libexec/galera-lease" if release else LIBEXEC
+    member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
+    member.options["libexec_dir"] = str(libexec)
+    member.hook = dict.fromkeys(member.hook, str((libexec / "hooks" if release else HOOK_DIR) / "process"))
+    member.trace, member.ignore_stalls = None, True  # both would come from two builds
+
+
+@drill("operating.md: Upgrade to MariaDB 12.3")
+def test_upgrade_the_servers(site):
+    """init upgrades a released schema, and the nodes restart one at a time. They keep their version here."""
+    drop_schema(site.lab.nodes[0])
+    first = site.members[0]
+    first.write_config()
+    program = released.LATEST.tree() / "usr/local/bin/galera-lease"
+    subprocess.run([program, "init", "--config", first.config, "--socket", first.node.socket], check=True)
+    site.group.start()
+    site.settle()
+    assert "schema: " in site.init(first).stdout
+    for node in site.lab.nodes:
+        node.stop()
+        node.start()
+        site.lab.wait_complete()
+    site.cut_leader_off()
+
+
+@drill("galera-lease.1: Downgrade")
+@released.each((released.SECOND, released.LATEST))
+def test_downgrade(site, release):
+    """The released build reads the state files of this one."""
+    for member in site.members:
+        install(member)
+    leader, second, third = site.start()
+    for member in site.members:
+        reload(member, stall_timeout=0)
+    wait_for("no mark", lambda: not is_marked(site.group), TTL_S)
+    for member in second, third, leader:
+        del member.options["stall_timeout"]
+        install(member, release)
+        site.restart(member)
+    site.cut_leader_off()
+    assert not any("can't be used" in member.log_text() for member in site.members)
+
+
+# ---------------------------------------------------------------- credentials
+
+
+@drill("galera-lease.1: A new password")
+def test_new_password(site, change_password):
+    leader, *followers = site.start()
+    (site.group.dir / "password").write_text("another\n")
+    site.init(leader, "--change-password")
+    site.restart(followers[0])
+    site.cut_leader_off()
+    site.group.end()
+
+
+@drill("operating.md: Renew certificates")
+def test_renew_certificates(site, tls_lab):
+    """A follower's own node restarts, so it needs the new certificates to reach the others."""
+    old, new = tls_lab.authority, Authority(site.group.dir / "new-ca", name="new")
+    trusted = site.group.dir / "ca.pem"
+    trusted.write_text(old.certificate.read_text())
+    for member in site.members:
+        member.options |= {"tls": True, "tls_ca": str(trusted)}
+    _, second, _ = site.start()
+    trusted.write_text(old.certificate.read_text() + new.certificate.read_text())
+    for node in tls_lab.nodes:
+        node.issue_certificate(new)
+    trusted.write_text(new.certificate.read_text())
+    second.node.stop()
+    second.node.start()
+    site.cut_leader_off()
+
+
+# ---------------------------------------------------------------- the cluster
+
+
+@drill("operating.md: Change a schema", "write-stalls.md: Before a schema change")
+def test_schema_change(site):
+    """The leader pulses if it reaches all nodes. Otherwise the procedure is a hold."""
+    leader, *_ = site.start()
+    if site.local:
+        site.run(leader, "hold", "--for", "2h", "--reason", "ALTER TABLE orders")
+    else:
+        wait_marked(site.group)
+    with write_stall.Ddl(site.lab, 1.5 * TTL_S):
+        pass
+    if site.local:
+        site.run(leader, "unhold")
+    assert len(spans(site.group)) == 1
+    site.cut_leader_off()
+
+
+@drill("operating.md: Stop the whole database cluster for maintenance", in_ci="local")
+def test_stop_the_cluster_in_a_hold(site):
+    leader, *_ = site.start()
+    site.run(leader, "hold", "--for", "30m", "--reason", "new disks")
+    wait_renewals(site.group)
+    site.stop_cluster()
+    site.lab.start_cluster()
+    wait_renewals(site.group)
+    site.run(leader, "unhold")
+    assert len(spans(site.group)) == 1
+    site.cut_leader_off()
+
+
+@drill("galera-lease-sql.7: PROTECTED TABLES")
+def test_protect_a_table(site):
+    site.members[2].options["priority"] = 0  # it has no account
+    leader, *_ = site.start()
+    lease, root, update = site.group.lease, Session(leader.node), "UPDATE app.job SET v = v + 1"
+    allow = [f"CALL galera_lease.allow_writer('cmon_{name}', '{lease}', '{name}')" for name in ("m1", "m2")]
+    table = "CREATE OR REPLACE TABLE app.job (id INT PRIMARY KEY, v INT) SELECT 1 AS id, 0 AS v"
+    assert root(*APP_SCHEMA, table, *allow, f"CALL galera_lease.protect_table('app', 'job', '{lease}')") == ()
+    assert Session(leader.node, f"cmon_{leader.name}")(update) == ()
+    successor = site.cut_leader_off()
+    assert Session(successor.node, f"cmon_{leader.name}")(update) == NO_REFERENCED_ROW
+    assert Session(successor.node, f"cmon_{successor.name}")(update) == ()
+    successor.node.query_retry("CALL galera_lease.unprotect_table('app', 'job')")
+
+
+@drill("galera-lease.1: A new cluster with the old data")
+def test_new_cluster(site):
+    leader, *_ = site.start()
+    site.stop_cluster()
+    site.bootstrap_new_cluster()
+    site.init(leader, "--accept-cluster")
+    site.cut_leader_off()
+
+
+@drill("galera-lease.1: A cluster without a uuid")
+def test_cluster_without_uuid(site):
+    leader, *_ = site.start()
+    write_stall.Ddl(site.lab, 60).start()
+    for node in site.lab.nodes:
+        node.signal(signal.SIGSTOP)
+    for node in site.lab.nodes:
+        node.kill()
+        assert NO_UUID in (node.dir / "data/grastate.dat").read_text()
+    for node in site.lab.nodes:
+        node.start(position=node.position()[1])
+    site.lab.wait_complete()
+    site.stop_cluster()
+    site.bootstrap_new_cluster()
+    site.init(leader, "--accept-cluster")
+    site.cut_leader_off()
+
+
+# ---------------------------------------------------------------- restores and repairs
+
+
+def lose_an_epoch(site, *dump_arguments):
+    """Restores a dump that lacks the last start, which the third member has not seen. No sidecar runs
+    afterwards. Returns the dump, and the members: the first leader, the last one, and the third."""
+    first, second, third = site.start()
+    dump = site.sql_client("mariadb-dump", "--single-transaction", *dump_arguments)
+    wait_renewals(site.group)
+    assert third.terminate() == 0
+    site.switch_to(second)
+    assert first.terminate() == 0 and second.terminate() == 0
+    site.sql_client("mariadb", "galera_lease", input=dump)
+    return dump, first, second, third
+
+
+def regressions(group):
+    return [member for member, what, _ in alarms(group) if what == "regression"]
+
+
+@drill("galera-lease.1: A restore of the database", "monitoring.md: Alarms", in_ci="all")
+@pytest.mark.parametrize("options", [(), pytest.param(("--restored",), marks=pytest.mark.full)], ids=str)
+def test_restore(site, options):
+    """The member that knows least starts first. With --restored, the same dump is restored twice."""
+    dump, first, second, third = lose_an_epoch(site, "--routines", "--databases", "galera_lease")
+    if options:
+        site.init(first, *options)
+        second.start()
+        site.settle()
+        assert second.terminate() == 0
+        site.sql_client("mariadb", "galera_lease", input=dump)
+    assert "starts above epoch" in site.init(first, *options).stderr
+    assert site.init(first).stderr == ""
+    third.start()
+    site.settle()
+    first.start()
+    second.start()
+    assert site.settle()[0] is third
+    assert wait_for("the alarm", lambda: regressions(site.group), 10) == [third.name]
+    site.run(third, "alarm ack", "--reason", "restored from the backup of Sunday")
+    site.cut_leader_off()
+    assert regressions(site.group) == []
+
+
+@drill("galera-lease-sql.7: EVENTS AND ALARMS", in_ci="local")
+def test_restore_without_init(site):
+    """An epoch is used twice. The leader restarts once the member that knows it has returned."""
+    _, _, second, third = lose_an_epoch(site, "galera_lease", "lease", "epoch", "member")
+    third.start()
+    site.settle()
+    used, again = spans(site.group)[-2:]
+    assert used[2] == again[2]
+    site.group.observer.repeats.add(again[:3])
+    second.start()
+    wait_for("a higher epoch", lambda: spans(site.group)[-1][2] > used[2], 10)
+    assert wait_for("the alarm", lambda: regressions(site.group), 10) == [third.name]
+    site.cut_leader_off()
+
+
+@drill("troubleshooting.md: The database")
+@pytest.mark.parametrize("damage", ["malformed", "dropped", "deleted"])
+def test_repair(site, damage):
+    leader, second, _ = site.start()
+    row = f"WHERE name = '{site.group.lease}'"
+    if damage == "malformed":
+        leader.node.query_retry(f"UPDATE galera_lease.lease SET counter = {2**64 - 1} {row}")
+        wait_stopped(site.group, 2 * TTL_S)
+        site.run(second, "release", "--i-stopped-it", "--reason", "a manual edit")
+    elif damage == "deleted":
+        leader.node.query_retry(f"DELETE FROM galera_lease.lease {row}")
+        wait_stopped(site.group, 2 * TTL_S)
+        site.init(second)
+    else:
+        leader.node.query_retry("DROP TRIGGER galera_lease.lease_moves_epoch")
+        assert "added TRIGGER lease_moves_epoch" in site.init(second).stdout
+    site.cut_leader_off()
+
+
+@pytest.mark.full
+def test_init_leaves_a_live_lease_alone(running_group):
+    """The leader's node dates its renewals yesterday, so the lease looks restored."""
+    leader = running_group.leader()
+    late = "SET NEW.renewed_at = NEW.renewed_at - INTERVAL 1 DAY"
+    with update_trigger(running_group, "lease", f"NEW.name = '{running_group.lease}'", late):
+        wait_renewals(running_group)
+        done = leader.cli("init", "--socket", str(leader.node.socket))
+    assert (done.returncode, done.stderr) == (0, "")
+    assert_undisturbed(running_group)
