@@ -271,7 +271,8 @@ static int check_started(const struct bar_job *job)
         return output_verb_fail(CLI_NO_LEADER, "start", "no member leads, because %s\n      do: %s",
                                 bar_retired_text(listing.row, text, sizeof text),
                                 bar_retired_advice(listing.row, advice, sizeof advice));
-    fprintf(stderr, "galera-lease start: no leader is seen yet: galera-lease list will show the new leader\n");
+    fprintf(stderr,
+            "galera-lease start: no leader is seen yet: galera-lease list will show the new leader\n");
     for (size_t i = 0; i < listing.count; i++) {
         listing_format_comment(&listing, &listing.members[i], text, sizeof text);
         fprintf(stderr, "  %s: %s\n", listing.members[i].member.name, text);

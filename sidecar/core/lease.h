@@ -82,7 +82,7 @@ const char *lease_status_text(enum lease_status status);
 
 /* The member table stores only the text. Its readers, also in sql/, recognize a normal follower by it. */
 #define LEASE_HELD_WORDS "Another member holds the lease"
-#define LEASE_HELD_TEXT  LEASE_HELD_WORDS "."
+#define LEASE_HELD_TEXT  (LEASE_HELD_WORDS ".")
 
 /*
  * Is this member a follower that waits for a silent holder? If so, returns how long the row has been

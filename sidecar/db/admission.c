@@ -44,7 +44,7 @@ static bool is_own_account(const struct table *threads, size_t row, const struct
  */
 static bool narrow_hidden(struct lane *lane, const struct table *threads, const struct worker_config *config)
 {
-    uint64_t id, hidden[HIDDEN_MAX];
+    uint64_t id, hidden[HIDDEN_MAX] = {0};
     size_t count = 0;
 
     for (size_t i = 0; i < threads->rows && count < HIDDEN_MAX; i++) {

@@ -70,8 +70,9 @@ struct pollfd job_watch_pollfd(const struct job_watch *w)
 {
     int events = w->bus ? sd_bus_get_events(w->bus) : -1;
 
-    return events < 0 ? (struct pollfd){.fd = -1}
-                      : (struct pollfd){.fd = sd_bus_get_fd(w->bus), .events = (short)events};
+    if (events < 0)
+        return (struct pollfd){.fd = -1};
+    return (struct pollfd){.fd = sd_bus_get_fd(w->bus), .events = (short)events};
 }
 
 void job_watch_process(struct job_watch *w)

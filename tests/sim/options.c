@@ -74,6 +74,13 @@ static void choose_stall_options(uint64_t *r, struct options *o)
         }
 }
 
+static void choose_local_only(uint64_t *r, struct options *o)
+{
+    o->local_only = draw(r, 0, 7) == 0 && !o->profile->stable_leader;
+    if (o->local_only)
+        o->endpoints = 1;
+}
+
 struct lease_timing options_timing(const struct options *o, unsigned host)
 {
     struct lease_timing t = o->timing;
@@ -137,9 +144,7 @@ void options_of_seed(uint64_t seed, const struct profile *p, uint64_t ttl_s, str
     o->stop_ns = draw(&r, 0, 1) == 0 || p->long_stops ? o->stop_timeout_ns + o->stop_timeout_ns / 10 : 0;
     choose_aim(&r, o);
     choose_stall_options(&r, o);
-    o->local_only = draw(&r, 0, 7) == 0 && !p->stable_leader;
-    if (o->local_only)
-        o->endpoints = 1;
+    choose_local_only(&r, o);
 }
 
 void options_print(const struct options *o)
