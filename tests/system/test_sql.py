@@ -225,6 +225,7 @@ def test_views_show_members_and_leader(held_lease, lab):
         "seen_s",
         "priority",
         "comment",
+        "takeover_s",
     ]
     rows = execute(
         reader,

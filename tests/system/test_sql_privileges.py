@@ -149,7 +149,9 @@ def test_verbs_work_with_operator_role(held_lease):
     member = held_lease.members[0]
     member.options["user"] = "sql_operator"
     member.write_config()
-    for args in (("list --long",), ("history",), ("hold --no-wait", "--for", "1m", "--reason", "disks")):
+    listed = member.cli("list --long")  # these rows have no sidecars, so no leader is seen
+    assert listed.returncode == 3 and "Total: 3 controller(s)" in listed.stdout, listed
+    for args in (("history",), ("hold --no-wait", "--for", "1m", "--reason", "disks")):
         done = member.cli(*args)
         assert done.returncode == 0, (args, done.stderr)
     assert "sql_operator@localhost" in member.cli("history").stdout
