@@ -42,7 +42,18 @@ static bool row_went_back(const struct world *w)
     return false;
 }
 
-/* The holder's host is about to boot. It will recognize the row as its own, and release it (R7). */
+static bool has_write_under_way(const struct world *w, unsigned host)
+{
+    for (const struct statement *s = w->db.stmts; s < w->db.stmts + STMTS_MAX; s++)
+        if (s->used && s->is_write && !s->guarded && s->host == host)
+            return true;
+    return false;
+}
+
+/*
+ * The holder's host is about to boot. It will recognize the row as its own, and release it (R7). But a
+ * renewal that lands after the boot looks like one from a copy of the host.
+ */
 static bool releases_after_reboot(const struct world *w)
 {
     for (unsigned i = 0; i < w->options.members && !row_went_back(w); i++) {
@@ -51,7 +62,7 @@ static bool releases_after_reboot(const struct world *w)
 
         if (!h->up && f->exists && f->machine == i && !nonce_is_zero(&f->nonce) &&
             nonces_equal(&f->nonce, &database_head(w)->row.version.nonce) &&
-            (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h))
+            (w->options.downgraded & 1u << i) == 0 && !has_duplicate_name(w, h) && !has_write_under_way(w, i))
             return true;
     }
     return false;
