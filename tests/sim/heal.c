@@ -230,8 +230,9 @@ static uint64_t longest_pause(const struct world *w)
 {
     uint64_t until = 0;
 
-    for (unsigned i = 0; i < w->options.members; i++)
-        until = max_u64(until, max_u64(w->hosts[i].sidecar.paused_until, w->hosts[i].guardian.paused_until));
+    for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++)
+        until = max_u64(max_u64(until, h->frozen_until),
+                        max_u64(h->sidecar.paused_until, h->guardian.paused_until));
     return until;
 }
 
@@ -246,10 +247,6 @@ static void heal_hosts(struct world *w)
         h->controller.unkillable = false;
         h->no_restart = false;
         w->drop_answers[i] = w->delay_answers[i] = false;
-        if (h->frozen_until > w->now) {
-            h->frozen_until = w->now;
-            host_thaw(w, h);
-        }
         if (!h->up)
             world_schedule(w, random_below(w, SIDECARS_BACK_NS), EV_HOST_UP, i, 0, 0, 0);
         else if (!h->sidecar.alive)

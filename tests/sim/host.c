@@ -30,6 +30,9 @@ void host_thaw(struct world *w, struct host *h)
 
 void host_crash(struct world *w, struct host *h, bool disk_lost)
 {
+    /* The timers of a paused sidecar wait for the end of that pause. The next sidecar needs its own. */
+    for (unsigned i = 0; i < TIMERS && sidecar_blocked_until(h, w->now); i++)
+        h->timers[i].queued = 0;
     if (h->controller.alive)
         controller_exit(w, h);
     h->promote.alive = false;
