@@ -444,10 +444,11 @@ def test_unhealthy_cmon_is_restarted(site):
 def test_documented_upgrade_works(drill_site, tmp_path, endpoints):
     site = drill_site
     leader, *_ = site.wait_files_synced()
-    package = stand_in.build(tmp_path, 2)
+    version = {"all": "2", "local": "3"}[endpoints]  # both cases upgrade the same machines
+    package = stand_in.build(tmp_path, version)
 
     def migrated():
-        return "since_2" in leader.run("mariadb -e 'DESCRIBE cmon.jobs'").stdout
+        return f"since_{version}" in leader.run("mariadb -e 'DESCRIBE cmon.jobs'").stdout
 
     run_block(leader, "stop")
     for machine in site.machines:
@@ -457,8 +458,8 @@ def test_documented_upgrade_works(drill_site, tmp_path, endpoints):
     assert not migrated()
     run_block(leader, "start")
     leader, successor, _ = site.wait_files_synced()
-    site.wait_web_interface(leader, leader, "2")
+    site.wait_web_interface(leader, leader, version)
     assert migrated()
     switch_over(leader, successor)
-    site.wait_web_interface(leader, successor, "2")
+    site.wait_web_interface(leader, successor, version)
     drills.cut_leader_off(site, endpoints)
