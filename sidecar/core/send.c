@@ -15,7 +15,8 @@ void send_read(struct lease *l, struct lease_commands *out, enum read_kind kind)
                               .causal = causal,
                               .controller_endpoint = controller_endpoint,
                               .sent_fast_ns = l->now.fast_ns,
-                              .sent_slow_ns = l->now.slow_ns};
+                              .sent_slow_ns = l->now.slow_ns,
+                              .epoch_seen = causal ? l->epoch_seen : 0};
     c->read.op = l->op.id;
     c->read.causal = causal;
     c->read.controller_endpoint = controller_endpoint;

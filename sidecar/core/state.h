@@ -34,6 +34,7 @@ struct lease_op {
     enum lease_write kind;
     uint64_t sent_fast_ns;
     uint64_t sent_slow_ns; /* of a read */
+    uint64_t epoch_seen;   /* when a causal read was sent; 0 for other statements */
     bool confirms_roster;  /* a write that was sent after the survey's result was known */
     struct lease_row wanted;
 };
@@ -131,7 +132,7 @@ struct lease_adoption {
 /* What the reads of the row have shown, and since when (R4). */
 struct lease_watch {
     bool row_known, row_missing;
-    bool may_lag;                 /* the row is below a known epoch, and the read was not causal */
+    bool may_lag;                 /* the row is below a known epoch, but no causal read proves that */
     bool may_lack_commits;        /* the row is free, but acknowledged commits may be missing */
     uint64_t ttl_ns;              /* the larger ttl, if it was edited without a counter change */
     uint64_t held_ttl_ns;         /* ttl of the last held row seen: its holder may act that long */

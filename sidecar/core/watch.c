@@ -293,5 +293,6 @@ void watch_apply_read(struct lease *l, const struct lease_event *e, const struct
 {
     track_pulse(l, e, op); /* first: it compares with the last row and its server */
     apply_row(l, e, &e->read.row);
-    l->watch.may_lag = !op->causal && l->row.version.epoch < l->epoch_seen;
+    /* R8: a causal read covers only the epochs that had begun when it was sent. */
+    l->watch.may_lag = l->row.version.epoch < l->epoch_seen && l->row.version.epoch >= op->epoch_seen;
 }

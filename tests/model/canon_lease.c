@@ -39,6 +39,7 @@ static void clean_op(struct lease_op *op)
         o.controller_endpoint = op->controller_endpoint;
         o.kind = op->kind;
         o.sent_fast_ns = op->sent_fast_ns; /* its age also gives that of sent_slow_ns */
+        o.epoch_seen = op->epoch_seen;
         o.confirms_roster = op->confirms_roster;
         o.wanted = op->wanted;
         clean_row(&o.wanted);
