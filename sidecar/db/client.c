@@ -48,6 +48,13 @@ static void hedge_begin(struct client *client)
     hedge_set_timer(client, client->config.hedge_ns + route_slow_extra_ns(&client->route));
 }
 
+static void hedge_end(struct client *client)
+{
+    if (client->op.hedge == HEDGE_ARMED)
+        hedge_set_timer(client, 0);
+    client->op.hedge = HEDGE_NONE;
+}
+
 static void hedge_send_if_due(struct client *client)
 {
     struct client_lease_op *op = &client->op;
@@ -65,9 +72,7 @@ static void hedge_send_if_due(struct client *client)
 
 static void op_end(struct client *client)
 {
-    if (client->op.hedge == HEDGE_ARMED)
-        hedge_set_timer(client, 0);
-    client->op.hedge = HEDGE_NONE;
+    hedge_end(client);
     client->op.active = false;
 }
 
@@ -76,6 +81,24 @@ static void set_malformed(struct client_answer *answer)
     answer->outcome = LEASE_RESULT_REFUSED;
     answer->error = WORKER_ERROR_MALFORMED;
     answer->text = ROWS_MALFORMED_TEXT;
+}
+
+static void op_send(struct client *client);
+
+/*
+ * Another server can start a follower's watch again: the row is marked (R15), or that server is young (R4).
+ * That would delay a failover (R17). So a follower goes back to the first endpoint only with a read that
+ * shows a renewal, which starts the watch again anyway. A causal read may be meant for its own node (R9).
+ */
+static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
+{
+    if (answer->kind != CLIENT_READ || answer->outcome != LEASE_RESULT_OK || client->op.causal ||
+        answer->row.version.counter == client->mark.counter || !route_fail_back(&client->route))
+        return false;
+    hedge_end(client);
+    client->op.sent = false;
+    op_send(client);
+    return true;
 }
 
 static void op_complete(struct client *client, size_t endpoint, struct worker_result *result, bool barred)
@@ -92,6 +115,8 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
         else if (!rows_lease_decode(result->table, 0, &answer.row))
             set_malformed(&answer);
     }
+    if (repeat_on_first_endpoint(client, &answer))
+        return;
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
     if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK &&
         answer.row.version.counter != client->mark.counter)
@@ -218,7 +243,7 @@ int client_dispatch(struct client *client)
             reach_record_background_result(&client->reach, &client->route, &result);
             background_queue_on_result(&client->background, &result);
         } else if (role == CLIENT_FAILBACK) {
-            route_on_failback_result(&client->route, &result, can_switch_safely(client));
+            route_on_failback_result(&client->route, &result);
         } else if (role == CLIENT_SPARE) {
             on_spare_result(client, &result);
         } else {
@@ -228,6 +253,8 @@ int client_dispatch(struct client *client)
     }
     if (client->op.active && client->op.submit_failed)
         op_report_submit_failure(client);
+    if (can_switch_safely(client) && !client->mark.held) /* else see repeat_on_first_endpoint() */
+        route_fail_back(&client->route);
     hedge_send_if_due(client);
     probe_dispatch(&client->probe);
     background_queue_send(&client->background);

@@ -20,6 +20,7 @@ void mark_record_answer(struct mark_state *mark, const struct client_answer *ans
     if (answer->row.version.counter != mark->counter)
         mark->counter_changed_ns = now_ns;
     mark->counter = answer->row.version.counter;
+    mark->held = answer->kind == CLIENT_READ && answer->row.state != LEASE_ROW_FREE;
     mark->marked = answer->row.marked;
     mark->ever_marked = mark->ever_marked || mark->marked;
 }

@@ -4,6 +4,7 @@
 
 struct mark_state {
     bool ever_marked;            /* the row has had a mark, so writes must set or clear it */
+    bool held;                   /* the last answer was a read of a row that is not free */
     bool marked;                 /* the last answer was a read of a marked row ... */
     uint64_t counter;            /* ... with this counter ... */
     uint64_t counter_changed_ns; /* ... since then */

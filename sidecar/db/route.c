@@ -288,25 +288,26 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
 /* ------------------------------------------------------------------ back to the first one */
 
 /* The old lease connection becomes the spare. */
-static void fail_back(struct route *route)
+bool route_fail_back(struct route *route)
 {
+    if (!route_connected(route, CLIENT_FAILBACK) || route->racing_with_spare ||
+        route->connections[CLIENT_LEASE].endpoint == 0)
+        return false;
     route_close_role(route, CLIENT_SPARE);
     swap_roles(route, CLIENT_SPARE, CLIENT_LEASE);
     swap_roles(route, CLIENT_LEASE, CLIENT_FAILBACK);
     route->failback_ns = route->now_ns;
     route->status.switches++;
+    return true;
 }
 
-void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move)
+void route_on_failback_result(struct route *route, const struct worker_result *result)
 {
     const struct worker_facts *facts = &result->facts;
 
     route_record_result(route, 0, result);
     route->lease_moved_ns = route->now_ns; /* the pause before the next try starts now */
-    if (!result->error && facts->primary && facts->synced && facts->writable && can_move &&
-        !route->racing_with_spare && route->connections[CLIENT_LEASE].endpoint != 0)
-        fail_back(route);
-    else
+    if (result->error || !facts->primary || !facts->synced || !facts->writable)
         route_close_role(route, CLIENT_FAILBACK);
 }
 

@@ -123,8 +123,11 @@ void route_fill_answer(const struct route *route, size_t endpoint, const struct 
 /* Handles a result from the spare. True: the spare is now the lease connection. */
 bool route_on_spare_result(struct route *route, const struct worker_result *result);
 
-/* Handles the first endpoint's test result. @can_move: no lease statement runs or has an unknown outcome. */
-void route_on_failback_result(struct route *route, const struct worker_result *result, bool can_move);
+/* Handles the first endpoint's test result. A good connection waits a while for route_fail_back(). */
+void route_on_failback_result(struct route *route, const struct worker_result *result);
+
+/* Makes that connection the lease connection. False: there is none. No lease statement may be running. */
+bool route_fail_back(struct route *route);
 
 /*
  * Call once a second. Keeps a spare connected, and returns to the first endpoint when possible.

@@ -274,7 +274,7 @@ const struct profile profiles[] = {
      .weight = {[FAULT_CLOCK] = 3, [FAULT_CUT_OFF] = 6, [FAULT_HOOKS] = 6, [FAULT_SIDECAR_PAUSE] = 4},
      .drift_ppm_low = 150000,
      .drift_ppm_high = 250000,
-     .not_promised = RULE(S1) | LIVENESS | RULE(L5),
+     .not_promised = RULE(S1) | LIVENESS | RULE(L3) | RULE(L5),
      .must_break = RULE(S1),
      .members_min = 2},
     {.name = "control-both-killed",

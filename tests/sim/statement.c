@@ -64,6 +64,15 @@ static unsigned local_node(const struct world *w, const struct host *h)
     return h->index % w->db.count;
 }
 
+/* As in db/client.c: the next read will show the same held row as the last one. */
+static bool watches_unchanged_row(struct world *w, const struct host *h)
+{
+    const struct lease *l = &h->sidecar.lease;
+
+    return !l->holding && l->row.state != LEASE_ROW_FREE &&
+           l->row.version.counter == database_applied(w, h->sidecar.endpoint)->row.version.counter;
+}
+
 void statement_send(struct world *w, struct host *h, const struct lease_command *c)
 {
     int id = fault_active(w, h, FAULT_LEASE_HANGS) ? -1 : statement_new(w);
@@ -78,8 +87,8 @@ void statement_send(struct world *w, struct host *h, const struct lease_command 
     bool claims = is_write && h->sidecar.lease.role == LEASE_ACQUIRING && h->sidecar.lease.deadline_ns == 0;
 
     /* Back to the preferred endpoint once it answers again, but not during a watch (R15). */
-    if (!claims && h->sidecar.endpoint != local_node(w, h) && w->now - h->sidecar.preferred_at > 30 * S &&
-        answers_pings(w, h->index, local_node(w, h)) &&
+    if (!claims && !watches_unchanged_row(w, h) && h->sidecar.endpoint != local_node(w, h) &&
+        w->now - h->sidecar.preferred_at > 30 * S && answers_pings(w, h->index, local_node(w, h)) &&
         !lease_waits_for_holder(&h->sidecar.lease, &unchanged_ns, &left_ns)) {
         h->sidecar.connected[h->sidecar.endpoint] = 0;
         h->sidecar.endpoint = local_node(w, h);

@@ -1,6 +1,7 @@
 """Faulty endpoints, while leading and while following. The group fixture checks overlap and epochs."""
 
 import contextlib
+import re
 import time
 
 import pymysql
@@ -8,6 +9,7 @@ import pytest
 
 from db_faults import global_variable, kill_sessions
 from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events
+from lease_row import wait_marked
 from member_steps import assert_exits_within
 from sidecars import boottime_ns, wait_for
 
@@ -114,7 +116,6 @@ def test_leader_fails_back_to_first_endpoint(proxied_member, group):
     wait_for("another endpoint", lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]), 5)
     moved = time.monotonic()
     proxied_member.set_mode("pass")
-    # a probe that meets a renewal is repeated 16 s later
     wait_for(
         "the first endpoint", lambda: endpoints_in_use(proxied_member) == proxied_member.endpoints[:1], 60
     )
@@ -267,3 +268,31 @@ def test_member_follows_if_password_is_wrong_at_start(group, change_password):
     wait_for("the logged error", lambda: "error=1045" in member.log_text(), 5)
     wait_for("a follower", lambda: member.role() == "follower", 5)
     assert_exits_within(member, 2)
+
+
+def reads_in_trace(member):
+    """(server instance, counter) of each read of the lease row."""
+    return re.findall(r" answer=row instance=(\d+) .* counter=(\d+) ", member.trace.read_text())
+
+
+@pytest.mark.deep
+@pytest.mark.full
+@expect_events(UNDISTURBED)
+def test_follower_fails_back_only_with_a_renewal(proxied_member, group):
+    """Another server restarts the watch on a marked row. Between renewals, that would delay a failover."""
+    times = {"ttl": "5s", "poll": "20ms"}  # most reads show no renewal
+    group.add(2, **times).start()
+    group.wait_leader(10)
+    proxied_member.options |= times
+    proxied_member.set_mode("reset")
+    proxied_member.start()
+    wait_for("another endpoint", lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]), 5)
+    proxied_member.set_mode("pass")
+    wait_marked(group)
+    wait_for(
+        "the first endpoint", lambda: endpoints_in_use(proxied_member) == proxied_member.endpoints[:1], 60
+    )
+    assert proxied_member.terminate() == 0
+    reads = reads_in_trace(proxied_member)
+    before, after = [pair for pair in zip(reads, reads[1:]) if pair[0][0] != pair[1][0]][-1]
+    assert int(after[1]) > int(before[1])
