@@ -6,10 +6,12 @@
 #include <stdio.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 
 /*
- * The step grows with the age of the backup. So a second restore of the same backup ends above the first one.
- * The fixed part covers the starts in a short time, and clocks that differ.
+ * The new epoch is above all that can have begun since the backup, and since the lease was made. All backups
+ * agree on that last time, so a second restore ends above the first one, whichever backup it uses. The fixed
+ * part covers the starts in a short time, and clocks that differ.
  */
 #define STEP_MIN       1000
 #define STARTS_PER_S   10
@@ -18,18 +20,21 @@
 
 /*
  * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, and a clock can be wrong: an idle lease then gets a needless step and an alarm.
+ * that, too, and a clock can be wrong: an idle lease then gets a needless step and an alarm. A retired lease
+ * gets none, because its controller runs, and the guard would refuse it from then on.
  */
 #define READ_SQL                                                                                             \
-    "SELECT e.epoch, l.counter, l.state <> 'free', (e.epoch <= l.epoch AND l.renewed_at < "                  \
+    "SELECT e.epoch, l.counter, l.state <> 'free', "                                                         \
+    "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
     "CONVERT_TZ((SELECT create_time FROM information_schema.tables WHERE table_schema = 'galera_lease' "     \
     "AND table_name = 'epoch'), @@time_zone, '+00:00')) IS TRUE, "                                           \
-    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())) "             \
+    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
+    "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
     "FROM galera_lease.lease l JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
 
 struct restored_row {
     bool found;
-    uint64_t counter, held, looks_restored, age_s, epoch_table;
+    uint64_t counter, held, looks_restored, age_s, lease_age_s, epoch_table;
 };
 
 static int read_row(struct blocking *db, const char *lease, bool told, struct restored_row *ret)
@@ -47,7 +52,7 @@ static int read_row(struct blocking *db, const char *lease, bool told, struct re
         return session_report_error("cannot tell whether the lease was restored", r, &error);
     ret->found = t->rows == 1 && table_u64(t, 0, 0, &ret->epoch_table) && table_u64(t, 0, 1, &ret->counter) &&
                  table_u64(t, 0, 2, &ret->held) && table_u64(t, 0, 3, &ret->looks_restored) &&
-                 table_u64(t, 0, 4, &ret->age_s) &&
+                 table_u64(t, 0, 4, &ret->age_s) && table_u64(t, 0, 5, &ret->lease_age_s) &&
                  ret->epoch_table < LEASE_COUNTER_MAX / 2; /* else it is damaged, and release repairs it */
     return CLI_OK;
 }
@@ -87,7 +92,8 @@ int restore_raise_epoch(struct blocking *db, const struct config *c, bool told, 
         if (r != CLI_OK || !later.found || later.counter != row.counter)
             return r;
     }
-    uint64_t epoch = row.epoch_table + STEP_MIN + STARTS_PER_S * row.age_s;
+    uint64_t epoch =
+        STEP_MIN + max_u64(row.epoch_table + STARTS_PER_S * row.age_s, STARTS_PER_S * row.lease_age_s);
 
     r = raise_epoch(db, c->name, epoch);
     *ret_epoch = r == CLI_OK ? epoch : 0;
