@@ -84,6 +84,33 @@ CREATE TABLE IF NOT EXISTS galera_lease.writer (
     PRIMARY KEY (lease, account)
 ) ENGINE = InnoDB;
 
+CREATE TABLE IF NOT EXISTS galera_lease.event (
+    id     BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,
+    lease  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    epoch  BIGINT UNSIGNED NOT NULL,
+    member VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    what   VARCHAR(63) NOT NULL,
+    reason VARCHAR(255) NOT NULL DEFAULT '',
+    at     DATETIME(3) NOT NULL COMMENT 'when it happened, on the member''s wall clock',
+    origin BINARY(16) NULL COMMENT 'incarnation of the sidecar that tells it',
+    number BIGINT UNSIGNED NULL
+           COMMENT '... its events, counted: told again after a lost answer, it stands here once',
+    alarm      BOOLEAN NOT NULL DEFAULT FALSE
+               COMMENT 'needs an operator; open until it is acknowledged',
+    acked_at   DATETIME(3) NULL,
+    acked_by   VARCHAR(255) NOT NULL DEFAULT '',
+    ack_reason VARCHAR(255) NOT NULL DEFAULT '',
+    clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time',
+    PRIMARY KEY (id),
+    UNIQUE KEY event_once (origin, number),
+    KEY event_at (lease, at),
+    KEY event_alarm (lease, alarm, acked_at)
+) ENGINE = InnoDB;
+-- Before the columns of member: sidecars take those as a sign for this one.
+ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
+    clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time'
+);
+
 CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     name        VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -103,11 +130,13 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     seen_at     DATETIME(3) NOT NULL,
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
+    clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
 ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
-    ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not'
+    ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
+    clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured'
 );
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
@@ -132,28 +161,6 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
 -- Each renewal checks for an open request. These indexes are separate, because the first release lacks them.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
 CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
-
-CREATE TABLE IF NOT EXISTS galera_lease.event (
-    id     BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,
-    lease  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    epoch  BIGINT UNSIGNED NOT NULL,
-    member VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
-    what   VARCHAR(63) NOT NULL,
-    reason VARCHAR(255) NOT NULL DEFAULT '',
-    at     DATETIME(3) NOT NULL COMMENT 'when it happened, on the member''s wall clock',
-    origin BINARY(16) NULL COMMENT 'incarnation of the sidecar that tells it',
-    number BIGINT UNSIGNED NULL
-           COMMENT '... its events, counted: told again after a lost answer, it stands here once',
-    alarm      BOOLEAN NOT NULL DEFAULT FALSE
-               COMMENT 'needs an operator; open until it is acknowledged',
-    acked_at   DATETIME(3) NULL,
-    acked_by   VARCHAR(255) NOT NULL DEFAULT '',
-    ack_reason VARCHAR(255) NOT NULL DEFAULT '',
-    PRIMARY KEY (id),
-    UNIQUE KEY event_once (origin, number),
-    KEY event_at (lease, at),
-    KEY event_alarm (lease, alarm, acked_at)
-) ENGINE = InnoDB;
 
 CREATE TABLE IF NOT EXISTS galera_lease.schema_version (
     version    INT UNSIGNED NOT NULL,

@@ -12,6 +12,7 @@ PROCEDURE galera_lease.ask(
     SQL SECURITY DEFINER
     COMMENT 'checks and writes a request; for the other procedures'
 BEGIN
+    DECLARE outcome_text TEXT;
     DECLARE error_text TEXT DEFAULT NULL;
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin DEFAULT '';
     DECLARE lease_epoch BIGINT UNSIGNED DEFAULT 0;
@@ -100,10 +101,14 @@ BEGIN
                 LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
     -- No leader can name the member as the next one, so this does. That ends its back-off (R11).
     IF action_name = 'switchover' AND lease_state = 'free' THEN
-        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-            outcome = CONCAT('done: ', member_key, ' ends its back-off, and takes the free lease')
-            WHERE id = LAST_INSERT_ID();
         UPDATE galera_lease.lease SET target = member_key WHERE name = lease_key AND state = 'free';
+        SELECT IF(target = member_key OR (state <> 'free' AND holder = member_key),
+                  CONCAT('done: ', member_key, ' is named as the next leader. If its sidecar runs, '
+                         'it ends its back-off'),
+                  CONCAT('refused: ', holder, ' has taken the lease meanwhile; ask again'))
+            INTO outcome_text FROM galera_lease.lease WHERE name = lease_key;
+        UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
+            outcome = outcome_text WHERE id = LAST_INSERT_ID();
     END IF;
     SELECT LAST_INSERT_ID() AS request;
 END$$
@@ -288,6 +293,49 @@ BEGIN
     RETURN IF(age >= -1000, GREATEST(0, age), NULL);
 END$$
 
+-- The shared time (sidecar/db/shared_time.h): the newest heartbeat, plus the time since this node applied it.
+-- InnoDB gives that time in whole seconds. So the node's own clock is used, unless it disagrees.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.shared_now()
+    RETURNS DATETIME(3)
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'the time to compare heartbeats with; for display'
+BEGIN
+    DECLARE node_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE newest, created, updated, event_updated, latest_now DATETIME(3);
+    DECLARE last_event TEXT;
+    DECLARE uptime_s BIGINT;
+    SET STATEMENT time_zone = '+00:00' FOR
+    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
+        WHERE table_schema = 'galera_lease' AND table_name = 'member';
+    SELECT MAX(seen_at + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND) INTO newest
+        FROM galera_lease.member WHERE seen_at < node_now + INTERVAL 100 YEAR;
+    IF newest IS NULL THEN
+        RETURN node_now;
+    ELSEIF updated IS NULL THEN -- no write since the server or the table began; a minute shows that enough
+        SELECT MAX(variable_value) INTO uptime_s FROM information_schema.global_status
+            WHERE variable_name = 'Uptime';
+        RETURN GREATEST(node_now,
+            newest + INTERVAL LEAST(uptime_s, TIMESTAMPDIFF(SECOND, created, node_now), 60) - 1 SECOND);
+    END IF;
+    SET latest_now = newest + INTERVAL TIMESTAMPDIFF(MICROSECOND, updated, node_now) MICROSECOND;
+    IF node_now <= latest_now + INTERVAL 0.25 SECOND THEN
+        RETURN GREATEST(node_now, newest, latest_now - INTERVAL 1 SECOND);
+    END IF;
+    -- This node's clock is ahead. Or its last write was no new heartbeat: it was a restore, a forget_member,
+    -- or a heartbeat that has waited in a long queue. After half a minute every member is silent anyway.
+    SET STATEMENT time_zone = '+00:00' FOR
+    SELECT MAX(update_time) INTO event_updated FROM information_schema.tables
+        WHERE table_schema = 'galera_lease' AND table_name = 'event';
+    SELECT MAX(what) INTO last_event FROM (SELECT what FROM galera_lease.event ORDER BY id DESC LIMIT 1) e;
+    IF updated <= created + INTERVAL 1 SECOND OR (last_event = 'forgotten' AND event_updated >= updated)
+            OR updated < node_now - INTERVAL 30 SECOND OR galera_lease.backlog() > 100 THEN
+        RETURN node_now;
+    END IF;
+    RETURN GREATEST(newest, latest_now - INTERVAL 1 SECOND);
+END$$
+
 -- For forget_member: silence counts only while writes arrive. A busy node has short backlogs.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.refuse_in_stall(IN lease_name TEXT)
@@ -414,7 +462,15 @@ END$$
 
 DELIMITER ;
 
--- Views for operators. All times are UTC. "not seen" depends on the wall clock of the node that answers.
+-- Views for operators. All times are UTC.
+
+-- Internal: each member with the age of its heartbeat. A sidecar before 0.3.0 does not measure its offset, so
+-- the clock of this node has to do. With LIMIT, shared_now() runs only once.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.member_ages AS
+SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clock_offset_ms,
+                     TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms
+FROM galera_lease.member m JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) c;
 
 -- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/freshness.c.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
@@ -428,10 +484,13 @@ FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) 
                 galera_lease.pulse_age_ms(a.lease) < LEAST(a.silence_ms, a.renewal_ms), FALSE) AS pulsing
       FROM (SELECT l.name AS lease, l.holder AS holder, l.state AS state,
                    IF(l.hold_until IS NULL, l.ttl_ms, LEAST(l.ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms,
-                   TIMESTAMPDIFF(MICROSECOND, l.renewed_at, UTC_TIMESTAMP(3)) / 1000 AS renewal_ms,
-                   (SELECT TIMESTAMPDIFF(MICROSECOND, MAX(m.seen_at), UTC_TIMESTAMP(3)) / 1000
-                    FROM galera_lease.member m WHERE m.lease = l.name) AS heartbeat_ms
-            FROM galera_lease.lease l) a) p
+                   COALESCE(TIMESTAMPDIFF(MICROSECOND, l.renewed_at, h.seen_at) / 1000 + h.age_ms,
+                            TIMESTAMPDIFF(MICROSECOND, l.renewed_at, UTC_TIMESTAMP(3)) / 1000) AS renewal_ms,
+                   m.heartbeat_ms AS heartbeat_ms
+            FROM galera_lease.lease l
+            LEFT JOIN (SELECT lease, MIN(age_ms) AS heartbeat_ms FROM galera_lease.member_ages
+                       GROUP BY lease) m ON m.lease = l.name
+            LEFT JOIN galera_lease.member_ages h ON h.lease = l.name AND h.name = l.holder) a) p
 WHERE p.pulsing OR IF(p.newest_ms > p.silence_ms / 2, galera_lease.backlog() > 0, FALSE);
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
@@ -451,19 +510,17 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
           NULL) AS takeover_s
 FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
              IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
-             CAST(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3))) / 1000000
-                  AS DECIMAL(12,1)) AS seen_s,
+             CAST(GREATEST(0, m.age_ms) / 1000 AS DECIMAL(12,1)) AS seen_s,
              CASE WHEN m.role = 'ended' THEN 'ended'
                   WHEN w.leader = m.name AND m.role NOT IN ('demoting', 'fenced') THEN 'leader'
-                  WHEN m.seen_at + INTERVAL COALESCE(w.age_s, 0) SECOND < l.silent_before THEN 'not seen'
-                  WHEN m.seen_at < l.silent_before THEN 'unclear'
+                  WHEN m.age_ms - COALESCE(w.age_s, 0) * 1000 > l.silence_ms THEN 'not seen'
+                  WHEN m.age_ms > l.silence_ms THEN 'unclear'
                   WHEN m.role = 'leader' AND NOT (l.state <> 'free' AND l.holder = m.name) THEN 'unclear'
                   ELSE m.role END AS standing,
              COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift
-      FROM galera_lease.member m
-      JOIN (SELECT name, state, holder, epoch, UTC_TIMESTAMP(3) - INTERVAL
-                IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 400 + 1000000
-                    MICROSECOND AS silent_before
+      FROM galera_lease.member_ages m
+      JOIN (SELECT name, state, holder, epoch,
+                   IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms
             FROM galera_lease.lease) l ON l.name = m.lease
       LEFT JOIN galera_lease.write_stalls w ON w.lease = m.lease
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder) s

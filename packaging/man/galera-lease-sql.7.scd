@@ -19,9 +19,10 @@ on any node and with any client. Times are UTC and only for display: no decision
 	*ended* (its sidecar has exited), *not seen*, *unclear* (it says that it leads, and the lease says
 	otherwise; or writes do not arrive), or what it is doing now, such as *promoting*.
 
-	A query cannot watch a heartbeat. So this view and *write_stalls* compare its time with the clock of
-	the node that answers, and are wrong if the nodes' clocks differ by seconds. *galera-lease list* does
-	not depend on these clocks, and *galera-lease check* warns about them.
+	The clocks of the nodes may differ: the members measure by how much, and this view and *write_stalls*
+	allow for it. Then _seen_s_ may be wrong by one heartbeat. Sidecars before 0.3.0 do not measure it.
+	A node that catches up, or a manual change of the table _member_, can show dead members as seen for
+	a few seconds.
 
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: none), state, epoch, address, port, since, renewed_at,

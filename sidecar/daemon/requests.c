@@ -190,9 +190,8 @@ static bool refuse_if_silent(struct node *n, const char *target)
 }
 
 /*
- * R11: might another member take the lease? A wrong answer only costs time or a restart in place, so the
- * database's clock may judge a member that we see for the first time. The previous leader has priority 0
- * until it sees our epoch.
+ * R11: might another member take the lease? A member that we see for the first time is judged by the shared
+ * time (db/shared_time.h). The previous leader has priority 0 until it sees our epoch.
  */
 static bool has_successor(const struct node *n)
 {

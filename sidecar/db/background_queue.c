@@ -124,6 +124,7 @@ void background_queue_send(struct background_queue *queue)
 static void decode_members(struct background_queue *queue, const struct table *table,
                            struct client_answer *answer)
 {
+    uint64_t now_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
     size_t count = 0;
 
     for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++) {
@@ -143,8 +144,8 @@ static void decode_members(struct background_queue *queue, const struct table *t
         queue->has_ready_column = row->has_ready_column;
         queue->members[count++] = row->member;
     }
-    sightings_record_members(&queue->sightings, queue->member_rows, count,
-                             clocks_boot_ns() / LEASE_NS_PER_MS);
+    shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
+    sightings_record_members(&queue->sightings, queue->member_rows, count, now_ms);
     for (size_t i = 0; i < count; i++)
         sightings_correct_member(&queue->sightings, &queue->member_rows[i]);
     answer->members = queue->members;

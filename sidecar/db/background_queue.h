@@ -10,6 +10,7 @@
 
 #include "db/client.h"
 #include "db/route.h"
+#include "db/shared_time.h"
 
 struct background_queue_entry {
     enum client_kind kind;
@@ -36,6 +37,7 @@ struct background_queue {
     struct rows_member member_rows[LEASE_MEMBERS_MAX];
     size_t member_count;
     struct sightings sightings;
+    struct shared_time shared_time;
     bool has_pulse_column, has_ready_column; /* see rows_member; as last read */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };

@@ -122,6 +122,7 @@ struct client_heartbeat {
     bool ended;            /* the last heartbeat: marks the sidecar as ended */
     bool reads_pulse;      /* set by the client, if it can read the pulse */
     bool has_ready_column; /* set by the client */
+    uint64_t shared_ms;    /* set by the client (db/shared_time.h); 0: unknown */
     uint64_t takeover_ns;  /* see lease_takeover_ns() */
     const char *address;   /* NULL in any text: "" */
     const char *role;
@@ -132,8 +133,9 @@ struct client_heartbeat {
 };
 
 struct client_event {
-    uint64_t number; /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
-    uint64_t at_ms;  /* wall time of the event; after an outage it is written much later */
+    uint64_t number;         /* 1, 2, ... in this run of the sidecar; prevents duplicates on a retry */
+    uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
+    int64_t clock_offset_ms; /* set by the client (db/shared_time.h) */
     uint64_t epoch;
     const char *what; /* short word: "acquired", "released", "fenced" ... */
     const char *reason;

@@ -3,6 +3,7 @@
 
 #include "db/client_internal.h"
 #include "db/statement.h"
+#include "util/clocks.h"
 
 /* Sent by the next dispatch: a callback never comes from the call itself. */
 static int enqueue(struct client *client, enum client_kind kind, uint64_t request, bool causal,
@@ -14,6 +15,16 @@ static int enqueue(struct client *client, enum client_kind kind, uint64_t reques
     return r;
 }
 
+/* 0: unknown, or the schema has no column for it. */
+static uint64_t shared_now_ms(const struct client *client)
+{
+    const struct background_queue *queue = &client->background;
+
+    return queue->has_ready_column
+               ? shared_time_now_ms(&queue->shared_time, clocks_boot_ns() / LEASE_NS_PER_MS)
+               : 0;
+}
+
 int client_send_heartbeat(struct client *client, const struct client_heartbeat *heartbeat)
 {
     char sql[WORKER_SQL_MAX];
@@ -21,6 +32,7 @@ int client_send_heartbeat(struct client *client, const struct client_heartbeat *
 
     beat.reads_pulse = client->background.has_pulse_column;
     beat.has_ready_column = client->background.has_ready_column;
+    beat.shared_ms = shared_now_ms(client);
     int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
                                       &client->config.incarnation, &beat);
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
@@ -76,8 +88,12 @@ int client_abandon_requests(struct client *client, const uint64_t *requests, siz
 int client_send_event(struct client *client, const struct client_event *event)
 {
     char sql[WORKER_SQL_MAX];
+    struct client_event stamped = *event;
+    uint64_t shared_ms = shared_now_ms(client);
+
+    stamped.clock_offset_ms = shared_ms == 0 ? 0 : (int64_t)shared_ms - (int64_t)clocks_wall_ms();
     int r = statement_insert_event(sql, sizeof(sql), client->config.lease, client->config.member,
-                                   &client->config.incarnation, event);
+                                   &client->config.incarnation, &stamped);
     return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
 }
 

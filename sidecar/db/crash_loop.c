@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/shared_time.h"
 #include "db/statement.h"
 #include "util/utf8.h"
 
@@ -23,21 +24,21 @@ struct crash_loop_window crash_loop_window(const struct lease_timing *timing, ui
                                       .failed_start_ms = retry_ms > window_ms ? retry_ms : window_ms};
 }
 
-/* Events carry the member's wall time. Without the upper bound, a wrong clock could warn for years. */
+#define CRASH_TIME_SQL SHARED_TIME_QUERY(SHARED_TIME_OF("at"), "galera_lease.event WHERE id = e.id")
+
+/* An event without a clock offset may be dated in the future. It must not warn for years. */
 int crash_loop_statement(char *buffer, size_t size, const char *lease, struct crash_loop_window window)
 {
-    uint64_t longest_s = window.failed_start_ms / 1000 + 1;
-
     if (!rows_name_ok(lease))
         return -EINVAL;
-    return statement_format(buffer, size,
-                            "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(3)) DIV 1000), "
-                            "reason LIKE 'promote-failed%%', epoch, member, reason FROM galera_lease.event "
-                            "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' "
-                            "AND at > UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND "
-                            "AND at < UTC_TIMESTAMP(3) + INTERVAL %" PRIu64
-                            " SECOND ORDER BY at DESC LIMIT %d",
-                            lease, CRASH_LOOP_MIN * longest_s, longest_s, CRASHES_READ_MAX);
+    return statement_format(
+        buffer, size,
+        "SELECT GREATEST(0, age_ms), reason LIKE 'promote-failed%%', epoch, member, reason FROM "
+        "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_SQL ") DIV 1000 AS age_ms, "
+        "epoch, member, reason FROM (SELECT id, epoch, member, reason FROM galera_lease.event "
+        "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' ORDER BY id DESC LIMIT %d) e) c "
+        "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms",
+        lease, lease, lease, CRASHES_READ_MAX, window.failed_start_ms);
 }
 
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)

@@ -2,7 +2,7 @@
 /*
  * How current a node's rows are. In a write stall, and on a node that is behind, live members have old
  * heartbeats. The ages come from db/sightings.h. This serves displays and refusals, never the lease. The view
- * write_stalls does the same in SQL, with the stamps alone.
+ * write_stalls does the same in SQL, with db/shared_time.h.
  *
  * The functions with a connection use plain reads, which answer during a stall. Thread: any.
  */

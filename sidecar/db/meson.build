@@ -6,6 +6,7 @@ libdb = static_library('db',
   'freshness.c', 'lease_warning.c', 'link.c', 'link_open.c', 'local_account.c', 'mark.c',
   'member_status.c', 'probe.c', 'pulse.c', 'reach.c', 'reason.c', 'replication.c', 'route.c', 'route_slow.c',
   'route_stall.c', 'route_status.c', 'rows.c',
+  'shared_time.c',
   'sightings.c', 'statement.c', 'table.c', 'version.c', 'worker.c',
   include_directories: inc_sidecar, dependencies: db_deps)
 db_dep = declare_dependency(link_with: libdb, include_directories: inc_sidecar, dependencies: db_deps)

@@ -122,7 +122,8 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     struct rows_member out = {};
     uint32_t port, http_port;
 
-    if (!table || table->columns != 17 || !decode_name(table, row, 0, false, out.member.name) ||
+    if (!table || table->columns < ROWS_MEMBER_COLUMNS ||
+        !decode_name(table, row, 0, false, out.member.name) ||
         !decode_nonce(table, row, 1, &out.member.incarnation) ||
         !table_u64(table, row, 2, &out.member.heartbeat) ||
         !table_u64(table, row, 3, &out.member.epoch_seen) ||

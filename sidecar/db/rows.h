@@ -35,6 +35,8 @@ enum rows_pace {
     ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
 };
 
+#define ROWS_MEMBER_COLUMNS 17 /* of statement_read_members(); those of db/shared_time.h follow */
+
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
     struct lease_member member; /* drifted: drift is not empty */
@@ -50,7 +52,7 @@ struct rows_member {
     uint64_t seen_ms;                /* age of that stamp, corrected by db/sightings.h; display only */
     enum rows_pace pace;
     bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
-    bool has_ready_column; /* member.ready_at exists */
+    bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
     bool has_takeover;     /* false: it could not take over, or its version does not say */
     uint64_t takeover_ms;  /* see lease_takeover_ns() */
 };

@@ -8,6 +8,7 @@
 #include "db/client.h"
 #include "db/pulse.h"
 #include "db/replication.h"
+#include "db/shared_time.h"
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
@@ -156,12 +157,17 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     "(SELECT (SELECT IF(pulses_at <=> 0, NULL, pulses_at <=> p.seen_at) FROM galera_lease.member p "         \
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
 
-/* NULL: the schema has no such column. Negative: the member has not published a time. */
-#define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
+/* NULL: the schema is too old. Negative: the member has not published a time. */
+#define TAKEOVER_MS(row)    "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
+#define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> -1, NULL, " TAKEOVER_MS("") ")"
 #define TAKEOVER_MS_ANY_REVISION                                                                             \
-    "(SELECT (SELECT IF(ready_at <=> 0, NULL, " TAKEOVER_MS(                                                 \
-        "") ") FROM galera_lease.member p "                                                                  \
-            "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS ready_at) absent)"
+    "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
+    "p.name = m.name) FROM (SELECT 0 AS ready_at, -1 AS clock_offset_ms) absent)"
+
+#define STAMP_AGE_MS "TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000"
+#define SHARED_AGE_MS                                                                                        \
+    "COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, GREATEST(UTC_TIMESTAMP(3), t.newest)) DIV 1000 - "       \
+    "m.clock_offset_ms, " STAMP_AGE_MS ")"
 
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
 int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse,
@@ -172,19 +178,22 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
     if (!rows_name_ok(lease))
         return -EINVAL;
     strbuf_init(&s, buffer, size);
-    strbuf_add(&s, "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
-                   "IF(m.digest IN ('', h.digest), '', " /* the call would cost more than the rest of a row */
-                   "COALESCE(galera_lease.file_drift(m.digest, h.digest), '')), m.port, m.http_port, "
-                   "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000), "
-                   "m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ");
+    strbuf_add(&s,
+               "SELECT m.name, HEX(m.incarnation), m.heartbeat, m.epoch_seen, m.priority, "
+               "IF(m.digest IN ('', h.digest), '', " /* the call would cost more than the rest of a row */
+               "COALESCE(galera_lease.file_drift(m.digest, h.digest), '')), m.port, m.http_port, "
+               "GREATEST(0, %s), m.address, m.role, m.why_not, m.version, m.sidecar, m.seen_at, ",
+               has_ready ? SHARED_AGE_MS : STAMP_AGE_MS);
     if (has_pulse)
         strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else
         strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
-    strbuf_add(&s, ", %s ", has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
+    strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.newest") " ",
+               has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
+               "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS newest LIMIT 1) t "
                "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
                "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
                "ORDER BY m.name",
@@ -262,7 +271,7 @@ int statement_abandon_requests(char *buffer, size_t size, const char *lease, con
     return statement_end(&s);
 }
 
-#define HEARTBEAT_COLUMNS_MAX 15
+#define HEARTBEAT_COLUMNS_MAX 16
 
 /* The columns that the schema has, in the order of add_heartbeat_values(). */
 static size_t list_heartbeat_columns(const struct client_heartbeat *h, const char *ret[HEARTBEAT_COLUMNS_MAX])
@@ -275,6 +284,8 @@ static size_t list_heartbeat_columns(const struct client_heartbeat *h, const cha
 
     if (h->reads_pulse)
         ret[count++] = "pulses_at";
+    if (h->shared_ms != 0)
+        ret[count++] = "clock_offset_ms";
     if (h->has_ready_column)
         ret[count++] = "ready_at";
     memcpy(ret + count, columns, sizeof columns);
@@ -293,6 +304,8 @@ static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *inc
 
     if (h->reads_pulse)
         strbuf_add(s, "UTC_TIMESTAMP(3), ");
+    if (h->shared_ms != 0)
+        strbuf_add(s, "%" PRIu64 " - " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", ", h->shared_ms);
     if (h->has_ready_column && h->takeover_ns == LEASE_NEVER)
         strbuf_add(s, "NULL, ");
     else if (h->has_ready_column)
@@ -358,8 +371,8 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     strbuf_add(
         &s,
         "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, "
-        "number) VALUES ('%s', %" PRIu64 ", '%s', ",
-        lease, event->epoch, member);
+        "number%s) VALUES ('%s', %" PRIu64 ", '%s', ",
+        event->clock_offset_ms != 0 ? ", clock_offset_ms" : "", lease, event->epoch, member);
     statement_add_quoted(&s, event->what, ROWS_WORD_MAX);
     strbuf_add(&s, ", ");
     statement_add_quoted(&s, event->reason, ROWS_TEXT_MAX);
@@ -367,7 +380,10 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     add_time(&s, event->at_ms);
     strbuf_add(&s, ", %d, ", event->alarm);
     statement_add_nonce(&s, incarnation);
-    strbuf_add(&s, ", %" PRIu64 ")", event->number);
+    strbuf_add(&s, ", %" PRIu64, event->number);
+    if (event->clock_offset_ms != 0)
+        strbuf_add(&s, ", %" PRId64, event->clock_offset_ms);
+    strbuf_add(&s, ")");
     return statement_end(&s);
 }
 

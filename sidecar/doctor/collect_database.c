@@ -5,6 +5,7 @@
 
 #include "db/cluster.h"
 #include "db/pulse.h"
+#include "db/shared_time.h"
 #include "db/blocking.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
@@ -57,16 +58,21 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
             utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
+#define HOLDER_ROW_SQL "galera_lease.member WHERE lease = l.name AND name = l.holder"
+#define RENEWED_AT_SQL                                                                                       \
+    "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
+                                  HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
+
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db,
         "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "
         "NULL), (SELECT COUNT(*) FROM "
-        "galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL), (SELECT TIMESTAMPDIFF(SECOND, "
-        "COALESCE(renewed_at, created_at), UTC_TIMESTAMP()) FROM galera_lease.lease_and_epoch WHERE name = "
-        "'%s')",
-        lease, lease, lease);
+        "galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL), (SELECT "
+        "TIMESTAMPDIFF(SECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL
+        ") FROM galera_lease.lease_and_epoch l WHERE name = '%s')",
+        lease, lease, lease, lease, lease);
     uint64_t held = 0;
 
     if (!t)

@@ -13,8 +13,8 @@ OK, WARN, FAIL, UNKNOWN = range(4)  # exit codes
 class CheckReport:
     """Runs check. Has its exit code, its findings and its raw output."""
 
-    def __init__(self, member, *args, timeout=15):
-        done = member.cli("check", "--json", *args, timeout=timeout)
+    def __init__(self, member, *args, timeout=15, **options):
+        done = member.cli("check", "--json", *args, timeout=timeout, **options)
         assert done.stderr == "", done.stderr
         answer = json.loads(done.stdout)
         assert done.returncode == answer["exit"]
@@ -56,10 +56,10 @@ def healthy_group(group):
     return group
 
 
-def settled_report(member, *args):
+def settled_report(member, *args, **options):
     """check shows members as of their last heartbeat. A new lease may have no heartbeat yet."""
     end = time.monotonic() + 10
-    report = CheckReport(member, *args)
+    report = CheckReport(member, *args, **options)
     while report.problems() and time.monotonic() < end:
-        report = CheckReport(member, *args)
+        report = CheckReport(member, *args, **options)
     return report

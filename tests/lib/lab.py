@@ -84,9 +84,10 @@ class Node:
             args += [f"--log-bin={self.binlog}/b", "--log-slave-updates", f"--server-id={self.index}"]
         return args
 
-    def start(self, bootstrap=False, tls=True, position=None, binlog=True):
+    def start(self, bootstrap=False, tls=True, position=None, binlog=True, segment=0, environment=None):
         options = (
-            f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;{TUNED_TIMEOUTS}"
+            f"gmcast.listen_addr=tcp://{self.address}:4567;ist.recv_addr={self.address}:4568;"
+            f"gmcast.segment={segment};{TUNED_TIMEOUTS}"
         )
         args = [
             *self._server(binlog),
@@ -120,6 +121,7 @@ class Node:
             args.append(f"--wsrep-start-position={position}")
         self.process = subprocess.Popen(
             args,
+            env=os.environ | (environment or {}),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,

@@ -212,6 +212,14 @@ def columns(connection, view):
         return [c[0] for c in cursor.description]
 
 
+@pytest.mark.parametrize("view", ["controllers", "write_stalls"])
+def test_views_work_in_a_prepared_statement(held_lease, lab, view):
+    """The server has refused the second run of a view with a correlated subquery."""
+    reader = login(lab.nodes[0], "sql_reader")
+    execute(reader, f"PREPARE q FROM 'SELECT lease FROM galera_lease.{view}'")
+    assert execute(reader, "EXECUTE q") == execute(reader, "EXECUTE q")
+
+
 def test_views_show_members_and_leader(held_lease, lab):
     reader = login(lab.nodes[0], "sql_reader")
     assert columns(reader, "controllers") == [

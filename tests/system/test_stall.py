@@ -1,19 +1,18 @@
 """R15: the same controller runs through a write stall. See test_stall_faults.py and test_stall_start.py."""
 
 import contextlib
-import subprocess
 import time
 
 import pymysql
 import pytest
 
 import write_stall
-from lab import TUNED_TIMEOUTS
 from lease_row import is_marked, pulse, wait_marked, wait_renewals
 from member_steps import reload
 from observer import Observer, spans, wait_stopped
 from sidecars import Group, wait_for
 from stall_steps import TTL, assert_recovers, assert_undisturbed, start_members
+from topology import arbitrator, proxy
 from webhook_sink import WebhookSink
 
 STALL_S = 2.5 * TTL
@@ -205,33 +204,13 @@ def assert_stays_unmarked(group):
         wait_renewals(group, 1)
 
 
-@contextlib.contextmanager
-def running_on(node, *command):
-    with subprocess.Popen([*node.inside(), *command], stdin=subprocess.DEVNULL) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
-
-
 @deep_and_full
 def test_arbitrator_leaves_the_row_unmarked(group, lab):
     """No endpoint answers for garbd, so it could be a data node with a challenger."""
     start_members(group)
     wait_marked(group)
     node = lab.nodes[2]
-    with running_on(
-        node,
-        "garbd",
-        "--group",
-        "lab",
-        "--address",
-        f"gcomm://{lab.nodes[0].address}:4567",
-        "--log",
-        group.dir / "garbd.log",
-        "--options",
-        f"base_dir={group.dir};gmcast.listen_addr=tcp://{node.address}:4570;{TUNED_TIMEOUTS}",
-    ):
+    with arbitrator(node, group.dir):
         wait_for("the arbitrator", lambda: node.cluster_size() == 4, 20)
         wait_for("an unmarked row", lambda: not is_marked(group), 2 * TTL)
         assert_stays_unmarked(group)
@@ -243,14 +222,9 @@ def test_arbitrator_leaves_the_row_unmarked(group, lab):
 def test_proxy_leaves_the_row_unmarked(group, lab):
     """There are as many endpoints as nodes, but two of them lead to one node."""
     first, second, _ = lab.nodes
-    config = group.dir / "haproxy.cfg"
-    config.write_text(
-        "listen database\n timeout connect 5s\n timeout client 1h\n timeout server 1h\n"
-        f" bind 127.0.0.1:3307,127.0.0.1:3308\n server only {second.address}:3306\n"
-    )
     group.add(1).endpoints = [f"unix:{first.socket}", "127.0.0.1:3307", "127.0.0.1:3308"]
     group.add(3)
-    with running_on(first, "haproxy", "-db", "-f", config):
+    with proxy(first, group.dir, [3307, 3308], [second]):
         start_members(group)
         assert_stays_unmarked(group)
         proxied = second.query(

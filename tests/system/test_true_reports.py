@@ -10,6 +10,7 @@ import pytest
 from check_report import OK, WARN, CheckReport, settled_report, use_sockets
 from member_http import read_dashboard, start_three_with_http
 from sidecars import Sidecar, wait_for, wait_value
+from topology import arbitrator, proxy, restarted
 
 NO_LEADER = 3
 
@@ -132,6 +133,47 @@ def test_check_passes_with_only_the_local_socket(group):
         assert (report.code, report.problems()) == (OK, []), report.text
     text = member.cli("check").stdout
     assert "0 warning(s)" in text and "\nNOTE  stall: a long write stall stops the controller" in text
+
+
+def assert_check_passes(group):
+    group.init().start().wait_leader(15)
+    for member in group.members:
+        report = settled_report(member, inside=True)
+        assert (report.code, report.problems()) == (OK, []), report.text
+    return report
+
+
+@pytest.mark.deep
+@pytest.mark.full
+def test_check_passes_with_two_nodes_and_an_arbitrator(group, lab):
+    *data_nodes, third = lab.nodes
+    for node in data_nodes:
+        group.add(node.index).endpoints = [f"unix:{n.socket}" for n in (node, *set(data_nodes) - {node})]
+    third.stop()
+    with arbitrator(third, group.dir):
+        wait_for("the arbitrator", lambda: data_nodes[0].cluster_size() == 3, 20)
+        assert assert_check_passes(group).has_finding("OK", "cluster", "one cluster of 3 node(s)")
+        group.end()
+
+
+@pytest.mark.deep
+def test_check_passes_behind_a_proxy(group, lab):
+    with contextlib.ExitStack() as proxies:
+        for node in lab.nodes[:2]:
+            proxies.enter_context(proxy(node, group.dir, [3307], lab.nodes))
+            group.add(node.index).endpoints = ["127.0.0.1:3307"]
+        assert_check_passes(group)
+        group.end()
+
+
+@pytest.mark.deep
+@pytest.mark.full
+def test_check_passes_with_two_sites(group, lab):
+    with restarted(lab.nodes[2], segment=1):
+        for index in (1, 3):
+            use_sockets(group.add(index))
+        assert_check_passes(group)
+        group.end()
 
 
 @pytest.mark.deep
