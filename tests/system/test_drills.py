@@ -1,6 +1,7 @@
 """Each test follows a documented procedure, and then cuts the leader off. The failover must come in time, and
 the observer demands a higher epoch at every start. tests/fleet has the drills that need systemd."""
 
+import os
 import signal
 import subprocess
 import time
@@ -16,7 +17,7 @@ from disks import reset_host
 from failover import drill
 from lab import NO_UUID
 from lease_row import alarms, is_marked, wait_marked, wait_renewals
-from member_steps import reload, start_follower
+from member_steps import hook_script, reload, start_follower
 from mixed_versions import drop_schema
 from observer import spans, wait_stopped
 from sidecars import BINARY, HOOK_DIR, LIBEXEC, Raw, wait_for
@@ -491,6 +492,67 @@ def test_repair(site, damage):
     site.cut_leader_off()
 
 
+@drill("troubleshooting.md: The database")
+def test_bootstrap_after_a_lost_quorum(site):
+    site.start()
+    survivor, *others = site.lab.nodes
+    for node in others:
+        node.cut()
+    for node in others:
+        node.kill()
+        node.heal()
+    wait_stopped(site.group, 2 * TTL_S)
+    survivor.set_provider("pc.bootstrap=YES")
+    for node in others:
+        node.start()
+        node.wait_synced()
+    site.cut_leader_off()
+
+
+@drill("troubleshooting.md: A member does not lead")
+def test_end_a_backoff(site):
+    failing, *_ = site.members
+    failing.options["priority"] = 200
+    once = f'mkdir {failing.dir}/failed 2>/dev/null && exit 1\nexec {failing.hook["promote"]} "$@"\n'
+    failing.hook["promote"] = hook_script(failing, "promote", once)
+    site.group.init()
+    failing.start()
+    backs_off = "SELECT 1 FROM galera_lease.controllers WHERE lease = %s AND priority = 0 AND takeover_s > 0"
+    wait_for("its back-off", lambda: failing.node.query(backs_off, (site.group.lease,)), 10)
+    site.run(failing, "switchover", "--to", failing.name)
+    for member in site.members[1:]:
+        start_follower(member)
+    assert site.settle()[0] is failing
+    site.cut_leader_off()
+
+
+@drill("troubleshooting.md: A sidecar is stuck")
+@pytest.mark.parametrize("stuck", ["demoting", "lock"])
+def test_free_a_stuck_sidecar(site, stuck):
+    """The check hook cannot tell whether the controller has stopped."""
+    broken = site.group.dir / "broken"
+    for member in site.members:
+        check = f'[ -e {broken}-{member.name} ] && exit 1\nexec {member.hook["check"]}\n'
+        member.hook["check"] = hook_script(member, "check", check)
+    leader, *_ = site.start()
+    guardian, broken = leader.guardian(), broken.with_name(f"broken-{leader.name}")
+    broken.touch()
+    if stuck == "demoting":
+        site.run(leader, "step-down", "--no-wait")
+        wait_for("an unconfirmed stop", lambda: leader.role() in ("demoting", "fenced"), 20)
+        time.sleep(TTL_S)
+        assert leader.role() in ("demoting", "fenced")
+        broken.unlink()
+    else:
+        leader.kill()
+        wait_for("an unconfirmed fence", lambda: "event=fence-unconfirmed" in leader.log_text(), 10)
+        leader.hook["check"] = str(HOOK_DIR / "process")
+        leader.start()
+        wait_for("the wait for the lock", lambda: "gets SIGTERM and no process" in leader.log_text(), 10)
+        os.kill(guardian, signal.SIGTERM)
+    site.cut_leader_off()
+
+
 @pytest.mark.full
 def test_init_leaves_a_live_lease_alone(running_group):
     """The leader's node dates its renewals yesterday, so the lease looks restored."""
@@ -501,3 +563,36 @@ def test_init_leaves_a_live_lease_alone(running_group):
         done = leader.cli("init", "--socket", str(leader.node.socket))
     assert (done.returncode, done.stderr) == (0, "")
     assert_undisturbed(running_group)
+
+
+def test_init_leaves_the_epoch_of_a_retired_lease(group):
+    """After a state transfer the tables are newer than the row, as after a restore. The controller of a
+    retired lease still runs, and its guard needs the epoch."""
+    member = group.add(1)
+    group.init().start().wait_leader(10)
+    assert member.terminate() == 0
+    member.node.query("CALL galera_lease.retire(%s, 'm1')", (group.lease,))
+    member.node.query(
+        "UPDATE galera_lease.lease SET renewed_at = renewed_at - INTERVAL 1 DAY WHERE name = %s",
+        (group.lease,),
+    )
+    assert member.cli("init", "--socket", str(member.node.socket)).returncode == 0
+    (epoch,) = member.node.query("SELECT epoch FROM galera_lease.epoch WHERE name = %s", (group.lease,))[0]
+    assert epoch == 1
+
+
+def test_restore_of_a_newer_backup_ends_above_that_of_an_older_one(group):
+    member = group.add(1)
+    group.init()
+    epochs = []
+    for backup_age_days in (30, 1):
+        for sql in (
+            "UPDATE galera_lease.lease SET created_at = UTC_DATE() - INTERVAL 90 DAY, "
+            f"renewed_at = UTC_DATE() - INTERVAL {backup_age_days} DAY WHERE name = %s",
+            "UPDATE galera_lease.epoch SET epoch = 0 WHERE name = %s",
+        ):
+            member.node.query(sql, (group.lease,))
+        assert member.cli("init", "--socket", str(member.node.socket), "--restored").returncode == 0
+        epochs += member.node.query("SELECT epoch FROM galera_lease.epoch WHERE name = %s", (group.lease,))[0]
+        time.sleep(1)
+    assert epochs[0] < epochs[1]
