@@ -208,7 +208,8 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	seen, and who could lead instead. The old leader waits until another one leads, for half a ttl at
 	most; then it may lead again.
 
-	A switchover ends a back-off of _MEMBER_. For that it needs no leader.
+	A switchover ends a back-off of _MEMBER_. For that it needs no leader. Then the exit code is 3 if no
+	member leads within the time limit.
 
 *restart* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller, and to start it again at once on the same host, with a new
@@ -353,7 +354,7 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 
 *--restored*
 	Declare that the database was restored, so that *init* raises the epoch in any case. It cannot see a
-	restore from a snapshot of the disk. A leader restarts its controller.
+	restore from a snapshot of the disk, or of a retired lease. A leader restarts its controller.
 
 *--hooks*
 	Run the check hook, too (no other), and report whether it agrees with this member's role.

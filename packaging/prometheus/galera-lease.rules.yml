@@ -100,10 +100,13 @@ groups:
     annotations:
       summary: "Only {{ $value }} member of {{ $labels.lease }} is seen to be well: a failover may not come"
       action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
+  # Silent while a sidecar before 0.3.0 runs: it has neither of the two times.
   - alert: GaleraLeaseNoFailover
     expr: >-
-      min by (lease) (galera_lease_takeover_seconds) > max by (lease) (galera_lease_failover_limit_seconds)
-      and on (lease) galera_lease_leader == 1
+      max by (lease) (galera_lease_leader) == 1
+      unless on (lease)
+        min by (lease) (galera_lease_takeover_seconds) <= max by (lease) (galera_lease_failover_limit_seconds)
+      unless on (lease) (galera_lease_leader unless on (lease, instance) galera_lease_failover_limit_seconds)
       unless on (lease) (galera_lease_hold_remaining_seconds > 0 or galera_lease_write_stall_seconds > 0)
     for: 2m
     labels: {severity: warning}

@@ -132,13 +132,15 @@ static void report_successor(const struct outcome_wait *w, const char *previous,
                              struct blocking_successor *ret)
 {
     const char *to = w->options->to_member;
+    const char *stopped =
+        previous[0] ? "the old controller is stopped, but " : ""; /* else the lease was free */
 
     if (!await_successor(w, ret)) {
-        output_error(
-            "the old controller is stopped, but the new leader cannot be read: see galera-lease list");
+        output_error("%sthe new leader cannot be read: see galera-lease list", stopped);
         return;
     }
     if (!ret->member[0]) {
+        output_error("%sno new leader is seen yet: galera-lease list will show the new leader", stopped);
         successor_explain_none(*w->db, w->config);
         return;
     }
@@ -179,6 +181,8 @@ static int report_outcome(const struct outcome_wait *w, const char *claimed_by, 
                        done && w->action->stops_controller ? &successor : NULL);
     if (done && r == CLI_OK && w->action->stops_controller && !w->action->hands_over)
         return restart_exit_code(claimed_by, &successor);
+    if (done && r == CLI_OK && w->action->hands_over && !claimed_by[0] && !successor.member[0])
+        return CLI_NO_LEADER; /* the lease was free, and still is */
     return done ? r : CLI_FAILED;
 }
 

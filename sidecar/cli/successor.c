@@ -127,8 +127,6 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     struct lease_row row;
     size_t count = 0;
 
-    output_error("the old controller is stopped, but no new leader is seen yet: galera-lease list will show "
-                 "the new leader");
     /* The members were last read before the wait. */
     blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
     freshness_watch(db, c->name, blocking_time_left_ns(db) / 2);

@@ -40,7 +40,7 @@ static bool cannot_start(const struct node *n)
     const struct fitness *f = &n->fitness;
 
     return !is_fit(n) && ((f->endpoint_checked && !f->endpoint_reachable) || f->watchdog_missing ||
-                          f->start_problem.reason[0]);
+                          first_start_problem(f)->reason[0]);
 }
 
 /* Tells the core whether this member may be elected. */

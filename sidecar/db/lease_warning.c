@@ -68,7 +68,7 @@ static void warn_of_retirement(const struct lease_warning_facts *f, struct lease
         add(list, "retired", LEASE_WARNING_NOTE, advice, "%s", text);
 }
 
-/* Only a free row shows that nobody leads. A holder that is not seen may still run its controller. */
+/* A holder that is not seen may still run its controller. So may one that the database has lost (R4). */
 static void warn_of_missing_leader(const struct lease_warning_facts *f, struct lease_warnings *list)
 {
     const struct lease_row *row = f->context.row;
@@ -80,7 +80,8 @@ static void warn_of_missing_leader(const struct lease_warning_facts *f, struct l
             f->unusable_reason);
     if (f->local_reason && !bar_is_set(row))
         add(list, "no-leader", LEASE_WARNING_NOTE, f->local_action, "%s. The sidecar of this host says: %s",
-            row->state == LEASE_ROW_FREE && !f->unusable_reason ? "Nobody leads" : "No leader is seen",
+            row->state == LEASE_ROW_FREE && !f->unusable_reason ? "No member holds the lease"
+                                                                : "No leader is seen",
             f->local_reason);
 }
 

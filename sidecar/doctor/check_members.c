@@ -118,9 +118,9 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
     const struct doctor_host *h = &facts->host;
     bool has_local_reason = doctor_sidecar_responds(h) && h->reason[0];
     char fix[sizeof h->log_path + 64];
-    /* Only a free row shows that nobody leads. A holder that is not seen may still run its controller. */
+    /* A holder that is not seen may still run its controller. So may one that the database has lost (R4). */
     const char *verdict = d->row.state == LEASE_ROW_FREE
-                              ? "nobody leads"
+                              ? "no member holds the lease"
                               : FORMAT(128, "%s holds the lease, but is not seen leading", d->row.holder);
 
     findings_add(f, needs_operator(facts, alive_count) ? FINDING_FAIL : FINDING_WARN, "members", NULL,
@@ -200,7 +200,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
     const struct rows_member *leader = NULL;
-    size_t alive_count = 0;
+    size_t alive_count = 0, unwatched_count = 0;
 
     if (!d->connected || !d->lease_found)
         return;
@@ -208,6 +208,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
         const struct rows_member *m = &d->members[i];
 
         check_member(facts, m, f);
+        unwatched_count += is_alive(facts, m) && m->pace == ROWS_PACE_UNKNOWN && !leads_here(facts, m);
         alive_count += is_alive(facts, m);
         if ((member_state_char(facts, m) == 'l' || leads_here(facts, m)) && d->row.state != LEASE_ROW_FREE &&
             strcmp(d->row.holder, m->member.name) == 0)
@@ -219,10 +220,14 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
     }
     if (d->freshness.stale_ms > 0)
         return; /* stale rows do not show who is alive: doctor_check_current_stall() reports that */
+    if (unwatched_count > 0)
+        findings_add(f, FINDING_SKIP, "members", NULL, NULL,
+                     "it is unknown whether %zu member(s) are alive: check again with a longer --timeout",
+                     unwatched_count);
     if (leader)
         findings_add(f, FINDING_OK, "members", NULL, NULL,
                      "%s leads with epoch %" PRIu64 "; %zu member(s) alive", leader->member.name,
-                     d->row.version.epoch, alive_count);
+                     d->row.version.epoch, alive_count - unwatched_count);
     else if (holder_is_unwatched(facts))
         findings_add(f, FINDING_WARN, "members", NULL, "check again with a longer --timeout",
                      "it is unknown whether %s still leads: no heartbeat came within the time limit",

@@ -59,7 +59,12 @@ static void describe_cause(const struct doctor_facts *facts, char *buf, size_t s
     }
     if (!slowest)
         return;
-    if (asks_for_pause(slowest) && (lowest < highest || !all_ask || facts->node_count == 1))
+    if (asks_for_pause(slowest) && facts->node_count == 1)
+        snprintf(buf, size,
+                 "; the node %s (%s) asks for a pause. In a schema change all nodes may: run check on the "
+                 "other hosts",
+                 slowest->server.node_name, slowest->endpoint);
+    else if (asks_for_pause(slowest) && (lowest < highest || !all_ask))
         snprintf(buf, size, "; the node %s (%s) has paused the cluster with flow control",
                  slowest->server.node_name, slowest->endpoint);
     else if (lowest < highest)

@@ -81,7 +81,7 @@ function verdict(s) {
     case "silent": return ["bad", `${s.holder} is silent`, [
       "It holds the lease, and does not renew it. Its controller may still run. ",
       successor("Another member may take over when the lease has run out.")]];
-    case "nobody": return ["bad", "Nobody leads", ["No member holds the lease. ", check]];
+    case "nobody": return ["bad", "No member holds the lease", [check]];
     default: return ["bad", "This sidecar cannot tell who leads", [
       s.health_code === "database" && s.database_heard_s !== null
         ? `The database has not answered for ${duration(s.database_heard_s)}. `

@@ -82,9 +82,10 @@ static void handle_redirect(const struct view *v, const struct view_now *now, st
             reason = "writes are stalled, or the database node is behind; it is unknown who leads";
         if (reason || !view_other_member_leads(v, now)) {
             reply_text(r, 503,
-                       reason                                           ? reason
-                       : v->row_known && v->row.state == LEASE_ROW_FREE ? "nobody leads right now"
-                                                                        : "no leader is seen right now");
+                       reason ? reason
+                       : v->row_known && v->row.state == LEASE_ROW_FREE
+                           ? "no member holds the lease right now"
+                           : "no leader is seen right now");
             return;
         }
     }

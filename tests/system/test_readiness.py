@@ -8,8 +8,9 @@ import time
 
 import pytest
 
+from db_faults import global_variable
 from member_http import HTTP_PORT, add_http_member, metrics, read_dashboard
-from member_steps import hook_script, start_follower, start_leader
+from member_steps import hook_script, published_priority, start_follower, start_leader
 from sidecars import boottime_ns, wait_for
 
 pytestmark = pytest.mark.deep
@@ -73,6 +74,16 @@ def test_switchover_ends_backoff_without_leader(long_ttl_group):
 
 
 @pytest.mark.full
+def test_switchover_to_a_dead_member_without_leader_fails(long_ttl_group):
+    member = long_ttl_group.members[0]
+    start_with_failed_promote(member)
+    member.kill()
+    done = member.cli("switchover", "--to", "m1", "--timeout", "5s")
+    assert done.returncode == 3 and "If its sidecar runs" in done.stdout, done
+    assert "no new leader is seen" in done.stderr and "old controller" not in done.stderr
+
+
+@pytest.mark.full
 def test_follower_that_may_not_lead_is_named(group):
     leader, follower = add_http_member(group, 1), group.add(2, priority=0)
     group.init()
@@ -97,6 +108,19 @@ def test_crash_during_backup_hands_over_at_once(group):
         os.kill(leader.starts()[-1][0], signal.SIGKILL)
         wait_for("the next controller", follower.starts, 10)
     assert group.observer.longest_gap_s() < 3  # a restart in place would wait for a ttl of 6 s
+
+
+@pytest.mark.full
+def test_crash_on_a_read_only_node_hands_over_at_once(group):
+    leader, follower = group.add(1, restarts=3), group.add(2)
+    group.init()
+    start_leader(leader)
+    start_follower(follower)
+    with global_variable(leader.node, "read_only", 1):
+        wait_for("the leader to notice", lambda: published_priority(leader)[0] == 0, 20)
+        os.kill(leader.starts()[-1][0], signal.SIGKILL)
+        wait_for("the next controller", follower.starts, 10)
+    assert len(leader.starts()) == 1
 
 
 @pytest.mark.full

@@ -57,7 +57,7 @@ def view_states(member):
 def run_check(member):
     """The output of check. It must not report a live member as gone."""
     text = member.cli("check", inside=True).stdout
-    assert text and "nobody leads" not in text and "forget" not in text, text
+    assert text and "no member holds" not in text and "forget" not in text, text
     return text
 
 

@@ -59,7 +59,7 @@ def test_controller_stays_stopped_until_start(group):
     assert_no_claims(group, 2)
 
     listed = second.cli("list")
-    assert listed.returncode == 3 and "Nobody leads" not in listed.stdout
+    assert listed.returncode == 3 and "No member holds" not in listed.stdout
     assert "by sidecar@localhost: vendor's upgrade\n      do: when the controller may" in listed.stdout
     shown = json.loads(second.cli("list", "--json").stdout)
     assert (

@@ -119,6 +119,8 @@ static void test_stall_names_its_cause(void **state)
     assert_int_equal(finding_level_for("n2 (10.0.0.2:3306) is 1"), FINDING_WARN);
     facts.node_count = 1;
     assert_int_equal(finding_level_for("a node that this host does not reach has paused"), FINDING_WARN);
+    set_position(0, "50", "true");
+    assert_int_equal(finding_level_for("In a schema change all nodes may"), FINDING_WARN);
 }
 
 static void test_missing_stall_protection_is_only_a_notice(void **state)

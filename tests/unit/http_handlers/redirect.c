@@ -15,7 +15,7 @@ static void test_follower_redirects_to_a_live_leader(void **state)
     view.row.state = LEASE_ROW_HANDOVER;
     assert_int_equal(get("/redirect"), 503);
     view.row.state = LEASE_ROW_FREE;
-    assert_response("/redirect", 503, "nobody leads right now\n");
+    assert_response("/redirect", 503, "no member holds the lease right now\n");
     view.row.state = LEASE_ROW_HELD;
     /* If the row is unchanged for this long, its holder is about to be stopped. */
     view.db_answered_fast_ns += 100 * S;
