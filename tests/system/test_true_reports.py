@@ -13,6 +13,8 @@ from sidecars import Sidecar, wait_for, wait_value
 from topology import arbitrator, proxy, restarted
 
 NO_LEADER = 3
+# The server logs this if a statement is interrupted while it opens that table, as a conflict may do.
+INTERRUPTED = "Incorrect information in file: './galera_lease/lease.frm'"
 
 
 def listed_states(member):
@@ -96,7 +98,7 @@ def test_node_without_quorum_does_not_say_who_leads(running_group):
 def logged_warnings(node, first_connection):
     """A connection that an earlier test has cut off may be logged late."""
     lines = re.findall(r" (\d+) (\[(?:Warning|ERROR)\] .*)", (node.dir / "error.log").read_text())
-    return [text for connection, text in lines if int(connection) >= first_connection]
+    return [text for number, text in lines if int(number) >= first_connection and INTERRUPTED not in text]
 
 
 def test_verbs_and_sidecars_leave_no_warning_in_the_server(group, request):
