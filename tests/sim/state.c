@@ -15,7 +15,8 @@ void state_save(struct world *w, struct host *h, const struct lease_command *c)
     bool bad = w->now < h->disk_bad_until;
     uint64_t took = c->save.durable ? random_between(w, MS, 20 * MS) : random_between(w, 50 * US, 2 * MS);
 
-    if (bad && !h->disk_fails)
+    /* The saver writes only the newest of the states that wait. So a slow disk builds up no queue. */
+    if (bad && !h->disk_fails && s->saved_at < w->now + w->options.timing.ttl_ns / 2)
         took += random_below(w, w->options.timing.ttl_ns / 2);
     *f = (struct state_file){.exists = true,
                              .boot = h->boot,
