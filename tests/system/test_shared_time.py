@@ -53,6 +53,11 @@ def wait_standings(group, expected):
         time.sleep(0.1)
 
 
+def wait_leader_and_followers(group):
+    leader = group.wait_leader(10)
+    wait_standings(group, {m.name: "leader" if m is leader else "follower" for m in group.members})
+
+
 def test_views_agree_on_all_nodes(group, skewed_node):
     first = group.add(1)
     group.init().start().wait_leader(10)
@@ -79,8 +84,8 @@ def test_view_shows_a_stall_on_the_skewed_node(group, skewed_node):
 @pytest.mark.full
 def test_move_to_another_node_does_not_shift_the_time(group, skewed_node):
     members = [group.add(index) for index in (1, 3)]
-    group.init().start().wait_leader(10)
-    wait_standings(group, {member.name: member.role() for member in members})
+    group.init().start()
+    wait_leader_and_followers(group)
     sql = "SELECT galera_lease.shared_now()"
     before = skewed_node.query(sql)[0][0]
     for member in members:
@@ -152,7 +157,7 @@ def test_row_from_the_future_hides_no_member(running_group):
     try:
         node.query(insert, ("another-lease", "wrong", 1))
         node.query(insert, ("another-lease", "absurd", 7000))
-        wait_standings(running_group, {member.name: member.role() for member in running_group.members})
+        wait_leader_and_followers(running_group)
         node.query(insert, (running_group.lease, "old", 0))
         assert standings(running_group)[0]["old"] == "follower"
         for member in running_group.members:
