@@ -112,6 +112,7 @@ void bar_revive(struct world *w, struct host *h)
     bool settled = h->sidecar.alive && h->sidecar.lease.role == LEASE_FOLLOWER && !h->controller.alive;
 
     if (commits && row->retired && !row->reviving && ended) {
+        h->revived_epoch = strcmp(row->holder, host_name(h->name)) == 0 ? row->version.epoch : 0;
         set_retired(w, h, true);
         enable_host(w, h, w->retirement.detached);
         if (w->retirement.detached)

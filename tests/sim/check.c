@@ -254,8 +254,13 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
     /* An adopted controller keeps its epoch, or gets one that rises like that of a start. */
     if (to == LEASE_LEADER && reason == LEASE_REASON_ADOPT &&
         h->controller.epoch != h->sidecar.lease.own.epoch) {
+        /* R14.6: a person has restarted it during a retirement. It takes the place of the one before. */
+        bool replaces = h->controller.epoch == 0 && h->sidecar.lease.own.epoch == h->revived_epoch &&
+                        h->revived_epoch == c->highest_started;
+
         h->controller.epoch = h->sidecar.lease.own.epoch;
-        check_start(w, h);
+        if (!replaces)
+            check_start(w, h);
     }
     if (to == LEASE_FOLLOWER && reason == LEASE_REASON_PROMOTE_FAILED)
         c->promote_failed_at[h->index] = w->now;

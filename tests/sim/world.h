@@ -197,6 +197,7 @@ struct host {
     bool adoption_requested;
     uint64_t fault_until[FAULTS];         /* see fault_active() */
     uint8_t proxied[LEASE_ENDPOINTS_MAX]; /* the node behind each endpoint */
+    uint64_t revived_epoch;               /* of the retired lease that it last revived as its holder */
     uint64_t last_row, last_row_at;       /* the write set that it last wrote or read, and when */
     uint64_t twin_random;       /* the kernel of a clone draws the same numbers as its original's ... */
     uint64_t twin_random_until; /* ... until it mixes in something new */
