@@ -1,10 +1,8 @@
 #include "db/link.h"
 
-#include <linux/sockios.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "util/cleanup.h"
@@ -54,25 +52,9 @@ void link_exchange(struct link *link, struct link *other)
     pthread_mutex_unlock(&link->lock);
 }
 
-void link_discard_on_close(int fd, bool discard)
-{
-    const struct linger linger = {.l_onoff = discard};
-
-    setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
-}
-
-static bool has_unsent_data(int fd)
-{
-    int bytes = 0;
-
-    return ioctl(fd, SIOCOUTQ, &bytes) == 0 && bytes > 0;
-}
-
 void link_close(struct link *link)
 {
     pthread_mutex_lock(&link->lock);
-    if (link->cancel_fd >= 0 && !has_unsent_data(link->cancel_fd))
-        link_discard_on_close(link->cancel_fd, false); /* the server must get our goodbye */
     if (link->cancel_fd >= 0)
         close(link->cancel_fd);
     link->cancel_fd = -1;

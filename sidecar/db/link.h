@@ -36,12 +36,6 @@ void link_deinit(struct link *link);
 bool link_open(struct link *link, struct worker_result *result);
 void link_close(struct link *link);
 
-/*
- * By default the kernel goes on sending after a close, and after our death. A renewal would then arrive many
- * seconds after a partition has ended, and start every watch again (R17). With @discard it is dropped.
- */
-void link_discard_on_close(int fd, bool discard);
-
 /* Sends one statement; the first result set goes to @ret_table, others are read and dropped. */
 bool link_run_submitted(struct link *link, enum answer_stage stage, const char *sql,
                         struct worker_result *result, struct table **ret_table);

@@ -18,7 +18,6 @@ static bool duplicate_socket(struct link *link)
     bool ok;
 
     fcntl(socket_fd, F_SETFD, FD_CLOEXEC);
-    link_discard_on_close(socket_fd, true);
 
     pthread_mutex_lock(&link->lock);
     link->cancel_fd = fd;

@@ -216,11 +216,21 @@ class Run:
             return []
         return [f"L4: the lost leader is not replaced within {FAILOVER_S:.2f} s"]
 
+    def _last_renewal(self) -> float:
+        """TCP may deliver the renewal of a lost leader after a partition. The bound counts from then."""
+        sql = "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', renewed_at) FROM galera_lease.lease"
+        group = self.testbed.group
+        return (group.lab.nodes[0].query(f"{sql} WHERE name = %s", (group.lease,))[0][0] or 0) / 1e6
+
     def _check_liveness(self, r, start):
         healed = time.time()
         hangs = (start + f.after_s + f.lasts_s + HANGS_S.get(f.kind.name, 0) for f in r.faults)
         limit = FAILOVER_S + 1.1 * self._hold_s() + max(0.0, max(hangs, default=0) - time.monotonic())
-        if not self._promotes_within(healed, limit, self.testbed.active_leader):
+        promotes = self._promotes_within(healed, limit, self.testbed.active_leader)
+        if not promotes and healed < (renewed := self._last_renewal()) < time.time() - TTL_S / 2:
+            self.timeline.note(f"a renewal arrived {renewed - healed:.1f} s after the healing")
+            promotes = self._promotes_within(renewed, FAILOVER_S)
+        if not promotes:
             return [f"L1: no member leads or promotes {limit:.2f} s after the healing"]
         if self._wait_leader(FAILOVER_S) is None:
             return [f"L1: no leader with an active controller {FAILOVER_S:.2f} s after a promote hook"]

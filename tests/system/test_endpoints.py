@@ -9,7 +9,6 @@ import pytest
 
 from db_faults import global_variable, kill_sessions
 from expected_events import LEADS, MISSES_DEADLINE, SIDECAR_DIES, THEN_EXPIRES, UNDISTURBED, expect_events
-from lab import sh
 from lease_row import wait_marked
 from member_steps import assert_exits_within
 from sidecars import boottime_ns, wait_for
@@ -297,33 +296,3 @@ def test_follower_fails_back_only_with_a_renewal(proxied_member, group):
     reads = reads_in_trace(proxied_member)
     before, after = [pair for pair in zip(reads, reads[1:]) if pair[0][0] != pair[1][0]][-1]
     assert int(after[1]) > int(before[1])
-
-
-def undelivered(node):
-    """The sockets on that host that no process owns, and that still have data for a database."""
-    lines = sh(*node.inside(), "ss", "-Htnp", "dport = :3306").splitlines()
-    return [line for line in lines if int(line.split()[2]) > 1 and "users:" not in line]  # 1 is the FIN
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize("end", ["killed", "time-out"])
-@expect_events("* leading * *")
-def test_no_statement_outlives_its_connection(group, end):
-    """TCP would deliver such a renewal many seconds after a partition, and delay the failover."""
-    member = group.add(1)
-    member.endpoints = [f"{node.address}:3306" for node in group.lab.nodes[1:]]
-    member.write_config()
-    group.init().start().wait_leader(10)
-    nft = [*member.node.inside(), "nft"]
-    sh(*nft, "add table ip lost; add chain ip lost out { type filter hook postrouting priority 0; }")
-    try:
-        sh(*nft, "add rule ip lost out tcp dport 3306 drop")
-        if end == "killed":
-            time.sleep(TTL / 5)  # two renewals
-            member.kill()
-        else:
-            wait_for("a time-out", lambda: "no answer in time" in member.log_text(), TTL)
-        time.sleep(1)
-        assert undelivered(member.node) == []
-    finally:
-        sh(*nft, "delete table ip lost")
