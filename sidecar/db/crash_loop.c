@@ -10,7 +10,8 @@
 #include "util/utf8.h"
 
 #define CRASHES_READ_MAX 100
-#define RETRY_TTLS       18 /* the core's longest back-off, and a ttl each to release and to acquire */
+#define EVENTS_READ_MAX  2000 /* the newest; no time can be the limit, because clocks may differ */
+#define RETRY_TTLS       18   /* the core's longest back-off, and a ttl each to release and to acquire */
 
 enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };
 
@@ -35,10 +36,10 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
         buffer, size,
         "SELECT GREATEST(0, age_ms), reason LIKE 'promote-failed%%', epoch, member, reason FROM "
         "(SELECT TIMESTAMPDIFF(MICROSECOND, " CRASH_TIME_SQL ", " SHARED_TIME_NOW_SQL ") DIV 1000 AS age_ms, "
-        "epoch, member, reason FROM (SELECT id, epoch, member, reason FROM galera_lease.event "
-        "WHERE lease = '%s' AND what = '" CRASH_LOOP_EVENT "' ORDER BY id DESC LIMIT %d) e) c "
-        "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms",
-        lease, lease, lease, CRASHES_READ_MAX, window.failed_start_ms);
+        "epoch, member, reason FROM (SELECT id, epoch, member, what, reason FROM galera_lease.event "
+        "WHERE lease = '%s' ORDER BY at DESC LIMIT %d) e WHERE what = '" CRASH_LOOP_EVENT "') c "
+        "WHERE age_ms > -%" PRIu64 " ORDER BY age_ms LIMIT %d",
+        lease, lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
 }
 
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)

@@ -166,7 +166,7 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
 
 #define STAMP_AGE_MS "TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000"
 #define SHARED_AGE_MS                                                                                        \
-    "COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, GREATEST(UTC_TIMESTAMP(3), t.newest)) DIV 1000 - "       \
+    "COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, GREATEST(UTC_TIMESTAMP(3), t.latest)) DIV 1000 - "       \
     "m.clock_offset_ms, " STAMP_AGE_MS ")"
 
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
@@ -188,12 +188,12 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         strbuf_add(&s, "m.pulses_at <=> m.seen_at ");
     else
         strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
-    strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.newest") " ",
+    strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest") " ",
                has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
-               "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS newest LIMIT 1) t "
+               "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
                "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
                "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
                "ORDER BY m.name",
