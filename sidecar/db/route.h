@@ -126,7 +126,10 @@ bool route_on_spare_result(struct route *route, const struct worker_result *resu
 /* Handles the first endpoint's test result. A good connection waits a while for route_fail_back(). */
 void route_on_failback_result(struct route *route, const struct worker_result *result);
 
-/* Makes that connection the lease connection. False: there is none. No lease statement may be running. */
+/*
+ * Moves the lease statements to the tested connection to the first endpoint. Returns false if no such
+ * connection waits. Call it only while no lease statement runs.
+ */
 bool route_fail_back(struct route *route);
 
 /*
