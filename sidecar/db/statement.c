@@ -158,11 +158,12 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     "WHERE p.lease = m.lease AND p.name = m.name) FROM (SELECT 0 AS pulses_at) absent)"
 
 /* NULL: the schema is too old. Negative: the member has not published a time. */
-#define TAKEOVER_MS(row)    "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
-#define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> -1, NULL, " TAKEOVER_MS("") ")"
+#define TAKEOVER_MS(row) "COALESCE(TIMESTAMPDIFF(MICROSECOND, " row "seen_at, " row "ready_at) DIV 1000, -1)"
+/* 0.5 stands for a missing column, because no real offset is a fraction. */
+#define TAKEOVER_MS_OR_NULL "IF(clock_offset_ms <=> 0.5, NULL, " TAKEOVER_MS("") ")"
 #define TAKEOVER_MS_ANY_REVISION                                                                             \
     "(SELECT (SELECT " TAKEOVER_MS_OR_NULL " FROM galera_lease.member p WHERE p.lease = m.lease AND "        \
-    "p.name = m.name) FROM (SELECT 0 AS ready_at, -1 AS clock_offset_ms) absent)"
+    "p.name = m.name) FROM (SELECT 0 AS ready_at, 0.5 AS clock_offset_ms) absent)"
 
 #define STAMP_AGE_MS "TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) DIV 1000"
 #define SHARED_AGE_MS                                                                                        \

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from db_faults import global_variable
+from db_faults import global_variable, update_trigger
 from member_http import HTTP_PORT, add_http_member, metrics, read_dashboard
 from member_steps import hook_script, published_priority, start_follower, start_leader
 from sidecars import boottime_ns, wait_for
@@ -140,3 +140,17 @@ def test_first_candidate_replaces_lost_leader(group):
         assert followers[-1].status()["reason"] == "expired" and boottime_ns() - lost < 10.6e9
         leader.signal(signal.SIGCONT)
         wait_for("its return", lambda m=leader: m.role() == "follower", 20)
+
+
+def test_takeover_time_is_listed_with_any_clock_offset(group):
+    """With equal clocks the offset is about -1 ms. That must not be taken for an old schema."""
+    leader, follower = group.add(1), group.add(2)
+    group.init()
+    start_leader(leader)
+    start_follower(follower)
+    row = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s AND clock_offset_ms = -1"
+    with update_trigger(group, "member", f"NEW.lease = '{group.lease}'", "SET NEW.clock_offset_ms = -1"):
+        wait_for("its takeover time", lambda: published_takeover_s(follower), 10)
+        wait_for("the offset", lambda: leader.node.query(row, (group.lease, follower.name)), 10)
+        listed = json.loads(leader.cli("list", "--json").stdout)["members"]
+    assert next(m["takeover_ms"] for m in listed if m["name"] == follower.name)
