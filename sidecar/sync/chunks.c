@@ -1,4 +1,4 @@
-/* The chunks lie in the order of their arrival. The hash index follows them in the same allocation. */
+/* The chunks lie in an array, with new ones at its end. The hash index follows in the same allocation. */
 #include "sync/chunks.h"
 
 #include <malloc.h>
@@ -105,6 +105,22 @@ const struct chunk *chunks_find(const struct chunks *chunks, const struct sync_i
     uint32_t cell = chunks->count > 0 ? *find_cell(chunks, id) : 0;
 
     return cell != 0 ? &chunks->slots[cell - 1] : NULL;
+}
+
+/* A `struct chunk` begins with its id. */
+static int compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, SYNC_ID_SIZE);
+}
+
+void chunks_sort(struct chunks *chunks)
+{
+    if (chunks->count < 2)
+        return;
+    qsort(chunks->slots, chunks->count, sizeof *chunks->slots, compare_ids);
+    memset(chunks->slots + chunks->capacity, 0, 2 * chunks->capacity * sizeof(uint32_t));
+    for (size_t i = 0; i < chunks->count; i++)
+        *find_cell(chunks, &chunks->slots[i].id) = (uint32_t)i + 1;
 }
 
 const struct chunk *chunks_next(const struct chunks *chunks, const struct chunk *previous)

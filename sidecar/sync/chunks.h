@@ -25,7 +25,13 @@ bool chunks_add(struct chunks *chunks, const struct sync_id *id, const uint8_t *
 /* NULL: not there. Valid until the table changes. */
 const struct chunk *chunks_find(const struct chunks *chunks, const struct sync_id *id);
 
-/* The chunk after @previous, in any order; NULL gives the first. NULL: the end. */
+/*
+ * Puts the chunks into the order of the database's primary key. In any other order, a node with a small
+ * buffer pool reads and writes each page of that table many times.
+ */
+void chunks_sort(struct chunks *chunks);
+
+/* The chunk after @previous; NULL gives the first. NULL: the end. */
 const struct chunk *chunks_next(const struct chunks *chunks, const struct chunk *previous);
 
 /* Where chunks come from. */

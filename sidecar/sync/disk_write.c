@@ -93,6 +93,7 @@ enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source
 
     if (!ids)
         return sync_no_memory(problem);
+    chunks_sort(&missing);
     for (const struct chunk *chunk = NULL; (chunk = chunks_next(&missing, chunk));)
         ids[count++] = chunk->id;
 

@@ -354,6 +354,7 @@ enum sync_result store_verify(struct store *s, const struct manifest *manifest, 
     enum sync_result r = manifest_list_chunks(manifest, &all) ? SYNC_OK : sync_no_memory(problem);
     uint64_t done = 0;
 
+    chunks_sort(&all);
     for (const struct chunk *c = chunks_next(&all, NULL); r == SYNC_OK && c;) {
         _cleanup_(chunks_deinit) struct chunks found = {0};
         struct sync_id ids[VERIFY_IDS];

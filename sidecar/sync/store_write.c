@@ -202,6 +202,7 @@ static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *liv
 
     if (r == SYNC_OK)
         r = choose_snapshots(b, keep, live, problem);
+    chunks_sort(&s->ids);
     for (const struct chunk *c = NULL; r == SYNC_OK && (c = chunks_next(&s->ids, c));) {
         if (chunks_find(live, &c->id)) {
             r = chunks_add(&left, &c->id, NULL, c->size) ? SYNC_OK : sync_no_memory(problem);
@@ -301,6 +302,7 @@ static enum sync_result add_snapshot(struct batch *b, const struct store_commit 
         (s->table_bytes + new_bytes > QUOTA_BYTES - MB || s->snapshot_count + 8 > SYNC_SNAPSHOTS_MAX))
         r = manifest_list_chunks(commit->manifest, &live) ? prune(b, commit->keep, &live, problem)
                                                           : sync_no_memory(problem);
+    chunks_sort(&needed);
     return r == SYNC_OK ? add_missing_chunks(b, commit, &needed, problem) : r;
 }
 

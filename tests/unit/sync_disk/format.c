@@ -75,6 +75,25 @@ static void test_chunks_gain_only_what_they_lack(void **state)
     assert_int_equal(chunks.bytes, 2048);
 }
 
+static void test_sorted_chunks_are_still_found(void **state)
+{
+    _cleanup_(chunks_deinit) struct chunks chunks = {0};
+    const struct chunk *chunk = NULL;
+
+    (void)state;
+    for (unsigned i = 0; i < 256; i++) {
+        const struct sync_id id = {{(uint8_t)(i * 37), (uint8_t)i}};
+
+        assert_true(chunks_add(&chunks, &id, id.bytes, 1));
+    }
+    chunks_sort(&chunks);
+    for (unsigned i = 0; i < 256; i++) {
+        chunk = chunks_next(&chunks, chunk);
+        assert_int_equal(chunk->data[0], i);
+        assert_ptr_equal(chunks_find(&chunks, &chunk->id), chunk);
+    }
+}
+
 /* ------------------------------------------------------------------ manifests */
 
 static enum sync_result load_page(const void *page, size_t size, uint8_t version)
@@ -200,8 +219,9 @@ int format_tests(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_sealed_data_opens_only_as_what_it_is), TEST(test_stored_names_and_seals_stay_valid),
-        TEST(test_chunks_gain_only_what_they_lack),      TEST(test_entry_outside_the_paths_is_refused),
-        TEST(test_first_format_stays_readable),          TEST(test_small_change_gives_one_new_page),
+        TEST(test_chunks_gain_only_what_they_lack),      TEST(test_sorted_chunks_are_still_found),
+        TEST(test_entry_outside_the_paths_is_refused),   TEST(test_first_format_stays_readable),
+        TEST(test_small_change_gives_one_new_page),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
