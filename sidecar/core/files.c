@@ -56,6 +56,20 @@ bool files_drive_flush(struct lease *l)
     return !task_pending(l);
 }
 
+/* Does the last push of a planned stop still need the lease? */
+bool files_flush_pending(const struct lease *l)
+{
+    return l->files.task == LEASE_FILES_FLUSH && task_pending(l);
+}
+
+/* R15: a write stall uses none of its time. A shutdown cannot wait, and many stalls count as one. */
+void files_pause_flush(struct lease *l, uint64_t pause_ns)
+{
+    if (files_flush_pending(l) && !l->shutting_down &&
+        l->now.fast_ns - l->role_since_fast_ns < l->config.stall_timeout_ns)
+        l->files.until_fast_ns = add_ns(l->files.until_fast_ns, pause_ns);
+}
+
 /* Would this handover leave files behind, although nothing forces it? */
 bool files_forbid_handover(const struct lease *l)
 {
@@ -86,9 +100,13 @@ static bool controller_healthy(const struct lease *l)
 struct lease_files_order lease_files_order(const struct lease *l)
 {
     bool running = l->role == LEASE_PROMOTING || l->role == LEASE_LEADER;
+    /* No controller runs during a task. So it goes on while commits are only slow. */
+    bool nothing_commits =
+        lease_stalled(l) && l->now.fast_ns - l->stall.confirmed_fast_ns >= l->config.timing.ttl_ns;
 
     if (task_pending(l))
-        return (struct lease_files_order){.task = l->files.task, .id = l->files.id, .epoch = l->files.epoch};
+        return (struct lease_files_order){
+            .task = l->files.task, .id = l->files.id, .epoch = l->files.epoch, .stalled = nothing_commits};
     return (struct lease_files_order){
         .epoch = running ? l->own.epoch : 0, .healthy = controller_healthy(l), .stalled = lease_stalled(l)};
 }

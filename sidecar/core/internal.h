@@ -178,6 +178,8 @@ void files_apply_event(struct lease *l, const struct lease_event *e);
 bool files_drive_prepare(struct lease *l);
 bool files_prepare_failed(const struct lease *l);
 bool files_drive_flush(struct lease *l);
+bool files_flush_pending(const struct lease *l);
+void files_pause_flush(struct lease *l, uint64_t pause_ns);
 bool files_forbid_handover(const struct lease *l);
 unsigned files_preference(const struct lease *l, const char *member);
 

@@ -15,11 +15,16 @@ static bool stall_timed_out(const struct lease *l)
     return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.stall_timeout_ns);
 }
 
+/* R18: if the lease ran out before the last push, a claim could overtake that push after the stall. */
+static bool needs_lease(const struct lease *l)
+{
+    return !l->controller.stopped || files_flush_pending(l);
+}
+
 /* After the demote point a claim may be on its way, which no pulse can stop. */
 static bool may_pulse(const struct lease *l)
 {
-    return l->roster.endpoints != 0 && !l->controller.stopped && !stall_timed_out(l) &&
-           !deadline_demote_due(l);
+    return l->roster.endpoints != 0 && needs_lease(l) && !stall_timed_out(l) && !deadline_demote_due(l);
 }
 
 /* LEASE_NEVER: no round is planned. */
@@ -40,6 +45,7 @@ static void pause_budgets(struct lease *l)
         l->hook.until_fast_ns = add_ns(l->hook.until_fast_ns, pause_ns);
     if (l->role == LEASE_LEADER && l->startup.active)
         l->stall.start_pause_ns += pause_ns;
+    files_pause_flush(l, pause_ns);
 }
 
 /* The configured ttl counts, not the row's: the ttl of a hold may have been shortened meanwhile. */

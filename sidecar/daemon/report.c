@@ -151,8 +151,10 @@ static void log_role(const struct node *n, const struct lease_command *c)
 
 static void log_note(const struct node *n, const struct lease_command *c)
 {
-    const struct note_text *text = &note_texts[c->note.note];
+    struct note_text text = note_texts[c->note.note];
 
+    if (c->note.note == LEASE_NOTE_STALLED && c->note.role == LEASE_DEMOTING)
+        text.msg = "Writes are stalled; this member keeps the lease while it stops";
     if (c->note.note == LEASE_NOTE_ROLE)
         log_role(n, c);
     else if (c->note.note == LEASE_NOTE_DUPLICATE)
@@ -165,7 +167,7 @@ static void log_note(const struct node *n, const struct lease_command *c)
                     n->config->member, lease_reason_name(c->note.reason), c->note.epoch,
                     lease_adoption_refusal(&n->lease));
     else
-        log_emit(text->level, lease_note_name(c->note.note), text->msg ? text->msg : "", text->hint,
+        log_emit(text.level, lease_note_name(c->note.note), text.msg ? text.msg : "", text.hint,
                  "lease=%s member=%s reason=%s epoch=%" PRIu64, n->config->name, n->config->member,
                  lease_reason_name(c->note.reason), c->note.epoch);
 }

@@ -291,7 +291,7 @@ void sync_child_update(struct node *n)
     if (c->order.task != LEASE_FILES_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =
             c->missed_flush && c->order.task == LEASE_FILES_PREPARE && c->report.status.problem.reason[0];
-    else
+    else if (order.id != c->order.id)
         report_missed_task(n);
     c->order = order;
     c->order_due = true;

@@ -41,6 +41,8 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_files_order 
         p->start = (struct sync_start){0};
         p->flush_ns = new_task && order->task != LEASE_FILES_PREPARE ? now_ns : p->request_ns;
     }
+    if (p->order.stalled && !order->stalled) /* changes may have waited for that */
+        p->scan.due_ns = min_u64(p->scan.due_ns, p->scan.rested_ns);
     if (!order->healthy)
         p->candidate = 0;
     p->order = *order;

@@ -89,6 +89,34 @@ def test_changes_in_a_write_stall_wait_and_do_no_harm(group, lab, kind):
     assert head(only)["files"] == 2 and alarms(only, "files-unstored") == []
 
 
+@pytest.mark.parametrize(
+    "kind, seconds",
+    [("ddl", 2 * TTL), pytest.param("flow-control", 40, marks=pytest.mark.full)],  # a push has 20 s
+)
+def test_switchover_into_a_long_write_stall_loses_nothing(group, lab, kind, seconds):
+    first, second = add_member(group, 1, stop_timeout="20s"), add_member(group, 2)
+    stopping, stalled = first.dir / "stopping", first.dir / "stalled"
+    first.hook["demote"] = hook_script(
+        first,
+        "demote",
+        f'"{first.hook["demote"]}"\n[ "$GALERA_LEASE_REASON" = switchover ] || exit 0\n'
+        f"touch {stopping}\nuntil [ -e {stalled} ]; do sleep 0.05; done\n",
+    )
+    write(first, "etc/a.cnf", "a=1\n")
+    start_synced(first, second)
+    wait_marked(group)
+    stall = write_stall.KINDS[kind](lab, seconds)
+    run_verb(second, "switchover", "--to", second.name, "--reason", "test", "--no-wait")
+    wait_for("the stop", stopping.exists, 10)
+    with stall:
+        write(first, "etc/last", random.randbytes(8 << 20))  # a claim is quicker than its push
+        stalled.touch()
+    wait_for("the next controller", second.starts, 3 * TTL)
+    assert tree(second) == tree(first)
+    assert len(first.starts()) == 1 and alarms(first, "files-unstored") == []
+    assert "keeps leading" not in first.log_text()
+
+
 @releases.each(in_ci=(releases.LATEST,))
 def test_released_sidecar_leads_only_after_files_off(group, release, released_tree):
     new = add_member(group, 1)

@@ -234,6 +234,18 @@ static void test_rate_is_limited_but_not_for_a_flush(void **state)
     assert_true(t.p.answered_ok && sync_id_equal(&t.disk, &t.db.head.root));
 }
 
+static void test_change_is_stored_as_soon_as_a_stall_ends(void **state)
+{
+    (void)state;
+    protocol_set_order(&t.p, &(struct lease_files_order){.epoch = 5, .healthy = true, .stalled = true},
+                       t.now_ns);
+    change();
+    run(200 * MS);
+    assert_true(t.scans == 1 && t.commits == 0);
+    order(LEASE_FILES_NONE, 5, true);
+    assert_int_equal(head_number(), 2);
+}
+
 /* Long names can make the manifest that large. */
 static void test_snapshot_above_the_burst_is_stored(void **state)
 {
@@ -426,6 +438,7 @@ int main(void)
         cmocka_unit_test_setup(test_snapshot_needs_two_identical_scans, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
         cmocka_unit_test_setup(test_rate_is_limited_but_not_for_a_flush, lead),
+        cmocka_unit_test_setup(test_change_is_stored_as_soon_as_a_stall_ends, lead),
         cmocka_unit_test_setup(test_snapshot_above_the_burst_is_stored, lead),
         cmocka_unit_test_setup(test_fast_writer_raises_one_alarm, lead),
         cmocka_unit_test_setup(test_new_connection_begins_with_a_causal_read, lead),
