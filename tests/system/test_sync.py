@@ -112,7 +112,7 @@ def test_switchover_is_refused_while_files_are_unstored(synced_pair):
     assert "etc/huge" in problem
     done = second.cli("switchover", "--to", second.name, "--reason", "test")
     assert done.returncode == 1 and "files are not stored" in done.stdout + done.stderr
-    assert len(first.starts()) == 1
+    assert "from=leader" not in first.log_text(), "the controller was stopped"
 
     assert second.cli("switchover", "--to", second.name, "--force").returncode == 0
     assert set(tree(second)) == {"etc", "etc/a.cnf"}

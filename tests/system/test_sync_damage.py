@@ -165,7 +165,7 @@ def test_full_state_dir_of_the_leader_loses_nothing(group, small_disk):
     assert f"{first.state}/files" in problem and "space" in remedy
     done = second.cli("switchover", "--to", second.name, "--reason", "test")
     assert done.returncode == 1 and "No space left" in done.stdout + done.stderr
-    assert len(first.starts()) == 1
+    assert "from=leader" not in first.log_text(), "the controller was stopped"
 
     (first.state / "files/fill").unlink()
     wait_state(first, "stored")
