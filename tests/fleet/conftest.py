@@ -19,7 +19,7 @@ import product
 from certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
 from leases import Lease
-from machines import Fleet
+from machines import SYNCED_SERVICES, Fleet
 from steps import write
 from synced_lease import SyncedLease
 
@@ -56,9 +56,7 @@ DISABLED = (
     "supervisor",
     "beanstalkd.service",
     "beanstalkd.socket",
-    "slurmctld",
-    "munge",
-    "icinga2",
+    *SYNCED_SERVICES,
 )
 # Not every release has all of them.
 DISABLE = f"for u in {' '.join(DISABLED)}; do systemctl disable $u || [ $u = mariadb.socket ]; done"

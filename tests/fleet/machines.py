@@ -16,6 +16,8 @@ LIBRARIES = {
     "bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"),
     "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64"),
 }
+# For test_sync_programs.py. Not every mirror still has them for Debian 11.
+SYNCED_SERVICES = () if RELEASE == "bullseye" else ("slurmctld", "munge", "icinga2")
 PACKAGES = (
     "systemd",
     "systemd-sysv",
@@ -40,10 +42,8 @@ PACKAGES = (
     "monit",
     "supervisor",
     "beanstalkd",
-    "slurmctld",
-    "slurm-client",
-    "munge",
-    "icinga2",
+    *SYNCED_SERVICES,
+    *(["slurm-client"] if SYNCED_SERVICES else []),
     *LIBRARIES[RELEASE],
 )
 BOOT_S = 180  # a busy host; an idle one needs 5
@@ -121,7 +121,8 @@ class Machine:
         command("ip", "-n", self.label, "link", "set", "host0", "up")
 
     def remove(self):
-        self.power_off()
+        if self.nspawn:  # else it may have no link, and that error would hide why
+            self.power_off()
         subprocess.run(["umount", "-l", str(self.root)], check=False)
         subprocess.run(["ip", "netns", "del", self.label], check=False)
         end = time.monotonic() + BOOT_S
