@@ -369,7 +369,7 @@ def test_large_push_delays_no_renewal_and_no_application(group, lab, application
     what = f"sync of {LIMITS[1] // MB} MB on a running leader:"
     row(f"{what} stored after", pushes, "s", f"no transaction above {TRANSACTION_MAX >> 10} KB")
     row(f"{what} replicated", replicated, "times the data")
-    row_with_aim(f"{what} longest delay of a renewal", delays, "ms", 1000, 1000, remark="half of renew")
+    row_with_aim(f"{what} longest delay of a renewal", delays, "ms", 1000, 1000, remark="overdue at 1500")
     row("sync: an application's commit at rest", latencies_ms(quiet), "ms")
     row_with_aim(f"{what} an application's commit", commits, "ms", 100, 1000)
     outcomes = {name: n for name, n in values.items() if name.startswith("galera_lease_renewals_total") and n}
