@@ -231,6 +231,15 @@ void files_on_core_step(struct world *w, struct host *h, const struct lease_even
     worker_notify(w, h);
 }
 
+/* A slow disk is a fault, so its step must not outlast the healing. */
+void files_end_slow_step(struct world *w, struct host *h)
+{
+    const struct file_worker *k = files_host_syncs(w, h->index) ? &files_of(w, h)->worker : NULL;
+
+    if (k && k->alive && k->busy && !k->waits_for_answer)
+        worker_wake_in(w, h, MS);
+}
+
 /* As daemon/requests.c. */
 bool files_refuse_handover(const struct world *w, const struct host *h)
 {

@@ -124,8 +124,8 @@ static bool overdue(struct world *w)
     uint64_t hooks_ns = t->promote_budget_ns + w->options.stop_timeout_ns + w->options.start_timeout_ns;
     uint64_t from = max_u64(e->began_at, backoff_end(w));
 
-    if (w->files) /* R18: a slow step ends, and a failed start keeps its member unfit for a minute */
-        from += 2 * t->promote_budget_ns + 60 * S;
+    if (w->files) /* R18: a failed start keeps its member unfit for a minute */
+        from += 60 * S;
     e->hold_ns = max_u64(e->hold_ns, hold_wait_ns(w));
     if (controller_runs_starts_or_stops(w) &&
         w->now < e->began_at + check_slewed_ns(w, e->hold_ns + hooks_ns))
@@ -259,6 +259,7 @@ static void heal_hosts(struct world *w)
         h->disk_bad_until = 0;
         memset(h->fault_until, 0, sizeof h->fault_until);
         host_repair_hooks(h);
+        files_end_slow_step(w, h);
         h->controller.unkillable = false;
         h->no_restart = false;
         w->drop_answers[i] = w->delay_answers[i] = false;
