@@ -19,6 +19,7 @@
 #include "daemon/node.h"
 #include "proc/priority.h"
 #include "state/adoption.h"
+#include "sync/local.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -36,11 +37,26 @@
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
 
+/*
+ * R8: the record of file sync may outlive the state file. If later starts had lower epochs, its files would
+ * count as newer than theirs (R18). The worker reports a record that cannot be read.
+ */
+static uint64_t epoch_of_synced_files(const struct config *c)
+{
+    struct sync_record record;
+    struct sync_problem ignored;
+
+    if (c->sync.count == 0 || local_load_record(c->state_dir, &record, &ignored) != SYNC_OK)
+        return 0;
+    return record.sent.epoch;
+}
+
 static void load_state(const struct config *c, struct lease_saved_state *ret, struct clocks_instant *ret_at)
 {
     clocks_instant_now(ret_at);
     int r = state_load(c->state_dir, ret);
 
+    ret->epoch_seen = max_u64(ret->epoch_seen, epoch_of_synced_files(c));
     ret->epoch_started = state_load_started(c->state_dir, c->member);
     if (r < 0 || r == STATE_DAMAGED || r == STATE_OTHER_VERSION)
         log_error(

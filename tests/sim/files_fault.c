@@ -259,8 +259,10 @@ static void disturb(struct world *w, struct host *leader)
 {
     struct file_host *f = files_of(w, leader);
     uint64_t stored_in = w->files->versions[w->files->newest].stored_in;
+    /* The owner has a ttl to store it again. One lost statement and its pauses cost its worker 4 s. */
+    bool has_time = w->options.timing.ttl_ns >= 5 * S;
 
-    if (w->options.seed % 2 == 0 && stored_in != 0) {
+    if (w->options.seed % 2 == 0 && stored_in != 0 && has_time) {
         fault_database_crash_cluster(w, w->db.head - stored_in + 1 + random_below(w, 4), false);
     } else {
         struct lease_event e = {.type = LEASE_EVENT_REQUEST,

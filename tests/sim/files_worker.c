@@ -240,6 +240,12 @@ void files_end_slow_step(struct world *w, struct host *h)
         worker_wake_in(w, h, MS);
 }
 
+/* As daemon/daemon.c. */
+uint64_t files_recorded_epoch(const struct world *w, const struct host *h)
+{
+    return files_host_syncs(w, h->index) ? files_of(w, h)->disk.record.sent.epoch : 0;
+}
+
 /* As daemon/requests.c. */
 bool files_refuse_handover(const struct world *w, const struct host *h)
 {

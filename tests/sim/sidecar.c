@@ -403,6 +403,7 @@ void sidecar_start(struct world *w, struct host *h)
     make_page(w, h);
     s->machine = o->profile->one_machine ? 0 : h->index;
     state_load(w, h, &e.start);
+    e.start.epoch_seen = max_u64(e.start.epoch_seen, files_recorded_epoch(w, h));
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
     e.start.mid_promote = h->promote.alive; /* recorded in run_dir */

@@ -135,6 +135,23 @@ def test_replayed_head_takes_no_host_behind_its_record(synced_pair):
     assert wait_for("the alarm", lambda: alarms(second, "files-regression"), 10)
 
 
+def test_record_keeps_the_epoch_that_state_file_and_database_have_lost(group):
+    """Else this record would count as newer than the files of the next starts."""
+    only = add_member(group, 1)
+    write(only, "etc/a.cnf", "a=1\n")
+    start_synced(only)
+    wait_for("the start", only.starts, 10)
+    assert only.terminate() == 0
+    (only.state / "state").unlink()
+    for table in ("file_head", "file_snapshot", "member", "event"):
+        only.node.query(f"DELETE FROM galera_lease.{table} WHERE lease = %s", (group.lease,))
+    for table in ("epoch", "lease"):
+        only.node.query(f"DELETE FROM galera_lease.{table} WHERE name = %s", (group.lease,))
+    group.init()
+    only.start()
+    assert group.wait_leader().status()["epoch"] > 1
+
+
 def test_full_disk_of_a_follower_changes_nothing(group, small_disk):
     first, second = add_member(group, 1), add_member(group, 2)
     small_disk(second.root)
