@@ -14,10 +14,15 @@ struct sync_position sync_lineage_end(const struct sync_lineage *l)
     return l->count > 0 ? l->last[l->count - 1] : (struct sync_position){0};
 }
 
+uint32_t sync_writer_of(struct sync_id host)
+{
+    return (uint32_t)wire_get(&(struct wire){.data = host.bytes, .size = sizeof host.bytes}, 4);
+}
+
 void sync_lineage_extend(struct sync_lineage *l, struct sync_position position)
 {
     if (l->count > 0 && sync_lineage_end(l).epoch == position.epoch)
-        l->count--;
+        position.writer = l->last[--l->count].writer;
     if (l->count == SYNC_LINEAGE_MAX) {
         l->floor = l->last[0].epoch + 1;
         memmove(l->last, l->last + 1, --l->count * sizeof l->last[0]);
@@ -29,7 +34,7 @@ bool sync_lineage_contains(const struct sync_lineage *l, struct sync_position po
 {
     for (uint32_t i = 0; i < l->count; i++)
         if (l->last[i].epoch == position.epoch)
-            return position.number <= l->last[i].number;
+            return position.writer == l->last[i].writer && position.number <= l->last[i].number;
     return position.epoch == 0 || position.epoch < l->floor;
 }
 
@@ -53,12 +58,14 @@ static void put_position(struct wire *w, struct sync_position position)
 {
     wire_put(w, position.epoch, 8);
     wire_put(w, position.number, 8);
+    wire_put(w, position.writer, 4);
 }
 
 static void get_position(struct wire *w, struct sync_position *ret)
 {
     ret->epoch = wire_get(w, 8);
     ret->number = wire_get(w, 8);
+    ret->writer = wire_get(w, 4);
 }
 
 static void put_lineage(struct wire *w, const struct sync_lineage *l)

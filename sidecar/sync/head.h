@@ -15,6 +15,7 @@
 /* Ordered by epoch, then by the number of the snapshot. */
 struct sync_position {
     uint64_t epoch, number;
+    uint64_t writer; /* 32 bits of the id of the epoch's first owner: lost commits can repeat an epoch (R8) */
 };
 
 /* The last position of each start that led to a head. The final entry is the head's own. */
@@ -71,6 +72,7 @@ struct sync_stored {
 
 bool sync_position_before(struct sync_position a, struct sync_position b);
 struct sync_position sync_lineage_end(const struct sync_lineage *lineage); /* zero if it is empty */
+uint32_t sync_writer_of(struct sync_id host);
 void sync_lineage_extend(struct sync_lineage *lineage, struct sync_position position);
 bool sync_lineage_contains(const struct sync_lineage *lineage, struct sync_position position);
 

@@ -66,7 +66,7 @@ static struct sync_step read_causally(struct sync_protocol *p)
 static struct sync_step make_commit(const struct sync_protocol *p, enum sync_plan plan, bool snapshot)
 {
     const struct sync_record *r = &p->record;
-    struct sync_position position = {p->stored.epoch, head_position(p).number};
+    struct sync_position position = {p->stored.epoch, head_position(p).number, sync_writer_of(r->host)};
     struct sync_step step = {.kind = SYNC_COMMIT,
                              .epoch = position.epoch,
                              .head = p->stored.head,

@@ -13,6 +13,7 @@
 #define S  LEASE_NS_PER_S
 
 #define N(x)  0, 0, 0, 0, 0, 0, 0, x
+#define W(x)  0, 0, 0, x
 #define ID(x) x, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0
 
 /* ------------------------------------------------------------------ stored forms */
@@ -20,8 +21,9 @@
 /* Later releases must read these bytes. */
 static void test_stored_forms_are_fixed(void **state)
 {
-    static const uint8_t head_bytes[] = {1, ID(1), ID(2), N(3), N(4), N(5), 1, N(6), 1, N(7), N(8)};
-    static const uint8_t record_bytes[] = {1, ID(1), N(2), N(3), N(4), N(5), 1, 0, 1, N(6), 1, N(7), N(8)};
+    static const uint8_t head_bytes[] = {1, ID(1), ID(2), N(3), N(4), N(5), 1, N(6), 1, N(7), N(8), W(9)};
+    static const uint8_t record_bytes[] = {1, ID(1), N(2), N(3), N(4), W(9), N(5), 1,
+                                           0, 1,     N(6), 1,    N(7), N(8), W(9)};
     static const uint8_t restore_bytes[] = {1, N(1), N(2), ID(3)};
     uint8_t data[SYNC_HEAD_MAX];
     struct sync_head h;
@@ -31,7 +33,7 @@ static void test_stored_forms_are_fixed(void **state)
     (void)state;
     assert_true(sync_head_decode(head_bytes, sizeof head_bytes, &h));
     assert_true(h.owner.bytes[0] == 1 && h.root.bytes[0] == 2 && h.proven == 3 && h.restore_epoch == 4);
-    assert_true(h.stored_s == 5 && h.torn && h.lineage.floor == 6);
+    assert_true(h.stored_s == 5 && h.torn && h.lineage.floor == 6 && h.lineage.last[0].writer == 9);
     assert_true(sync_lineage_end(&h.lineage).epoch == 7 && sync_lineage_end(&h.lineage).number == 8);
     assert_int_equal(sync_head_encode(&h, data), sizeof head_bytes);
     assert_memory_equal(data, head_bytes, sizeof head_bytes);
@@ -57,8 +59,8 @@ static void test_other_forms_are_refused(void **state)
     (void)state;
     for (size_t i = 0; i <= size + 1; i++)
         assert_int_equal(sync_head_decode(data, i, &h), i == size);
-    data[size - (size_t)16 * SYNC_LINEAGE_MAX - 1]++; /* the count */
-    assert_false(sync_head_decode(data, size + 16, &h));
+    data[size - (size_t)20 * SYNC_LINEAGE_MAX - 1]++; /* the count */
+    assert_false(sync_head_decode(data, size + 20, &h));
     size = sync_head_encode(&full, data);
     data[0]++;
     assert_false(sync_head_decode(data, size, &h));
@@ -195,7 +197,8 @@ static void other_leads(uint64_t epoch)
     t.db.epoch = epoch;
     t.db.other_holder = true;
     t.db.head.owner = t.db.head.root = (struct sync_id){{200}};
-    sync_lineage_extend(&t.db.head.lineage, (struct sync_position){epoch, head_number() + 1});
+    sync_lineage_extend(&t.db.head.lineage,
+                        (struct sync_position){epoch, head_number() + 1, sync_writer_of(t.db.head.owner)});
 }
 
 static void test_snapshot_needs_two_identical_scans(void **state)
@@ -368,8 +371,10 @@ static void test_seed_does_not_descend_from_lost_snapshots(void **state)
     t.db.epoch = 8;
     order(LEASE_FILES_PREPARE, 8, false);
     assert_int_equal(head_number(), 2);
-    assert_true(sync_lineage_contains(&t.db.head.lineage, (struct sync_position){5, 1}));
-    assert_false(sync_lineage_contains(&t.db.head.lineage, (struct sync_position){6, 2}));
+    assert_true(sync_lineage_contains(&t.db.head.lineage,
+                                      (struct sync_position){5, 1, sync_writer_of(t.p.record.host)}));
+    assert_false(sync_lineage_contains(
+        &t.db.head.lineage, (struct sync_position){6, 2, sync_writer_of((struct sync_id){{200}})}));
 }
 
 /* This host is a copy of the holder, or lost commits have repeated the epoch. */
@@ -395,6 +400,24 @@ static void test_lost_files_are_backed_up_if_another_host_has_led(void **state)
     order(LEASE_FILES_FLUSH, 5, false);
     t.db = old;
     other_leads(6);
+    order(LEASE_FILES_NONE, 0, false);
+    run(5 * S);
+    assert_int_equal(t.backups, 1);
+    assert_int_equal(t.p.notes, 1u << SYNC_NOTE_REGRESSION);
+}
+
+static void test_lost_files_are_backed_up_if_their_position_is_used_again(void **state)
+{
+    const struct sync_stored old = t.db;
+
+    (void)state;
+    t.db.epoch = 6;
+    order(LEASE_FILES_PREPARE, 6, false);
+    change();
+    order(LEASE_FILES_FLUSH, 6, false);
+    t.db = old;
+    other_leads(6);
+    assert_int_equal(head_number(), sync_lineage_end(&t.p.record.stored).number);
     order(LEASE_FILES_NONE, 0, false);
     run(5 * S);
     assert_int_equal(t.backups, 1);
@@ -449,6 +472,7 @@ int main(void)
         cmocka_unit_test_setup(test_seed_does_not_descend_from_lost_snapshots, lead),
         cmocka_unit_test_setup(test_nothing_is_stored_under_another_members_epoch, lead),
         cmocka_unit_test_setup(test_lost_files_are_backed_up_if_another_host_has_led, lead),
+        cmocka_unit_test_setup(test_lost_files_are_backed_up_if_their_position_is_used_again, lead),
         cmocka_unit_test_setup(test_host_is_unfit_while_its_backup_fails, lead),
         cmocka_unit_test_setup(test_replayed_restore_is_void, lead),
     };
