@@ -20,6 +20,7 @@
 #include "proc/priority.h"
 #include "state/adoption.h"
 #include "sync/local.h"
+#include "sync/protocol.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -37,18 +38,15 @@
 #define FLUSH_RETRY_NS       (100 * LEASE_NS_PER_MS) /* from one try to the next */
 #define FLUSH_POLL_MS        10
 
-/*
- * R8: the record of file sync may outlive the state file. If later starts had lower epochs, its files would
- * count as newer than theirs (R18). The worker reports a record that cannot be read.
- */
-static uint64_t epoch_of_synced_files(const struct config *c)
+/* Empty without sync. The worker reports a record that cannot be read. */
+static struct sync_record load_sync_record(const struct config *c)
 {
     struct sync_record record;
     struct sync_problem ignored;
 
     if (c->sync.count == 0 || local_load_record(c->state_dir, &record, &ignored) != SYNC_OK)
-        return 0;
-    return record.sent.epoch;
+        return (struct sync_record){0};
+    return record;
 }
 
 static void load_state(const struct config *c, struct lease_saved_state *ret, struct clocks_instant *ret_at)
@@ -56,7 +54,6 @@ static void load_state(const struct config *c, struct lease_saved_state *ret, st
     clocks_instant_now(ret_at);
     int r = state_load(c->state_dir, ret);
 
-    ret->epoch_seen = max_u64(ret->epoch_seen, epoch_of_synced_files(c));
     ret->epoch_started = state_load_started(c->state_dir, c->member);
     if (r < 0 || r == STATE_DAMAGED || r == STATE_OTHER_VERSION)
         log_error(
@@ -188,6 +185,9 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     saved->adopt = adoption_take_request(c->run_dir);
     cgroups_init(&n->cgroups, c);
     saved->mid_promote = crash_cleanup_kill_promote(n);
+    const struct sync_record record = load_sync_record(c);
+
+    protocol_amend_saved_state(&record, saved);
     r = guardian_init(n);
     if (r != 0)
         return r;

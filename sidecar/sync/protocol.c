@@ -42,6 +42,14 @@ enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed
     return sync_record_owns(r, s) ? SYNC_PLAN_KEEP : SYNC_PLAN_APPLY;
 }
 
+void protocol_amend_saved_state(const struct sync_record *r, struct lease_saved_state *saved)
+{
+    /* R8: the record may outlive the state file. Its files must not count as newer than later starts. */
+    saved->epoch_seen = max_u64(saved->epoch_seen, r->sent.epoch);
+    /* A controller that runs on half-applied files is neither resumed nor adopted. */
+    saved->mid_promote = saved->mid_promote || r->applying;
+}
+
 /* Another member may have the same number: after lost commits, or if our record is a copy of its own. */
 static bool is_our_epoch(const struct sync_protocol *p, uint64_t epoch)
 {

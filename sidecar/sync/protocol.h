@@ -81,6 +81,9 @@ enum sync_plan {
 enum sync_plan protocol_plan(const struct sync_record *record, const struct sync_seed *seed,
                              const struct sync_stored *stored);
 
+/* Adds what the record says to the state that a sidecar starts with. */
+void protocol_amend_saved_state(const struct sync_record *record, struct lease_saved_state *saved);
+
 /* The task LEASE_FILES_PREPARE. */
 struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;

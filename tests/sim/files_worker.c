@@ -240,10 +240,10 @@ void files_end_slow_step(struct world *w, struct host *h)
         worker_wake_in(w, h, MS);
 }
 
-/* As daemon/daemon.c. */
-uint64_t files_recorded_epoch(const struct world *w, const struct host *h)
+void files_amend_saved_state(const struct world *w, const struct host *h, struct lease_saved_state *saved)
 {
-    return files_host_syncs(w, h->index) ? files_of(w, h)->disk.record.sent.epoch : 0;
+    if (files_host_syncs(w, h->index))
+        protocol_amend_saved_state(&files_of(w, h)->disk.record, saved);
 }
 
 /* As daemon/requests.c. */

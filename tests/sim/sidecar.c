@@ -403,10 +403,10 @@ void sidecar_start(struct world *w, struct host *h)
     make_page(w, h);
     s->machine = o->profile->one_machine ? 0 : h->index;
     state_load(w, h, &e.start);
-    e.start.epoch_seen = max_u64(e.start.epoch_seen, files_recorded_epoch(w, h));
     e.start.incarnation = h->run_incarnation;
     h->run_incarnation = s->incarnation;
     e.start.mid_promote = h->promote.alive; /* recorded in run_dir */
+    files_amend_saved_state(w, h, &e.start);
     e.start.adopt = h->adoption_requested;
     h->adoption_requested = false;
     simlog(w, host_name(h->index), "the sidecar starts%s, %s", s->old_version ? " (released)" : "",

@@ -493,7 +493,7 @@ void files_on_event(struct world *w, const struct event *e);
 void files_on_sidecar_start(struct world *w, struct host *h);
 void files_on_core_step(struct world *w, struct host *h, const struct lease_event *e);
 void files_end_slow_step(struct world *w, struct host *h);
-uint64_t files_recorded_epoch(const struct world *w, const struct host *h);
+void files_amend_saved_state(const struct world *w, const struct host *h, struct lease_saved_state *saved);
 bool files_refuse_handover(const struct world *w, const struct host *h);
 void files_on_controller_start(struct world *w, struct host *h);
 void files_on_controller_write(struct world *w, const struct event *e);

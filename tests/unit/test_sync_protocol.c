@@ -84,6 +84,17 @@ static void test_lineage_forgets_the_oldest_starts(void **state)
     assert_false(sync_lineage_contains(&l, (struct sync_position){4, 21}));
 }
 
+static void test_interrupted_apply_is_an_unfinished_start(void **state)
+{
+    struct lease_saved_state saved = {0};
+
+    (void)state;
+    protocol_amend_saved_state(&(struct sync_record){.ran = true}, &saved);
+    assert_false(saved.mid_promote);
+    protocol_amend_saved_state(&(struct sync_record){.applying = true}, &saved);
+    assert_true(saved.mid_promote);
+}
+
 /* A snapshot every six hours; 97 is torn. */
 static void test_retention(void **state)
 {
@@ -457,6 +468,7 @@ int main(void)
         cmocka_unit_test(test_stored_forms_are_fixed),
         cmocka_unit_test(test_other_forms_are_refused),
         cmocka_unit_test(test_lineage_forgets_the_oldest_starts),
+        cmocka_unit_test(test_interrupted_apply_is_an_unfinished_start),
         cmocka_unit_test(test_retention),
         cmocka_unit_test_setup(test_snapshot_needs_two_identical_scans, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
