@@ -130,7 +130,8 @@ bool files_repair(struct world *w)
     const struct tree head = tree_of(&s->row.head.root);
     struct host *leader = check_leader(w);
     bool needed = s->closed || s->row.state != SYNC_HEAD_VALID || !store_has_tree(s, &head, true) ||
-                  (leader && files_of(w, leader)->disk.id != s->row.disk && leader->controller.adoptable);
+                  (leader && leader->controller.adoptable &&
+                   (files_of(w, leader)->disk.id != s->row.disk || files_of(w, leader)->accepted.push_fails));
     bool seeding = false;
 
     for (struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
