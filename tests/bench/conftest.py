@@ -21,6 +21,8 @@ from sidecars import BINARY
 
 if not table.SHORT:  # the numbers of a short run do not matter
     cpu_lock = _module.cpu_lock
+    # MariaDB's defaults. With the tests' redo log of 16 MB, a large push waits for InnoDB's flushes.
+    _module.Lab.server_options = ("--innodb-buffer-pool-size=128M", "--innodb-log-file-size=96M")
 
 # The longest benches come first, so that the workers finish together. Each worker takes two at the start, so
 # the first, the third ... begin at once.

@@ -91,6 +91,7 @@ class Node:
         )
         args = [
             *self._server(binlog),
+            *self.lab.server_options,
             f"--socket={self.socket}",
             f"--pid-file={self.dir}/pid",
             f"--log-error={self.dir}/error.log",
@@ -280,6 +281,8 @@ class Node:
 
 
 class Lab:
+    server_options = ()  # they override those that a node starts with
+
     def __init__(self, binlog=False):
         """With BINLOG, every node writes a binary log, which records the cluster's commit order."""
         clean_stale()
