@@ -83,6 +83,9 @@ and with synced files by another 20 s.
 	says so. It changes nothing while the lease cannot be read, or if a live sidecar has this member's
 	name (exit 6). If it fails while the controller runs here, it warns that two may run.
 
+	If the sidecar runs with an older configuration, *enable* reloads it. It names the options that need
+	a restart.
+
 	On the first host, name the controller: its systemd unit, or the command that runs it in the
 	foreground. *enable* then finds the database server. It writes the configuration, with a password and
 	a ttl that fits the cluster. Then it runs *init*, and accepts the options of *init* for that. An
@@ -190,8 +193,8 @@ and with synced files by another 20 s.
 	single endpoint. It is no warning: in JSON its level is OK, and it has a _fix_. The first line is a
 	summary. The exit codes are those of monitoring plug-ins; see below.
 
-	It warns if one node alone carries the quorum, and if an option in the file waits for a restart of the
-	sidecar.
+	It warns if one node alone carries the quorum, and if an option in the file waits for a reload or a
+	restart of the sidecar.
 
 	It warns 14 days before a certificate expires: that of a server which it reaches through TLS, or one
 	in _tls_ca_, _tls_cert_, _http_tls_cert_, _health_ca_ or a webhook's _ca_file_.

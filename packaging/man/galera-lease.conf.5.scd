@@ -33,11 +33,19 @@ beside its original in a hook directory, and a missing comma in a list. The side
 
 # RELOADING
 
-On SIGHUP a sidecar reloads its file, even while it leads. The controller is not affected. If the file has an
-error that prevents a start, nothing changes. Otherwise the options marked *reload* below take effect at once,
-even if the file has one of the few errors above. Other changes need a restart of the sidecar; the log,
-*galera-lease status* and *galera-lease check* list them. The files named by *password_file* and the *tls_*
-options are read at each connect, without a reload.
+On SIGHUP a sidecar reloads its file, even while it leads. *systemctl reload* and *galera-lease enable* send
+that signal. The controller keeps running. Nothing changes if the file has an error that prevents a start, or
+if a changed list lacks a comma. Otherwise the options marked *reload* below take effect. Other changes need a
+restart of the sidecar; the log, *galera-lease status* and *galera-lease check* list them.
+
+- *endpoints*, *own_node_first*, *controller_endpoint* and the *tls* options change together. One endpoint
+  must stay, so that a typo cannot cost the lease. With other *tls* options, only a local endpoint counts for
+  that. They also wait for a restart if *user*, *password_file* or *standalone* has changed.
+- Changed *health_* options get *start_timeout* for their first healthy answer.
+- An unchanged webhook keeps its queue and its _number_. A changed or removed one tries each notice once more.
+- The HTTP process restarts if *http_listen* or its certificate options change.
+
+The files named by *password_file* and the *tls_* options are read at each connect, without a reload.
 
 # THE LEASE AND ITS MEMBER
 
@@ -114,20 +122,20 @@ All routes are read-only. Methods other than GET, HEAD and OPTIONS are refused.
 The unprivileged process _galera-lease-http_ answers the requests (docs/security.md). It can still use a port
 below 1024, and a key that only root can read.
 
-*http_listen* (default "")
+*http_listen* (default ""; reload)
 	A numeric address of this host and a port, like "127.0.0.1:8008" or "[::1]:8008". Use "0.0.0.0:8008"
 	or "[::]:8008" for all addresses. Empty: off. There is no authentication: every client can see who
 	sent which request. If the port is not available, the sidecar retries every 5 s. The lease is not
 	affected.
 
-*http_tls_cert* (default "")
+*http_tls_cert* (default ""; reload)
 	A certificate with its intermediate certificates, as PEM. It turns on TLS for HTTP. The sidecar
 	reloads the file when it changes.
 
-*http_tls_key* (default "")
+*http_tls_key* (default ""; reload)
 	The key of that certificate.
 
-*http_redirect* (default "http://{address}:{port}/")
+*http_redirect* (default "http://{address}:{port}/"; reload)
 	The target of _/redirect_, so that a bookmark may point to any host. {address} and {port} become the
 	leader's *address* and *controller_port*. Example for a user interface on another port:
 	"https://{address}:9443/ui/". The answer is 503 if no leader is seen, or the leader has no *address*.
@@ -328,7 +336,7 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 
 # THE DATABASE
 
-*endpoints* (must be given)
+*endpoints* (must be given; reload)
 	1 to 16 Galera nodes in order of preference: "unix:/path", "host:port", "host" or "[v6-address]:port".
 	Put the local socket first. A sidecar keeps two connections to the first endpoint, and a spare
 	connection to the second. It keeps one more to *controller_endpoint*, if that is not the first. It
@@ -353,12 +361,12 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	cannot change: hourly limits of the account (such as _MAX_UPDATES_PER_HOUR_), _read_only_,
 	_require_secure_transport_ with *tls* = false, and an expired password.
 
-*own_node_first* (default false)
+*own_node_first* (default false; reload)
 	true: one list serves all hosts. Each begins with its own node: by the socket, if this host has a
 	database server, else by an endpoint with an address of this host. The others follow in turn. A host
 	without a server leaves out the socket.
 
-*controller_endpoint* (default the first one)
+*controller_endpoint* (default the first one; reload)
 	The endpoint that the controller itself uses, written as in *endpoints*. A new epoch must be visible
 	there before the controller starts. A member is not elected while it cannot read there, or while that
 	node has _read_only_ on. That holds even if it is the only one left. If it applies to all members,
@@ -378,14 +386,14 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	uppercase letters, digits and other characters. The file is read at each connect, so the password may
 	change. Empty: unix_socket authentication, for the OS user of that name, on unix sockets only.
 
-*tls* (default true)
+*tls* (default true; reload)
 	false: connections to other hosts are not encrypted, so the traffic can be read and changed on the
 	network. Unix sockets and loopback do not use TLS in either case.
 
 	A Connector/C before 3.3 would give the password to a fake server. With such a library, TCP endpoints
 	are refused unless *tls_ca* is set, and loopback uses TLS, too.
 
-*tls_ca* (default "")
+*tls_ca* (default ""; reload)
 	CA certificates for the database servers, as PEM. Required for endpoints on other hosts, unless *tls*
 	is false. The server's certificate must be issued for the host as it is written in *endpoints*.
 
@@ -401,10 +409,10 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	in *run_dir*. If monitoring runs as another user, give its configuration an existing *run_dir* that
 	this user owns.
 
-*tls_cert* (default "")
+*tls_cert* (default ""; reload)
 	This host's own certificate, for servers that ask for one.
 
-*tls_key* (default "")
+*tls_key* (default ""; reload)
 	The key of that certificate.
 
 *history_days* (default 90; reload)
@@ -469,8 +477,7 @@ ttl. *galera-lease run --print-config* shows the values and the calculation for 
 	How long one renewal lasts, 1s to 1h. The sample configuration has 10s, and *galera-lease enable*
 	writes a value that fits the cluster. When a Galera node dies, the others block commits for up to
 	6.5 s at Galera's default timeouts. *10s* survives that. *4s* is enough with the tuned timeouts below.
-	All members must use the same value. Change it on the followers first, one at a time, and restart each
-	sidecar. Change the leader last. Do this while no database node has to be started.
+	All members must use the same value. docs/operating.md has the steps for a change.
 
 *renew* (default from ttl)
 	The leader renews this often.
@@ -618,21 +625,21 @@ demote and fence hooks that find the program itself.
 *notify_budget* (default "10s"; reload)
 	Time for one notify hook, up to 1h.
 
-*health_url* (default "")
+*health_url* (default ""; reload)
 	The leader polls this URL every *check_interval*. A status of 200 to 299 is healthy. Any other status,
 	or no answer, is unhealthy. Results count like checks, but separately. The sidecar follows no
 	redirects, uses no proxies, and verifies TLS.
 
-*health_text* (default "")
+*health_text* (default ""; reload)
 	Text that the first 64 KB of the answer must contain.
 
-*health_timeout* (default "2s")
+*health_timeout* (default "2s"; reload)
 	Time for one answer, 100ms to 1m.
 
-*health_ca* (default "")
+*health_ca* (default ""; reload)
 	CA certificates for *health_url*, as PEM. Empty: the system's CAs.
 
-*health_pin* (default "")
+*health_pin* (default ""; reload)
 	Instead of *health_ca*: the controller's own certificate, as PEM. The server must have the public key
 	of the first certificate in this file. Its name, issuer and expiry do not count. Use it for a
 	self-signed certificate that does not name the host of *health_url*.
@@ -714,8 +721,8 @@ and a check that *galera-lease check --hooks* runs gets *doctor*.
 *sync* (default (); reload)
 	The controller's files and directories that move with the lease: at most 64 absolute paths, with
 	10,000 files and 64 MB in all. A path may be missing. *galera-lease enable --sync* sets it up.
-	A new path is stored once *enable --sync* or *files seed* has named its source. A reload cannot
-	remove the last path: run *galera-lease files off*, and restart the sidecar.
+	A new path is stored once *enable --sync* or *files seed* has named its source. Run
+	*galera-lease files off* before you remove the last path.
 
 *sync_exclude* (default (); reload)
 	What is neither stored nor removed below those paths: at most 64 patterns (*fnmatch*(3)). A pattern
@@ -725,7 +732,7 @@ and a check that *galera-lease check --hooks* runs gets *doctor*.
 	The key that encrypts the stored files: one line of at least 32 characters, in a file as private as
 	*password_file*. All hosts need the same key. Without it the snapshots cannot be read.
 
-*files* (default ())
+*files* (default (); reload)
 	Controller files that should be the same on all hosts: at most 8 absolute paths, without ',' and ':'.
 	A path may be a pattern (*glob*(7)) or a directory. A directory means all its files except hidden
 	ones. The limit is 1000 files of up to 1 MB each. The sidecar hashes them every *check_interval*. It
@@ -733,11 +740,11 @@ and a check that *galera-lease check --hooks* runs gets *doctor*.
 	differ is marked in *galera-lease list*, and ranks after the others. A missing file differs from an
 	existing one. A path that *sync* covers is not compared.
 
-*ignore_lines* (default ())
+*ignore_lines* (default (); reload)
 	Lines that do not count: at most 16 extended regular expressions (*regex*(7)), like "^hostname=". In
 	synced text files each host keeps its own such lines.
 
-*require_match* (default false)
+*require_match* (default false; reload)
 	true: a member is not elected if its files differ or have not been compared yet. The last leader may
 	be gone permanently while no member matches it. Then there is no leader until the files match again,
 	or you set this to false. A leader keeps leading.
@@ -749,7 +756,7 @@ ignore_lines = ("^hostname=");
 
 # WEBHOOKS
 
-*webhooks* (default ())
+*webhooks* (default (); reload)
 	HTTP endpoints that are notified of role changes and alarms: a list of at most 8 groups. Each receiver
 	has its own queue of 32 notices. A full queue drops the oldest. Nothing waits for a receiver. A group
 	has these keys:

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include "cli/config_edit.h"
-#include "cli/sandbox.h"
 #include "config/running.h"
 #include "config/text.h"
 #include "db/version.h"
@@ -245,69 +244,6 @@ void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
         plan_call(plan, write_seed, &s->files, "mark this host as the source of the synced files");
     if (s->edited_text)
         plan_call(plan, save_config, s, "add the options of file sync to %s", s->config->file);
-}
-
-static int write_restart_mark(void *context)
-{
-    const struct config *c = context;
-
-    return plan_write_now(FSIO_PATH(c->run_dir, SYNC_RESTART_FILE), "", 0600);
-}
-
-/* The mark lasts until the next start. So a second run also knows that a restart is due. */
-void enable_sync_plan_restart_mark(struct plan *plan, struct enable_sync *s)
-{
-    const struct config *c = s->config;
-
-    if (c->sync.count == 0 || !s->service->running)
-        return;
-    s->restarts = fsio_exists(FSIO_PATH(c->run_dir, SYNC_RESTART_FILE));
-    if (!sandbox_would_change(c))
-        return;
-    s->restarts = true;
-    plan_call_quietly(plan, write_restart_mark, s->config);
-}
-
-static bool follows(const struct config *c)
-{
-    char role[ROWS_WORD_MAX + 1];
-
-    return strcmp(service_read_role(c, role), "follower") == 0;
-}
-
-static int reload_sidecar(void *context)
-{
-    const struct enable_sync *s = context;
-
-    return plan_run_command_now(FORMAT((size_t)2 * CONFIG_PATH_MAX, "systemctl reload %s", s->service->name));
-}
-
-static int restart_follower(void *context)
-{
-    const struct enable_sync *s = context;
-
-    if (follows(s->config))
-        return plan_run_command_now(
-            FORMAT((size_t)2 * CONFIG_PATH_MAX, "systemctl restart %s", s->service->name));
-    printf("this member leads now, so its sidecar only reloads\n");
-    return reload_sidecar(context);
-}
-
-void enable_sync_plan_reload(struct plan *plan, struct enable_sync *s)
-{
-    const struct config *c = s->config;
-
-    if (c->sync.count == 0 || !s->service->running)
-        return;
-    if (s->restarts && follows(c)) {
-        plan_call(plan, restart_follower, s, "systemctl restart %s", s->service->name);
-        return;
-    }
-    if (sandbox_would_change(c))
-        printf("the controller keeps running. The sidecar restarts in its new sandbox once another member "
-               "leads\n");
-    if (sandbox_would_change(c) || !files_worker_is_current(c))
-        plan_call(plan, reload_sidecar, s, "systemctl reload %s", s->service->name);
 }
 
 /* A worker with the old paths would use up the seed. So it is told only once it has the new ones. */

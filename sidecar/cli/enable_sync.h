@@ -18,7 +18,6 @@ struct enable_sync {
     char *edited_text; /* of the configuration; NULL: it stays */
     bool needs_init, needs_key, was_seeded;
     bool seeds; /* this host's files are to be stored */
-    bool restarts;
 };
 
 void enable_sync_deinit(struct enable_sync *sync);
@@ -32,12 +31,6 @@ int enable_sync_check(struct enable_sync *sync, struct blocking *db, bool adopts
 
 /* The key, the seed and the configuration. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);
-
-/* For a running sidecar, before its sandbox is written. */
-void enable_sync_plan_restart_mark(struct plan *plan, struct enable_sync *sync);
-
-/* Gives the options and the sandbox to a running sidecar. Never stops a controller. */
-void enable_sync_plan_reload(struct plan *plan, struct enable_sync *sync);
 
 /* The last step. */
 void enable_sync_plan_wait(struct plan *plan, struct enable_sync *sync);

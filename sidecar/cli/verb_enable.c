@@ -6,6 +6,7 @@
 
 #include "cli/adopt.h"
 #include "cli/enable_options.h"
+#include "cli/enable_reload.h"
 #include "cli/enable_sync.h"
 #include "cli/membership.h"
 #include "cli/service.h"
@@ -31,6 +32,7 @@ struct enable {
     struct service service;
     struct membership lease;
     struct enable_sync sync;
+    struct enable_reload reload;
     bool is_first_host; /* there is no configuration yet */
 };
 
@@ -218,11 +220,9 @@ static void plan_files(struct plan *plan, struct enable *e)
     const struct config *c = &e->config;
 
     enable_sync_plan_files(plan, &e->sync);
-    enable_sync_plan_restart_mark(plan, &e->sync);
+    enable_reload_plan_mark(plan, &e->reload);
     bool reload = service_plan_files(plan, c, e->units.names, e->options.dry_run);
 
-    if (reload && e->service.running && c->sync.count == 0)
-        printf("a change of the sidecar's sandbox takes effect at its next restart\n");
     reload = reload || e->service.need_daemon_reload;
     if (c->controller_unit[0])
         units_plan_gate(plan, c, &e->units, reload);
@@ -242,7 +242,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     }
     plan_call_with_path(plan, unit_attach, c->run_dir);
     plan_files(plan, e);
-    enable_sync_plan_reload(plan, &e->sync);
+    enable_reload_plan(plan, &e->reload);
     bool adopts = will_adopt(e);
 
     if (retired_here(e) && adopts)
@@ -368,8 +368,10 @@ static int plan_and_run(struct enable *e)
         printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
     else if (r == CLI_OK && !o->dry_run)
         print_next_steps(e);
-    if (r == CLI_OK)
+    if (r == CLI_OK) {
         enable_sync_print_note(&e->sync);
+        enable_reload_print_note(&e->reload);
+    }
     return r;
 }
 
@@ -382,6 +384,7 @@ int verb_enable(const struct cli_options *given)
     e = (struct enable){
         .options = *given,
         .first_host = {.options = &e.options, .config = &e.config},
+        .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = choose_config(&e);
 

@@ -80,6 +80,7 @@ int config_load(const char *path, config_verify_hook_fn verify, struct config *r
     snprintf(ret->file, sizeof ret->file, "%s", path);
     errors->count = errors->nonfatal_count = errors->warning_count = 0;
     errors->timing_invalid = false;
+    errors->comma_missing = NULL;
     config_init(&r.file);
     if (parse(&r)) {
         const config_setting_t *root = config_root_setting(&r.file);

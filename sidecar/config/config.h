@@ -103,7 +103,8 @@ struct config {
 struct config_errors {
     size_t count;
     char list[CONFIG_ERRORS_MAX][CONFIG_MESSAGE_SIZE];
-    bool timing_invalid; /* a duration is invalid, so derived times are meaningless */
+    bool timing_invalid;       /* a duration is invalid, so derived times are meaningless */
+    const char *comma_missing; /* the option whose list has this non-fatal error; NULL: none */
     size_t nonfatal_count, warning_count;
     /* Errors that do not keep a sidecar from leading. Earlier versions did not check for them. */
     char nonfatal[CONFIG_WARNINGS_MAX][CONFIG_MESSAGE_SIZE];

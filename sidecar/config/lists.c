@@ -180,9 +180,11 @@ static void join_strings(struct config_reader *r, struct entry *e, const char *m
 
         snprintf(first, sizeof first, "%.*s", (int)(mark - from), from);
         snprintf(second, sizeof second, "%.*s", (int)(end - mark - 1), mark + 1);
-        if (are_two_entries(e->option, first, second, e->text))
-            config_error_nonfatal(r, e->setting, e->option->name,
-                                  "a \",\" is missing between \"%.100s\" and \"%.100s\"", first, second);
+        if (!are_two_entries(e->option, first, second, e->text))
+            continue;
+        r->errors->comma_missing = e->option->name;
+        config_error_nonfatal(r, e->setting, e->option->name,
+                              "a \",\" is missing between \"%.100s\" and \"%.100s\"", first, second);
     }
 }
 

@@ -42,33 +42,39 @@ uint64_t config_option_digest(const struct config *c, const struct option_row *o
     return hash_bytes(digest, value, o->size);
 }
 
-static void add_header(struct strbuf *text, const struct config *c)
+static uint64_t whole_digest(const struct config *c)
 {
-    char path[PATH_MAX];
+    uint64_t digest = HASH_INIT;
 
-    strbuf_add(text, "%s %s\n", build_version, realpath(c->file, path) ? path : c->file);
+    for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++)
+        digest = hash_bytes(digest, &(uint64_t){config_option_digest(c, o)}, sizeof digest);
+    return digest;
 }
 
-/* A line has the name, the digest, and "set" or "default". */
-void config_running_save(const struct config *c)
+const char *config_real_path(const struct config *c, char ret[PATH_MAX])
+{
+    return realpath(c->file, ret) ? ret : strcpy(ret, c->file);
+}
+
+/* After the header, a line has the name, the digest, and "set" or "default". */
+void config_running_save(const struct config *c, const struct config *loaded, const char *real_path)
 {
     const char *path = FSIO_PATH(c->run_dir, FILE_NAME);
     char buffer[FILE_SIZE];
     struct strbuf text;
 
     strbuf_init(&text, buffer, sizeof buffer);
-    add_header(&text, c);
+    strbuf_add(&text, "%s %s\n%016" PRIx64 "\n", build_version, real_path, whole_digest(loaded));
     for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++)
-        if (!(o->flags & OPTION_RELOADABLE))
-            strbuf_add(&text, "%s %016" PRIx64 " %s\n", o->name, config_option_digest(c, o),
-                       c->origins[o - option_rows].line ? "set" : "default");
+        strbuf_add(&text, "%s %016" PRIx64 " %s\n", o->name, config_option_digest(c, o),
+                   c->origins[o - option_rows].line ? "set" : "default");
     if (text.overflow ||
         fsio_replace(path, buffer, text.length, 0600, false) < 0) /* a URL may have a secret */
         unlink(path);
 }
 
 /* An option that neither file sets has changed only because it derives from another one. */
-static bool option_waits(const struct config *c, const struct option_row *o, const char *saved)
+static bool option_differs(const struct config *c, const struct option_row *o, const char *saved)
 {
     const char *line = strstr(saved, FORMAT(LINE_SIZE, "\n%s ", o->name));
     const char *same = FORMAT(LINE_SIZE, "\n%s %016" PRIx64 " ", o->name, config_option_digest(c, o));
@@ -78,20 +84,23 @@ static bool option_waits(const struct config *c, const struct option_row *o, con
     return c->origins[o - option_rows].line != 0 || starts_with(line + strlen(same), "set");
 }
 
-bool config_running_compare(const struct config *c, char *ret_names, size_t size)
+bool config_running_compare(const struct config *c, struct config_changes *ret)
 {
-    char saved[FILE_SIZE], buffer[2 * PATH_MAX];
-    struct strbuf header;
-    size_t length;
+    char saved[FILE_SIZE], path[PATH_MAX];
+    const char *header = FORMAT(FILE_SIZE, "%s %s\n", build_version, config_real_path(c, path));
 
-    strbuf_init(&header, buffer, sizeof buffer);
-    add_header(&header, c);
-    ret_names[0] = '\0';
-    if (fsio_read(FSIO_PATH(c->run_dir, FILE_NAME), saved, sizeof saved, &length) < 0 ||
-        !starts_with(saved, buffer))
+    *ret = (struct config_changes){0};
+    if (fsio_read(FSIO_PATH(c->run_dir, FILE_NAME), saved, sizeof saved, NULL) < 0 ||
+        !starts_with(saved, header))
         return false;
-    for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++)
-        if (option_waits(c, o, saved))
-            strbuf_append_or_cut(ret_names, size, "%s%s", ret_names[0] ? ", " : "", o->name);
+    /* If the sidecar has read this very file, another reload would not help. */
+    bool reloaded = strtoull(saved + strlen(header), NULL, 16) == whole_digest(c);
+
+    for (const struct option_row *o = option_rows; o < option_rows + option_row_count; o++) {
+        char *names = (o->flags & OPTION_RELOADABLE) && !reloaded ? ret->need_reload : ret->need_restart;
+
+        if (option_differs(c, o, saved))
+            strbuf_append_or_cut(names, CONFIG_NAMES_SIZE, "%s%s", names[0] ? ", " : "", o->name);
+    }
     return true;
 }

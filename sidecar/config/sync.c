@@ -45,5 +45,6 @@ static uint64_t hash_list(uint64_t digest, const struct config_list *list)
 
 uint64_t config_sync_digest(const struct config *c)
 {
-    return hash_list(hash_list(hash_text(c->sync_key_file), &c->sync), &c->sync_exclude);
+    return hash_list(hash_list(hash_list(hash_text(c->sync_key_file), &c->sync), &c->sync_exclude),
+                     &c->ignore_lines);
 }

@@ -206,6 +206,10 @@ static void apply_settings(struct lease *l, const struct lease_event *e)
     l->config.stop_timeout_ns = e->settings.stop_timeout_ns;
     l->config.stall_timeout_ns = e->settings.stall_timeout_ns;
     l->config.syncs = e->settings.syncs;
+    l->config.require_match = e->settings.require_match;
+    if (l->config.has_health_url && !e->settings.has_health_url)
+        l->controller.health_failures = 0;
+    l->config.has_health_url = e->settings.has_health_url;
     l->files.used = l->files.used || (l->config.syncs && l->holding && !l->controller.stopped);
 }
 
@@ -267,5 +271,6 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
     case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
     case LEASE_EVENT_FILES: files_apply_event(l, e); break;
+    case LEASE_EVENT_ENDPOINTS: roster_apply_endpoints(l, e); break;
     }
 }

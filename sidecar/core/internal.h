@@ -213,6 +213,7 @@ void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 /* roster.c */
 bool roster_should_mark(const struct lease *l);
 void roster_apply_confirmed_write(struct lease *l, const struct lease_op *op);
+void roster_apply_endpoints(struct lease *l, const struct lease_event *e);
 void roster_drop(struct lease *l);
 void roster_drop_with_survey(struct lease *l);
 void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse);

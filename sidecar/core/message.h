@@ -13,6 +13,7 @@
 #define LEASE_NONCE_SIZE    16
 #define LEASE_MEMBERS_MAX   128 /* members beyond this are not ranked */
 #define LEASE_ENDPOINTS_MAX 16
+#define LEASE_INDEX_BITS    4 /* of an endpoint's index */
 #define LEASE_COMMANDS_MAX  32
 #define LEASE_HOLD_MAX_NS   (LEASE_NS_PER_S * 3600 * 24) /* the longest ttl of a row, as in the schema */
 #define LEASE_PREFERRED_MAX 3                     /* members that rank first because of their files (R18) */
@@ -182,7 +183,8 @@ enum lease_event_type {
     LEASE_EVENT_PART_ENDED, /* a part of the controller has ended: the check hook runs at once */
     LEASE_EVENT_PROBE,      /* the answer of one endpoint */
     LEASE_EVENT_SHUTDOWN,
-    LEASE_EVENT_FILES, /* a report of the worker that syncs files (R18) */
+    LEASE_EVENT_FILES,     /* a report of the worker that syncs files (R18) */
+    LEASE_EVENT_ENDPOINTS, /* an operator has changed the list of endpoints */
 };
 
 /* What was loaded from the state file. */
@@ -297,8 +299,13 @@ struct lease_event {
             uint64_t start_timeout_ns;
             uint64_t stop_timeout_ns;
             uint64_t stall_timeout_ns;
-            bool syncs;
+            bool syncs, has_health_url, require_match;
         } settings; /* all of them, as in struct lease_config */
+        struct {
+            uint32_t count;   /* as in struct lease_config */
+            uint32_t kept;    /* one bit for each old index that is still in the list ... */
+            uint64_t indexes; /* ... and LEASE_INDEX_BITS for each old index: its new one */
+        } endpoints;
         struct {
             uint64_t epoch; /* the leader's epoch when the URL was requested */
             bool healthy;

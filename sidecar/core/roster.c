@@ -56,6 +56,33 @@ void roster_drop_with_survey(struct lease *l)
     set_survey_result(l, &(struct lease_roster){0});
 }
 
+/* A roster is void without one of its endpoints: a round must reach every node. */
+static struct lease_roster renumber(const struct lease_roster *old, const struct lease_event *e)
+{
+    struct lease_roster roster = {.view = old->view};
+
+    if ((old->endpoints & ~e->endpoints.kept) != 0)
+        return (struct lease_roster){0};
+    for (uint32_t i = 0; i < LEASE_ENDPOINTS_MAX; i++) {
+        uint32_t index = (uint32_t)(e->endpoints.indexes >> i * LEASE_INDEX_BITS) % LEASE_ENDPOINTS_MAX;
+
+        if (old->endpoints & 1u << i) {
+            roster.endpoints |= 1u << index;
+            roster.instance[index] = old->instance[i];
+        }
+    }
+    return roster;
+}
+
+/* The rounds go on with the new indexes, because no write could confirm another roster in a stall. */
+void roster_apply_endpoints(struct lease *l, const struct lease_event *e)
+{
+    l->config.endpoint_count = (uint32_t)min_u64(e->endpoints.count, LEASE_ENDPOINTS_MAX);
+    l->roster = renumber(&l->roster, e);
+    l->survey = (struct lease_survey){.result = renumber(&l->survey.result, e)};
+    l->probe = (struct lease_probe){0};
+}
+
 void roster_send_probe(struct lease *l, struct lease_commands *out, uint32_t endpoints, bool pulse)
 {
     struct lease_command *c = lease_emit(out, LEASE_COMMAND_PROBE);

@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 
 #include "config/sandbox.h"
+#include "daemon/node.h"
 #include "util/log.h"
 
 #define HINT "Run galera-lease enable again, and restart the sidecar"
@@ -35,4 +36,18 @@ bool confinement_allows_config(const struct config *c)
         log_warning("sandbox", "This hook runs in the sandbox of the sidecar's unit, and may fail there",
                     HINT, "lease=%s option=%s", c->name, sandbox_any_custom_option(c));
     return true;
+}
+
+void confinement_restart_if_due(struct node *n)
+{
+    const struct sync_status *files = &n->sync.report.status;
+    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
+
+    if (!n->wants_restart || n->exiting || n->lease.role != LEASE_FOLLOWER || files->owner ||
+        files->state == SYNC_STATE_UNSTORED)
+        return;
+    log_info("sandbox", "The sidecar ends, so that systemd starts it in its new sandbox", NULL, "lease=%s",
+             n->config->name);
+    n->restarts = n->exiting = true;
+    event_queue_push(&n->events, &e);
 }

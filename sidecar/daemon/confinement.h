@@ -6,3 +6,8 @@
 
 /* Logs what does not fit the sandbox. False: the sidecar must not start. True outside of a sandbox. */
 bool confinement_allows_config(const struct config *config);
+
+struct node;
+
+/* Once a second. Only a new start of the unit gets its new sandbox, and a follower can end at no cost. */
+void confinement_restart_if_due(struct node *node);

@@ -12,7 +12,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "config/running.h"
 #include "daemon/confinement.h"
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
@@ -28,7 +27,6 @@
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/service.h"
-#include "http/client.h"
 
 #define BOOT_ID_LENGTH   (CLOCKS_BOOT_ID_SIZE - 1)
 #define INCARNATION_SIZE (BOOT_ID_LENGTH + LEASE_NONCE_SIZE)
@@ -276,10 +274,7 @@ int daemon_run(struct config *c, const char *trace)
     priority_raise(); /* before there are other threads */
     priority_oom_protect();
     mallopt(M_ARENA_MAX, 2); /* or each connection's thread keeps a heap of its own */
-    /* libcurl's setup costs 0.3 MB, so do it only if needed. A reload changes neither option. */
-    if ((c->health_url[0] || c->webhooks.count > 0) && http_client_init() < 0)
-        log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
-                  c->name);
+    pthread_mutex_init(&n->config_lock, NULL);
     n->config = c;
     n->lock_fd = -1;
     if (getrandom(n->incarnation.bytes, sizeof n->incarnation.bytes, 0) !=
@@ -296,7 +291,6 @@ int daemon_run(struct config *c, const char *trace)
         return r;
     if (tracing_start(n, trace) < 0)
         return EXIT_RUN_CONFIG;
-    config_running_save(c);
     r = reload_start(n, c);
     if (r >= 0)
         r = node_start(n, &saved);
@@ -312,5 +306,5 @@ int daemon_run(struct config *c, const char *trace)
         return EXIT_RUN_DUPLICATE;
     if (n->schema_foreign)
         return EXIT_RUN_CONFIG;
-    return r < 0 || n->sync.restarts || !n->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
+    return r < 0 || n->restarts || !n->lease.controller.stopped ? EXIT_RUN_FAILED : 0;
 }

@@ -36,13 +36,18 @@
 /* The port may be in use, or the address may not exist yet. Any thread. */
 static void log_failure(void *userdata, int error)
 {
-    const struct config *c = ((const struct node *)userdata)->config;
+    struct node *n = userdata;
+    const struct config *c = n->config;
 
+    pthread_mutex_lock(&n->config_lock);
+    const char *listen = strdupa(c->http_listen);
+
+    pthread_mutex_unlock(&n->config_lock);
     log_error("http",
               "Cannot set up HTTP, retrying. It is off, or keeps its previous certificate. The lease is "
               "not affected",
               "Check http_listen, http_tls_cert and http_tls_key",
-              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, c->http_listen,
+              "lease=%s listen=%s error=\"%s\" retry_s=%d", c->name, listen,
               error == -EKEYREJECTED ? "http_tls_cert and http_tls_key are no certificate and its key"
                                      : strerror(-error),
               HTTP_START_RETRY_S);
@@ -177,7 +182,8 @@ static void on_end(void *userdata)
         on_reports(n);
     waitpid(h->pid, &status, WNOHANG);
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (h->serves || h->outcome == 0 || !WIFEXITED(status)) /* else it has reported why */
+    /* Else a reload has ended it, or it has reported why. */
+    if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
         log_end(n, WIFEXITED(status) ? "exit" : "signal", number);
     schedule_restart(n);
     start_if_due(n);
@@ -208,7 +214,7 @@ static void start_if_due(struct node *n)
 {
     struct http_child *h = &n->http_child;
 
-    if (h->pid != 0 || clocks_boot_ns() < h->restart_ns)
+    if (!h->double_buffer || h->pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
     int r = start_process(n);
@@ -225,35 +231,52 @@ static void start_if_due(struct node *n)
 
 /* ---------------------------------------------------------------- begin and end */
 
-void http_child_init(struct node *n)
+static int set_up(struct node *n)
+{
+    struct http_child *h = &n->http_child;
+    int r = 0;
+
+    if (h->page_fd < 0)
+        r = h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
+    if (r >= 0 && !h->mapped)
+        r = double_buffer_create(&h->mapped, &h->buffer_fd);
+    if (r >= 0 && !h->keypair && n->config->http_tls_cert[0])
+        r = keypair_reader_new(
+            &(struct keypair_config){.double_buffer = h->mapped, .on_error = log_failure, .userdata = n},
+            &h->keypair);
+    return r;
+}
+
+void http_child_reload(struct node *n)
 {
     struct http_child *h = &n->http_child;
     const struct config *c = n->config;
-    struct keypair_config pair = {
-        .cert = c->http_tls_cert, .key = c->http_tls_key, .on_error = log_failure, .userdata = n};
+    int r = c->http_listen[0] ? set_up(n) : 0;
 
-    h->pidfd = h->report_fd = -1;
-    if (c->http_listen[0] == '\0')
-        return;
-    h->page_fd = fsio_reopen_read_only(n->guardian.page_fd);
-    int r = h->page_fd < 0 ? h->page_fd : double_buffer_create(&pair.double_buffer, &h->buffer_fd);
-
-    if (r == 0 && c->http_tls_cert[0])
-        r = keypair_reader_new(&pair, &h->keypair);
-    if (r < 0) {
+    if (r < 0)
         log_error("http", "HTTP is off. The lease is not affected",
                   "Check the limits on processes and open files, then restart the sidecar",
                   "lease=%s error=\"%s\"", c->name, strerror(-r));
-        return;
-    }
-    h->double_buffer = pair.double_buffer;
+    if (h->keypair)
+        keypair_reader_set_paths(h->keypair, c->http_tls_cert, c->http_tls_key);
+    h->double_buffer = r >= 0 && c->http_listen[0] ? h->mapped : NULL;
+    h->started_ns = h->restart_ns = 0; /* no pause, and no error */
+    h->outcome = 0;
+    h->serves = false;
+    if (h->pid > 0)
+        kill(h->pid, SIGKILL);
+}
+
+void http_child_init(struct node *n)
+{
+    n->http_child.pidfd = n->http_child.report_fd = n->http_child.page_fd = -1;
+    http_child_reload(n);
 }
 
 void http_child_supervise(struct node *n)
 {
     n->http_child.report_count = n->http_child.outcome_count = 0;
-    if (n->http_child.double_buffer)
-        start_if_due(n);
+    start_if_due(n);
 }
 
 /* The loop has ended. The short wait frees the port for the next sidecar. */

@@ -15,6 +15,7 @@ struct node;
 
 struct http_child {
     struct double_buffer *double_buffer; /* NULL: HTTP is off */
+    struct double_buffer *mapped;        /* the same, but it stays while HTTP is off */
     int buffer_fd, page_fd;              /* read-only */
     struct keypair_reader *keypair;
 
@@ -32,6 +33,7 @@ struct http_child {
 /* Without http_listen all of these do nothing. */
 void http_child_init(struct node *node);      /* creates the double buffer */
 void http_child_supervise(struct node *node); /* once a second, after a view is posted */
+void http_child_reload(struct node *node);    /* ends the process; the next one has the new options */
 void http_child_end(struct node *node);
 
 /* For the member table; 0: none. */

@@ -27,37 +27,42 @@ void monitors_start_poller(struct node *n, const char *what, poller_check_fn che
 
 struct probe_context {
     const struct node *node;
-    uint64_t epoch;
+    uint64_t epoch, version;
 };
 
-/* Cancels the request when its epoch is over or the sidecar ends. */
+/* Cancels the request when its epoch is over, its options change, or the sidecar ends. */
 static bool is_probe_cancelled(void *userdata)
 {
     const struct probe_context *q = userdata;
     const struct monitors *m = &q->node->monitors;
 
-    return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch;
+    return atomic_load(&m->ending) || atomic_load(&m->leading_epoch) != q->epoch ||
+           atomic_load(&m->health_version) != q->version;
 }
 
 /* Runs in the poller's thread. While this member does not lead, it sends no request and the tag is 0. */
 static void run_health_probe(void *userdata, struct poller_result *ret)
 {
-    const struct node *n = userdata;
+    struct node *n = userdata;
     const struct config *c = n->config;
-    struct probe_context context = {.node = n, .epoch = atomic_load(&n->monitors.leading_epoch)};
-    const struct http_client_request request = {.url = c->health_url,
-                                                .ca_file = c->health_ca,
+    struct probe_context context = {.node = n,
+                                    .epoch = atomic_load(&n->monitors.leading_epoch),
+                                    .version = atomic_load(&n->monitors.health_version)};
+
+    pthread_mutex_lock(&n->config_lock);
+    const char *pin = strdupa(c->health_pin), *text = strdupa(c->health_text);
+    const char *url = strdupa(c->health_url), *ca_file = strdupa(c->health_ca);
+    const struct http_client_request request = {.url = url,
+                                                .ca_file = ca_file,
                                                 .timeout_ns = c->health_timeout_ns,
                                                 .is_cancelled = is_probe_cancelled,
                                                 .userdata = &context};
 
-    if (context.epoch == 0)
+    pthread_mutex_unlock(&n->config_lock);
+    if (context.epoch == 0 || !url[0])
         return;
-    enum health_probe_result result =
-        health_probe_run(request, c->health_pin, c->health_text, ret->text, sizeof ret->text);
-
-    ret->ok = result == HEALTH_PROBE_PASSED;
-    ret->tag = result == HEALTH_PROBE_CANCELLED ? 0 : context.epoch;
+    ret->ok = health_probe_run(request, pin, text, ret->text, sizeof ret->text) == HEALTH_PROBE_PASSED;
+    ret->tag = is_probe_cancelled(&context) ? 0 : context.epoch;
 }
 
 static void on_health(void *userdata)
@@ -88,7 +93,10 @@ static void on_health(void *userdata)
         log_warning("health", "The check of health_url failed", NULL,
                     "lease=%s member=%s epoch=%" PRIu64 " healthy=no why=%s", n->config->name,
                     n->config->member, result.tag, LOG_QUOTE(result.text));
-    event_queue_push(&n->events, &e);
+    if (result.ok)
+        m->grace_until_ns = 0;
+    if (clocks_boot_ns() >= m->grace_until_ns)
+        event_queue_push(&n->events, &e);
     if (changed)
         n->status_due = true;
 }
@@ -96,6 +104,27 @@ static void on_health(void *userdata)
 void monitors_update_epoch(struct node *n)
 {
     atomic_store(&n->monitors.leading_epoch, n->lease.role == LEASE_LEADER ? n->lease.own.epoch : 0);
+    if (n->lease.role != LEASE_LEADER)
+        n->monitors.grace_until_ns = 0;
+}
+
+/* A typo must not restart a good controller at once. So new options get start_timeout, like a start (R9). */
+void monitors_reload_health(struct node *n)
+{
+    struct monitors *m = &n->monitors;
+    struct lease_event forget_failures = {.type = LEASE_EVENT_HEALTH,
+                                          .health = {.epoch = n->lease.own.epoch, .healthy = true}};
+
+    atomic_fetch_add(&m->health_version, 1);
+    if (m->health)
+        poller_take_result(m->health, &m->last_health);
+    else if (n->config->health_url[0])
+        monitors_start_poller(n, "health", run_health_probe, on_health, &m->health);
+    m->last_health = (struct poller_result){0};
+    if (n->lease.role != LEASE_LEADER || n->lease.startup.active)
+        return;
+    m->grace_until_ns = clocks_boot_ns() + n->config->start_timeout_ns;
+    event_queue_push(&n->events, &forget_failures);
 }
 
 enum view_health monitors_health(const struct node *n)
@@ -109,13 +138,39 @@ enum view_health monitors_health(const struct node *n)
 
 /* ---------------------------------------------------------------- files */
 
-/* Runs in the poller's thread. */
+static void renew_drift(struct node *n)
+{
+    const struct config *c = n->config;
+    const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
+
+    n->monitors.drift = drift_free(n->monitors.drift);
+    pthread_mutex_lock(&n->config_lock);
+    for (size_t i = 0; i < c->files.count; i++)
+        paths[i] = c->files.text[i];
+    for (size_t i = 0; i < c->ignore_lines.count; i++)
+        patterns[i] = c->ignore_lines.text[i];
+    int r = drift_new(paths, c->files.count, patterns, c->ignore_lines.count, &n->monitors.drift);
+
+    pthread_mutex_unlock(&n->config_lock);
+    if (r < 0)
+        log_error("watch", "The controller's files are not compared", NULL,
+                  "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
+}
+
+/* Runs in the poller's thread. The tag is the version of the options. */
 static void hash_files(void *userdata, struct poller_result *ret)
 {
-    const struct node *n = userdata;
+    struct node *n = userdata;
+    struct monitors *m = &n->monitors;
 
-    ret->ok = true;
-    drift_compute_digest(n->monitors.drift, ret->text);
+    ret->tag = atomic_load(&m->files_version);
+    if (ret->tag != m->drift_version)
+        renew_drift(n);
+    m->drift_version = ret->tag;
+    if (m->drift)
+        drift_compute_digest(m->drift, ret->text);
+    else
+        strcpy(ret->text, DRIFT_UNREAD);
 }
 
 /* R18: followers copy nothing, so a synced path differs by design. A reload may add one. */
@@ -144,7 +199,7 @@ static void on_files_hashed(void *userdata)
     struct monitors *m = &n->monitors;
     struct poller_result result;
 
-    if (!poller_take_result(m->files, &result))
+    if (!poller_take_result(m->files, &result) || result.tag != atomic_load(&m->files_version))
         return;
     drop_synced_paths(n->config, result.text);
     if (strcmp(result.text, m->digest) == 0)
@@ -174,33 +229,23 @@ void monitors_set_drift(struct node *n, const char *drift)
                  n->config->name, n->config->member);
 }
 
-static void start_file_monitor(struct node *n)
+void monitors_reload_files(struct node *n)
 {
-    const struct config *c = n->config;
-    const char *paths[CONFIG_LIST_MAX] = {0}, *patterns[CONFIG_LIST_MAX] = {0};
+    struct monitors *m = &n->monitors;
 
-    for (size_t i = 0; i < c->files.count; i++)
-        paths[i] = c->files.text[i];
-    for (size_t i = 0; i < c->ignore_lines.count; i++)
-        patterns[i] = c->ignore_lines.text[i];
-    snprintf(n->monitors.digest, sizeof n->monitors.digest, DRIFT_UNREAD);
-    int r = drift_new(paths, c->files.count, patterns, c->ignore_lines.count, &n->monitors.drift);
-
-    if (r < 0)
-        log_error("watch", "The controller's files are not compared", NULL,
-                  "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
-    else
-        monitors_start_poller(n, "files", hash_files, on_files_hashed, &n->monitors.files);
+    atomic_fetch_add(&m->files_version, 1);
+    if (m->files || n->config->files.count == 0)
+        return;
+    strcpy(m->digest, DRIFT_UNREAD);
+    monitors_start_poller(n, "files", hash_files, on_files_hashed, &m->files);
 }
 
 /* ---------------------------------------------------------------- start and end */
 
 void monitors_start(struct node *n)
 {
-    if (n->config->health_url[0])
-        monitors_start_poller(n, "health", run_health_probe, on_health, &n->monitors.health);
-    if (n->config->files.count > 0)
-        start_file_monitor(n);
+    monitors_reload_health(n);
+    monitors_reload_files(n);
 }
 
 void monitors_end(struct monitors *m)

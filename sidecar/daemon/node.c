@@ -8,6 +8,8 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "daemon/confinement.h"
+#include "daemon/endpoints.h"
 #include "db/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -126,7 +128,7 @@ static void on_signal(void *userdata, int signal)
     if (!n->exiting)
         notify_stopping(n);
     n->exiting = true;
-    n->sync.restarts = false;
+    n->restarts = false;
     push_and_step(n, &e);
 }
 
@@ -310,6 +312,7 @@ static void on_tick(void *userdata)
     status_post_with_details(n);
     http_child_supervise(n);
     sync_child_supervise(n);
+    confinement_restart_if_due(n);
     guardian_supervise(n);
     tracing_log_problems(&n->tracing, n->config->name);
     history_prune_if_due(n);
@@ -320,27 +323,10 @@ static void on_tick(void *userdata)
 
 static int start_client(struct node *n)
 {
-    const struct config *c = n->config;
-    struct client_config k = {.incarnation = n->incarnation,
-                              .hedge_ns = c->timing.poll_ns,
-                              .probe_idle_ns = 2 * c->timing.ttl_ns,
-                              .silence_ns = lease_timing_endpoint_timeout_ns(&c->timing)};
+    struct client_config config;
 
-    strcpy(k.lease, c->name);
-    strcpy(k.member, c->member);
-    snprintf(k.user, sizeof k.user, "%s", c->user);
-    for (size_t i = 0; i < c->endpoint_count; i++) {
-        if (access_endpoint_parse(c->endpoints[i], &k.endpoints[i]) != ACCESS_OK)
-            return -EINVAL;
-        if (strcmp(c->endpoints[i], c->controller_endpoint) == 0)
-            k.controller = i;
-    }
-    k.endpoint_count = c->endpoint_count;
-    k.standalone = c->standalone;
-    strcpy(k.password_file, c->password_file);
-    strcpy(k.run_dir, c->run_dir);
-    config_get_tls(c, &k.tls);
-    return client_new(&k, on_answer, n, &n->client);
+    endpoints_fill_config(n, n->config, &config);
+    return client_new(&config, on_answer, n, &n->client);
 }
 
 /* The step for a fence may begin a new generation of the page, so the stop is read only after that step. */
@@ -387,7 +373,6 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
     sync_child_init(n);
     fitness_start(n);
     monitors_start(n);
-    status_init(n);
     http_child_init(n);
     status_post_with_details(n);
     http_child_supervise(n);

@@ -6,6 +6,8 @@
  * the core through the event queue. After each callback of the loop, node.c steps the core for each queued
  * event, has execute.c perform the commands, and sets the timer for the core's next wake-up.
  */
+#include <pthread.h>
+
 #include "daemon/cgroups.h"
 #include "config/config.h"
 #include "daemon/controller_watch.h"
@@ -49,7 +51,9 @@ enum node_timer {
 };
 
 struct node {
-    const struct config *config; /* a reload changes it: the loop's thread only */
+    const struct config *config;
+    pthread_mutex_t
+        config_lock; /* other threads hold it while they copy an option that a reload can change */
     struct loop *loop;
     struct lease lease;
     struct clocks clocks;
@@ -60,6 +64,8 @@ struct node {
     struct event_queue events;
     bool heartbeat_due, status_due; /* any part may set these; they are acted on after the queued events */
     bool exiting;
+    bool wants_restart;  /* in a new sandbox, once it follows */
+    bool restarts;       /* ... and now it ends for that */
     bool schema_known;   /* a lease statement was answered, so this program knows the schema */
     bool schema_foreign; /* it does not know the schema, and ends */
 

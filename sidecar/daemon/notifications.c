@@ -8,11 +8,16 @@
 
 #include "daemon/node.h"
 #include "notify/webhook.h"
+#include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/log.h"
+#include "util/thread.h"
 #include "util/utf8.h"
 
-#define END_TIMEOUT_NS LEASE_NS_PER_S
+#define END_TIMEOUT_NS     LEASE_NS_PER_S
+#define REMOVED_TIMEOUT_NS (10 * LEASE_NS_PER_S) /* for the last notices of a webhook that was removed */
+#define NAME_SIZE          32
 
 /* After a webhook's first failure; doubled up to RETRY_PAUSE_MAX_NS. */
 #define RETRY_PAUSE_NS     LEASE_NS_PER_S
@@ -20,18 +25,27 @@
 
 /* Read-only once the delivery queue has started, unless the comment of a field says otherwise. */
 struct receiver {
-    char name[32];
+    atomic_size_t position;  /* in the option webhooks, from 1; 0: the notify hook. A reload may change it */
     struct hook_facts facts; /* also has the names of lease and member */
     struct config_events events;
     uint64_t number; /* of the last notice; owned by the loop */
     struct hook_spec hook;
     struct hook_run run;        /* owned by the delivery thread */
     _Atomic uint64_t budget_ns; /* a reload may change it */
-    const struct config_webhook *webhook;
+    struct config_webhook webhook;
     struct delivery_queue *delivery_queue;
     pthread_mutex_t lock;
     char error[WEBHOOK_ERROR_MAX + 1]; /* of the last delivery; protected by lock */
 };
+
+static const char *format_name(const struct receiver *r, char ret[NAME_SIZE])
+{
+    size_t position = r->position;
+
+    return position == 0 ? "notify" : format_text(ret, NAME_SIZE, "webhook%zu", position);
+}
+
+#define NAME_OF(receiver) format_name(receiver, (char[NAME_SIZE]){""})
 
 static void set_error(struct receiver *r, const char *error)
 {
@@ -92,14 +106,14 @@ static bool queue_is_abandoned(void *userdata)
 static enum delivery_result post_webhook(void *userdata, const struct notice *notice)
 {
     struct receiver *r = userdata;
-    const struct webhook webhook = {.url = r->webhook->url,
-                                    .ca_file = r->webhook->ca_file,
+    const struct webhook webhook = {.url = r->webhook.url,
+                                    .ca_file = r->webhook.ca_file,
                                     .lease = r->facts.lease,
                                     .member = r->facts.member,
-                                    .timeout_ns = r->webhook->timeout_ns,
+                                    .timeout_ns = r->webhook.timeout_ns,
                                     .is_cancelled = queue_is_abandoned,
                                     .userdata = r};
-    const char *path = r->webhook->secret_file;
+    const char *path = r->webhook.secret_file;
     char secret[ACCESS_PASSWORD_MAX + 1], error[WEBHOOK_ERROR_MAX + 1];
     enum delivery_result result = DELIVERY_RETRY;
     int access = path[0] ? access_password_read(path, secret) : ACCESS_OK;
@@ -122,7 +136,7 @@ static void log_lost_notice(void *userdata, const struct notice *notice, unsigne
     log_warning("notice-lost", "A notice could not be delivered. The lease is not affected",
                 "Check the receiver",
                 "lease=%s receiver=%s number=%" PRIu64 " what=%s role=%s tries=%u error=%s", r->facts.lease,
-                r->name, notice->number, notice->what, notice->role, tries, LOG_QUOTE(error));
+                NAME_OF(r), notice->number, notice->what, notice->role, tries, LOG_QUOTE(error));
 }
 
 /* ---------------------------------------------------------------- all receivers */
@@ -136,7 +150,7 @@ static void add_receiver(struct node *n, struct receiver *r,
     if (error < 0) {
         log_error("notice", "Cannot start the delivery thread. This receiver gets no notices",
                   "Check the limit on processes, then restart the sidecar",
-                  "lease=%s receiver=%s error=\"%s\"", r->facts.lease, r->name, strerror(-error));
+                  "lease=%s receiver=%s error=\"%s\"", r->facts.lease, NAME_OF(r), strerror(-error));
         free(r);
         return;
     }
@@ -144,16 +158,17 @@ static void add_receiver(struct node *n, struct receiver *r,
     n->notifications.receivers[n->notifications.count++] = r;
 }
 
-static struct receiver *receiver_new(const struct node *n, const char *name)
+static struct receiver *receiver_new(const struct node *n, size_t position)
 {
     struct receiver *r = calloc(1, sizeof *r);
 
     if (!r) {
         log_error("notice", "This receiver gets no notices", "Free some memory, then restart the sidecar",
-                  "lease=%s receiver=%s error=\"no memory\"", n->config->name, name);
+                  "lease=%s receiver=%s error=\"no memory\"", n->config->name,
+                  NAME_OF(&(struct receiver){.position = position}));
         return NULL;
     }
-    snprintf(r->name, sizeof r->name, "%s", name);
+    r->position = position;
     pthread_mutex_init(&r->lock, NULL);
     r->facts = hooks_make_facts(n);
     return r;
@@ -161,7 +176,7 @@ static struct receiver *receiver_new(const struct node *n, const char *name)
 
 static void start_notify_hook(struct node *n)
 {
-    struct receiver *r = receiver_new(n, "notify");
+    struct receiver *r = receiver_new(n, 0);
 
     if (!r)
         return;
@@ -175,20 +190,17 @@ static void start_notify_hook(struct node *n)
 
 static void start_webhook(struct node *n, size_t index)
 {
-    char name[32];
-
-    snprintf(name, sizeof name, "webhook%zu", index + 1);
-    struct receiver *r = receiver_new(n, name);
+    struct receiver *r = receiver_new(n, index + 1);
 
     if (!r)
         return;
-    r->webhook = &n->config->webhooks.list[index];
-    r->events = r->webhook->events;
+    r->webhook = n->config->webhooks.list[index];
+    r->events = r->webhook.events;
     add_receiver(n, r,
                  &(struct delivery_queue_config){.deliver = post_webhook,
                                                  .failed = log_lost_notice,
                                                  .userdata = r,
-                                                 .tries = (unsigned)r->webhook->tries,
+                                                 .tries = (unsigned)r->webhook.tries,
                                                  .pause_ns = RETRY_PAUSE_NS,
                                                  .pause_max_ns = RETRY_PAUSE_MAX_NS});
 }
@@ -211,7 +223,7 @@ static void queue_notice(const struct node *n, struct receiver *r, struct notice
                     "Check the receiver",
                     "lease=%s receiver=%s number=%" PRIu64
                     " why=\"the receiver is too slow: its queue is full\"",
-                    n->config->name, r->name, dropped);
+                    n->config->name, NAME_OF(r), dropped);
 }
 
 void notifications_queue_note(struct node *n, const struct lease_command *c, const struct client_event *event)
@@ -244,10 +256,57 @@ void notifications_queue_alarm(struct node *n, const struct client_event *event)
             queue_notice(n, n->notifications.receivers[i], &notice);
 }
 
-void notifications_set_budget(struct notifications *a, uint64_t budget_ns)
+static void drain_and_free(struct receiver *r, uint64_t timeout_ns)
 {
-    for (size_t i = 0; i < a->count; i++)
-        a->receivers[i]->budget_ns = budget_ns;
+    if (!delivery_queue_drain_and_free(r->delivery_queue, timeout_ns))
+        return;
+    pthread_mutex_destroy(&r->lock);
+    free(r);
+}
+
+static void *end_removed_receiver(void *userdata)
+{
+    drain_and_free(userdata, REMOVED_TIMEOUT_NS);
+    return NULL;
+}
+
+static bool same_webhook(const struct config_webhook *a, const struct config_webhook *b)
+{
+    return strcmp(a->url, b->url) == 0 && strcmp(a->secret_file, b->secret_file) == 0 &&
+           strcmp(a->ca_file, b->ca_file) == 0 && a->events.notes == b->events.notes &&
+           a->events.alarms == b->events.alarms && a->timeout_ns == b->timeout_ns && a->tries == b->tries;
+}
+
+/* Takes the receiver for @webhook out of @list. NULL: it has none. */
+static struct receiver *take_receiver(struct notifications *list, const struct config_webhook *webhook)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->receivers[i] && same_webhook(&list->receivers[i]->webhook, webhook))
+            return steal_ptr(list->receivers[i]);
+    return NULL;
+}
+
+void notifications_reload(struct node *n)
+{
+    struct notifications old = n->notifications, *now = &n->notifications;
+
+    now->count = old.count > 0 && old.receivers[0]->position == 0;
+    if (now->count > 0) /* the notify hook stays */
+        steal_ptr(old.receivers[0])->budget_ns = n->config->notify_budget_ns;
+    for (size_t i = 0; i < n->config->webhooks.count; i++) {
+        struct receiver *kept = take_receiver(&old, &n->config->webhooks.list[i]);
+
+        if (kept) {
+            kept->position = i + 1;
+            now->receivers[now->count++] = kept;
+        } else {
+            start_webhook(n, i);
+        }
+    }
+    for (size_t i = 0; i < old.count; i++)
+        if (old.receivers[i] &&
+            thread_start_detached(end_removed_receiver, old.receivers[i], THREAD_DEFAULT_STACK) < 0)
+            delivery_queue_begin_drain(old.receivers[i]->delivery_queue); /* only its memory stays */
 }
 
 /* Stops all queues together, so that a hanging receiver does not use up the time of the others. */
@@ -257,14 +316,8 @@ void notifications_end(struct notifications *a)
 
     for (size_t i = 0; i < a->count; i++)
         delivery_queue_begin_drain(a->receivers[i]->delivery_queue);
-    while (a->count > 0) {
-        struct receiver *r = a->receivers[--a->count];
-
-        if (delivery_queue_drain_and_free(r->delivery_queue, clocks_until_ns(end))) {
-            pthread_mutex_destroy(&r->lock);
-            free(r);
-        }
-    }
+    while (a->count > 0)
+        drain_and_free(a->receivers[--a->count], clocks_until_ns(end));
 }
 
 size_t notifications_status(const struct notifications *a, struct view_receiver ret[VIEW_RECEIVERS_MAX])
@@ -279,7 +332,7 @@ size_t notifications_status(const struct notifications *a, struct view_receiver 
                                         .dropped = c.dropped,
                                         .retries = c.retries,
                                         .waiting = c.waiting};
-        snprintf(ret[i].name, sizeof ret[i].name, "%s", a->receivers[i]->name);
+        snprintf(ret[i].name, sizeof ret[i].name, "%s", NAME_OF(a->receivers[i]));
         get_error(a->receivers[i], ret[i].error);
     }
     return a->count;

@@ -23,8 +23,8 @@ void notifications_queue_note(struct node *node, const struct lease_command *not
 /* For an alarm that is no note of the core. */
 void notifications_queue_alarm(struct node *node, const struct client_event *event);
 
-/* The new budget applies from the next notice on. */
-void notifications_set_budget(struct notifications *notifications, uint64_t budget_ns);
+/* An unchanged webhook keeps its queue. A changed or removed one tries each of its notices once more. */
+void notifications_reload(struct node *node);
 
 /* Waits about one second in total for queued notices to be delivered. */
 void notifications_end(struct notifications *notifications);

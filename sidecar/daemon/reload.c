@@ -8,21 +8,32 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "daemon/endpoints.h"
 #include "daemon/node.h"
 #include "config/running.h"
 #include "db/backoff.h"
+#include "http/client.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/thread.h"
 #include "util/utf8.h"
+#include "util/wordlist.h"
+
+/* Options that change together. */
+#define ENDPOINT_OPTIONS "endpoints controller_endpoint own_node_first tls tls_ca tls_cert tls_key"
+#define SYNC_OPTIONS     "sync sync_exclude sync_key_file"
 
 struct reload {
     struct node *node;
     struct config *config; /* the active configuration */
     int fd;
+    char real_path[PATH_MAX]; /* of its file; the thread changes it */
+    bool has_curl;
     bool reading, pending; /* pending: SIGHUP arrived during the read */
 
     /* owned by the thread while it reads */
@@ -34,12 +45,25 @@ struct reload {
 
 /* ---------------------------------------------------------------- in its own thread */
 
+/* libcurl's setup costs 0.3 MB, so it is done only when needed. Until then no thread makes a request. */
+static void prepare_for(struct reload *r, const struct config *c)
+{
+    config_real_path(c, r->real_path);
+    if (r->has_curl || (!c->health_url[0] && c->webhooks.count == 0))
+        return;
+    r->has_curl = true;
+    if (http_client_init() < 0)
+        log_error("web", "Cannot set up libcurl. Webhooks and health_url will fail", NULL, "lease=%s",
+                  c->name);
+}
+
 static void *read_file(void *userdata)
 {
     struct reload *r = userdata;
 
     backoff_end_all_pauses(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
+    prepare_for(r, &r->loaded);
     eventfd_write(r->fd, 1);
     return NULL;
 }
@@ -55,7 +79,14 @@ static const char *format_option(const struct option_row *o, const struct config
 {
     uint64_t value = 0;
 
-    if (o->flags & OPTION_SYNC)
+    if (o->type == OPTION_ENDPOINTS || o->type == OPTION_WEBHOOKS)
+        return format_text(buf, size, "\"%zu entries\"",
+                           o->type == OPTION_ENDPOINTS ? c->endpoint_count : c->webhooks.count);
+    if (o->type == OPTION_URL) /* it may have a password */
+        return *(const char *)option_value(c, o) ? "set" : "unset";
+    if (o->type == OPTION_BOOL)
+        return *(const bool *)option_value(c, o) ? "true" : "false";
+    if (o->type == OPTION_PATHS || o->type == OPTION_PATTERNS)
         return format_text(buf, size, "\"%zu entries\"",
                            ((const struct config_list *)option_value(c, o))->count);
     if (o->type != OPTION_NUMBER && o->type != OPTION_DURATION)
@@ -78,18 +109,21 @@ static void apply_option(struct reload *r, size_t i)
              format_option(o, &r->loaded, after, sizeof after));
     memcpy((char *)r->config + o->offset, option_value(&r->loaded, o), o->size);
     r->config->origins[i] = r->loaded.origins[i];
+    if (o->type == OPTION_ENDPOINTS)
+        r->config->endpoint_count = r->loaded.endpoint_count;
 }
 
 /* Skips an option that neither file sets: it changed only because it derives from another option. */
-static bool warn_needs_restart(struct reload *r, size_t i)
+static bool warn_needs_restart(struct reload *r, size_t i, const char *why)
 {
     const struct config_origin *origin = &r->loaded.origins[i];
 
     if (origin->line == 0 && r->config->origins[i].line == 0)
         return false;
     log_warning("reload", "The option cannot change while the sidecar runs, and keeps its value",
-                "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u", r->config->name,
-                option_rows[i].name, origin->line ? origin->file : r->loaded.file, origin->line);
+                "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u%s%s", r->config->name,
+                option_rows[i].name, origin->line ? origin->file : r->loaded.file, origin->line,
+                why[0] ? " why=" : "", why[0] ? LOG_QUOTE(why) : "");
     return true;
 }
 
@@ -104,36 +138,25 @@ static void log_warnings(const struct reload *r)
                     "lease=%s what=%s", r->config->name, LOG_QUOTE(r->errors.warnings[i]));
 }
 
-static void apply_config(struct reload *r)
+/* Why a changed option must wait for a restart; "": it always must; NULL: it takes effect now. */
+static const char *why_fixed(const struct reload *r, const struct option_row *o)
 {
-    struct node *n = r->node;
-    unsigned applied = 0, waiting = 0;
-    const struct config *c = r->config;
-    bool sync_ends = c->sync.count > 0 && r->loaded.sync.count == 0; /* its worker may be applying */
-    bool sync_changed = false;
+    const struct node *n = r->node;
 
-    r->status.waits_for_restart[0] = '\0';
-    for (size_t i = 0; i < option_row_count; i++) {
-        bool changed = config_option_digest(c, &option_rows[i]) !=
-                       config_option_digest(&r->loaded, &option_rows[i]),
-             of_sync = starts_with(option_rows[i].name, "sync"),
-             reloadable = (option_rows[i].flags & OPTION_RELOADABLE) && !(of_sync && sync_ends);
+    if (!(o->flags & OPTION_RELOADABLE))
+        return "";
+    if (wordlist_has(ENDPOINT_OPTIONS, o->name))
+        return endpoints_why_fixed(n, &r->loaded);
+    if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
+        r->loaded.sync.count == 0 &&
+        (n->sync.report.status.state != SYNC_STATE_OFF || n->sync.order.task != LEASE_FILES_NONE))
+        return "the files still move with the lease: run galera-lease files off, and reload again";
+    return NULL;
+}
 
-        if (changed && !reloadable && warn_needs_restart(r, i)) {
-            strbuf_append_or_cut(r->status.waits_for_restart, sizeof r->status.waits_for_restart, "%s ",
-                                 option_rows[i].name);
-            waiting++;
-        }
-        applied += changed && reloadable;
-        sync_changed = sync_changed || (changed && reloadable && of_sync);
-        if (changed && reloadable)
-            apply_option(r, i);
-    }
-    log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%u waiting=%u",
-             c->name, c->file, applied, waiting);
-    log_set_level_by_name(c->log_level);
-    notifications_set_budget(&n->notifications, c->notify_budget_ns);
-    sync_child_reload(n, sync_changed);
+static void queue_settings(struct node *n)
+{
+    const struct config *c = n->config;
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
                             .settings = {.priority = (uint32_t)c->priority,
                                          .max_restarts = (uint32_t)c->max_restarts,
@@ -142,10 +165,74 @@ static void apply_config(struct reload *r)
                                          .start_timeout_ns = c->start_timeout_ns,
                                          .stop_timeout_ns = c->stop_timeout_ns,
                                          .stall_timeout_ns = c->stall_timeout_ns,
-                                         .syncs = c->sync.count > 0}};
+                                         .syncs = c->sync.count > 0,
+                                         .has_health_url = c->health_url[0] != '\0',
+                                         .require_match = c->require_match}};
 
     event_queue_push(&n->events, &e);
+}
+
+static bool has_any(const char *list, const char *wanted)
+{
+    WORDLIST_FOREACH (name, wanted)
+        if (wordlist_has(list, name.word))
+            return true;
+    return false;
+}
+
+/* @applied: the names of the options that have changed. All other parts read the configuration each time. */
+static void tell_parts(struct node *n, const char *applied)
+{
+    static const struct {
+        const char *options;
+        void (*reload)(struct node *node);
+    } parts[] = {
+        {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
+        {"files ignore_lines", monitors_reload_files},
+        {"webhooks notify_budget", notifications_reload},
+        {"http_listen http_tls_cert http_tls_key", http_child_reload},
+        {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},
+        {ENDPOINT_OPTIONS, endpoints_reload}, /* last, because it may step the core */
+    };
+
+    log_set_level_by_name(n->config->log_level);
+    queue_settings(n);
+    for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
+        if (has_any(applied, parts[i].options))
+            parts[i].reload(n);
+    if (wordlist_has(applied, "tls"))
+        warnings_check_config(n->config);
     n->heartbeat_due = true; /* for the ranking and the member list */
+}
+
+static void apply_config(struct reload *r)
+{
+    struct node *n = r->node;
+    const struct config *c = r->config;
+    char applied[CONFIG_NAMES_SIZE] = "", *waiting = r->status.waits_for_restart;
+
+    waiting[0] = '\0';
+    pthread_mutex_lock(&n->config_lock);
+    for (size_t i = 0; i < option_row_count; i++) {
+        const struct option_row *o = &option_rows[i];
+
+        if (config_option_digest(c, o) == config_option_digest(&r->loaded, o))
+            continue;
+        const char *why = why_fixed(r, o);
+
+        if (!why)
+            wordlist_add(applied, sizeof applied, o->name);
+        else if (warn_needs_restart(r, i, why))
+            strbuf_append_or_cut(waiting, sizeof r->status.waits_for_restart, "%s ", o->name);
+    }
+    WORDLIST_FOREACH (name, applied) /* only now: why_fixed() compares with the old values */
+        apply_option(r, (size_t)(option_find(name.word) - option_rows));
+    pthread_mutex_unlock(&n->config_lock);
+    log_info("reload", "The configuration was reloaded", NULL, "lease=%s file=%s taken=%zu waiting=%zu",
+             c->name, c->file, wordlist_count(applied), wordlist_count(waiting));
+    n->wants_restart = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
+    tell_parts(n, applied);
+    config_running_save(c, &r->loaded, r->real_path);
 }
 
 static void log_errors(struct reload *r)
@@ -170,6 +257,17 @@ static void start_reading(struct reload *r)
                   strerror(error));
 }
 
+/* A start tolerates a missing comma. But a reload must not lose two entries of a list that works. */
+static void reject_broken_list(struct reload *r)
+{
+    const struct option_row *o = r->errors.comma_missing ? option_find(r->errors.comma_missing) : NULL;
+
+    if (!o || config_option_digest(r->config, o) == config_option_digest(&r->loaded, o))
+        return;
+    for (size_t i = 0; i < r->errors.nonfatal_count; i++)
+        config_errors_add(&r->errors, CONFIG_ERROR, "%s", r->errors.nonfatal[i]);
+}
+
 static void on_file_read(void *userdata)
 {
     struct reload *r = userdata;
@@ -181,6 +279,7 @@ static void on_file_read(void *userdata)
     r->status.at_s = time(NULL);
     r->status.error[0] = '\0';
     log_warnings(r);
+    reject_broken_list(r);
     if (r->errors.count > 0)
         log_errors(r);
     else
@@ -210,6 +309,9 @@ int reload_start(struct node *n, struct config *config)
     n->reload = r; /* never freed: its thread may hang in a read */
     r->node = n;
     r->config = config;
+    prepare_for(r, config);
+    config_running_save(config, config, r->real_path);
+    unlink(FSIO_PATH(config->run_dir, CONFIG_RESTART_FILE));
     r->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int error = r->fd < 0 ? -errno : loop_watch(n->loop, r->fd, on_file_read, r);
 

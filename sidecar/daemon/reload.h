@@ -2,7 +2,7 @@
 /*
  * SIGHUP reloads the configuration. A separate thread reads the file, because reading may block. A file with
  * an error that would prevent a start changes nothing. Otherwise, options marked OPTION_RELOADABLE take
- * effect at once. Other changed options need a restart; the log and the status list them.
+ * effect at once. Other changes need a restart; the log and the status list them.
  *
  * A reload does not start, stop or check the controller.
  */

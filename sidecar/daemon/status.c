@@ -74,11 +74,29 @@ static void collect_holder(const struct node *n, struct view *v)
     v->leader_port = v->leads ? (uint16_t)n->config->controller_port : holder ? holder->port : 0;
 }
 
+static void collect_constants(struct node *n)
+{
+    const struct config *c = n->config;
+    struct view_constants *s = &n->status.view.constants;
+
+    s->pid = getpid();
+    s->tls = c->http_tls_cert[0] != '\0';
+    s->has_cgroups = n->cgroups.base[0] != '\0';
+    s->has_health_url = c->health_url[0] != '\0';
+    strcpy(s->lease, c->name);
+    strcpy(s->member, c->member);
+    snprintf(s->version, sizeof s->version, "%s", build_version);
+    strcpy(s->listen, c->http_listen);
+    strcpy(s->redirect_template, c->http_redirect);
+    strcpy(s->units, c->controller_unit);
+}
+
 static void collect_details(struct node *n, struct view_details *d)
 {
     const struct lease *l = &n->lease;
     char text[ROWS_TEXT_MAX + 1];
 
+    collect_constants(n);
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
@@ -121,23 +139,6 @@ static void collect_and_post(struct node *n)
     v->counters = n->counters;
     if (n->http_child.double_buffer)
         double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, sizeof *v);
-}
-
-void status_init(struct node *n)
-{
-    const struct config *c = n->config;
-    struct view_constants *s = &n->status.view.constants;
-
-    s->pid = getpid();
-    s->tls = c->http_tls_cert[0] != '\0';
-    s->has_cgroups = n->cgroups.base[0] != '\0';
-    s->has_health_url = n->monitors.health != NULL;
-    strcpy(s->lease, c->name);
-    strcpy(s->member, c->member);
-    snprintf(s->version, sizeof s->version, "%s", build_version);
-    strcpy(s->listen, c->http_listen);
-    strcpy(s->redirect_template, c->http_redirect);
-    strcpy(s->units, c->controller_unit);
 }
 
 /* ---------------------------------------------------------------- for the HTTP process */

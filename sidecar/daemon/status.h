@@ -15,8 +15,6 @@ struct status {
     char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
 };
 
-void status_init(struct node *node);
-
 /* Collects the whole view, and passes it to all readers. */
 void status_write(struct node *node);
 

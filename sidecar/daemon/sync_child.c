@@ -251,7 +251,6 @@ static void start_if_due(struct node *n)
 void sync_child_init(struct node *n)
 {
     n->sync.pidfd = n->sync.socket_fd = -1;
-    unlink(FSIO_PATH(n->config->run_dir, SYNC_RESTART_FILE));
     start_if_due(n);
 }
 
@@ -298,17 +297,6 @@ void sync_child_update(struct node *n)
     send_order(c);
 }
 
-/* Only a new start of the unit gets its new sandbox. A follower can end at no cost. */
-static void end_for_new_sandbox(struct node *n)
-{
-    struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
-
-    log_info("sandbox", "The sidecar ends, so that systemd starts it in its new sandbox", NULL, "lease=%s",
-             n->config->name);
-    n->sync.restarts = n->exiting = true;
-    event_queue_push(&n->events, &e);
-}
-
 void sync_child_supervise(struct node *n)
 {
     static const struct sync_problem silence = {"The worker for files does not answer",
@@ -325,18 +313,16 @@ void sync_child_supervise(struct node *n)
         c->silent = true;
         report_outage(n, &silence);
     }
-    if (c->wants_restart && !n->exiting && n->lease.role == LEASE_FOLLOWER && !c->report.status.owner &&
-        c->report.status.state != SYNC_STATE_UNSTORED)
-        end_for_new_sandbox(n);
 }
 
-void sync_child_reload(struct node *n, bool options_changed)
+void sync_child_reload(struct node *n)
 {
     struct sync_child *c = &n->sync;
 
-    c->wants_restart = fsio_exists(FSIO_PATH(n->config->run_dir, SYNC_RESTART_FILE));
-    if (!options_changed)
-        return;
+    if (n->config->sync.count == 0) {
+        close_watched(n, &c->socket_fd); /* its last reports no longer count */
+        accept_report(n, &(struct sync_report){0});
+    }
     c->started_ns = 0; /* no pause, and no error */
     if (c->pid > 0)
         kill(c->pid, SIGKILL);

@@ -18,15 +18,13 @@ struct sync_child {
     struct sync_report report;      /* the last one */
     bool missed_flush; /* a planned stop could not store all files, and they are still unstored */
     bool silent;
-    unsigned deaths;    /* of workers in a row that did not run for long */
-    bool wants_restart; /* in a new sandbox, once it follows */
-    bool restarts;      /* ... and now it ends for that */
+    unsigned deaths; /* of workers in a row that did not run for long */
 };
 
 void sync_child_init(struct node *node);
 void sync_child_update(struct node *node);    /* after the core's steps */
 void sync_child_supervise(struct node *node); /* once a second */
-void sync_child_reload(struct node *node, bool options_changed);
+void sync_child_reload(struct node *node);    /* when an option of the worker has changed */
 void sync_child_end(struct node *node);
 
 static inline bool sync_child_allows_election(const struct sync_child *child)

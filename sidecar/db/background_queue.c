@@ -232,6 +232,15 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
         complete_first(queue, endpoint, result);
 }
 
+void background_queue_end_if_cut_off(struct background_queue *queue)
+{
+    const struct route_connection *c = &queue->route->connections[CLIENT_BACKGROUND];
+    struct worker_result result = worker_cut_off_result(!is_read(queue->entries[0].kind));
+
+    if (queue->first_sent && !c->worker)
+        complete_first(queue, c->endpoint, &result);
+}
+
 size_t background_queue_unstored_count(const struct background_queue *queue)
 {
     size_t count = 0;

@@ -59,6 +59,9 @@ void background_queue_send(struct background_queue *queue);
 /* Handles a result from the background connection. */
 void background_queue_on_result(struct background_queue *queue, struct worker_result *result);
 
+/* Ends the running statement if its connection was closed. */
+void background_queue_end_if_cut_off(struct background_queue *queue);
+
 /* See client_unstored_count(). */
 size_t background_queue_unstored_count(const struct background_queue *queue);
 

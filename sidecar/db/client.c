@@ -321,6 +321,47 @@ struct client *client_free(struct client *client)
     return NULL;
 }
 
+static bool same_tls(const struct access_tls *a, const struct access_tls *b)
+{
+    return strcmp(a->ca, b->ca) == 0 && strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0;
+}
+
+size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config)
+{
+    const struct access_endpoint *old = &client->config.endpoints[index];
+
+    if (access_endpoint_is_remote(old) && !same_tls(&client->config.tls, &config->tls))
+        return CLIENT_ENDPOINT_GONE;
+    for (size_t i = 0; index < client->config.endpoint_count && i < config->endpoint_count; i++)
+        if (strcmp(old->text, config->endpoints[i].text) == 0)
+            return i;
+    return CLIENT_ENDPOINT_GONE;
+}
+
+void client_set_endpoints(struct client *client, const struct client_config *config)
+{
+    struct route *route = &client->route;
+    struct client_lease_op *op = &client->op;
+    size_t indexes[CLIENT_ENDPOINTS_MAX];
+
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
+        indexes[i] = client_find_endpoint(client, i, config);
+    if (indexes[client->config.controller] != config->controller) {
+        client->reach = (struct reach){0};
+        route_close_role(route, CLIENT_CONTROLLER);
+    }
+    client->config = *config;
+    route_renumber(route, indexes);
+    probe_renumber(&client->probe, indexes);
+    /* R4: an unsent claim must not go to another server than its read. */
+    if (op->active && !route->connections[op->role].worker) {
+        struct worker_result result = worker_cut_off_result(op->is_write && op->sent);
+
+        op_complete(client, route->connections[op->role].endpoint, &result, false);
+    }
+    background_queue_end_if_cut_off(&client->background);
+}
+
 static bool any_awaits_answer(const struct route_connection *connections, size_t count)
 {
     for (size_t i = 0; i < count; i++)

@@ -181,6 +181,18 @@ struct client;
 int client_new(const struct client_config *config, client_callback callback, void *userdata,
                struct client **ret_client);
 
+#define CLIENT_ENDPOINT_GONE SIZE_MAX
+
+/* The index in @config of the client's endpoint @index; CLIENT_ENDPOINT_GONE: none, or with other TLS files.
+ */
+size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config);
+
+/*
+ * Changes to the endpoints and TLS files of @config. Connections to endpoints that stay are kept. A statement
+ * on any other one ends like a lost connection, and its callback comes from this call.
+ */
+void client_set_endpoints(struct client *client, const struct client_config *config);
+
 /* Never blocks: threads that are stuck are left to end by themselves. Returns NULL. */
 struct client *client_free(struct client *client);
 

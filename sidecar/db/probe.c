@@ -96,6 +96,21 @@ void probe_tick(struct probe *probe)
     send_unsent(probe);
 }
 
+void probe_renumber(struct probe *probe, const size_t indexes[CLIENT_ENDPOINTS_MAX])
+{
+    struct route_connection kept[CLIENT_ENDPOINTS_MAX] = {0};
+
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        probe->connections[i].endpoint = indexes[i];
+        if (indexes[i] == CLIENT_ENDPOINT_GONE)
+            route_close(probe->route, &probe->connections[i]);
+        else
+            kept[indexes[i]] = probe->connections[i];
+    }
+    memcpy(probe->connections, kept, sizeof kept);
+    probe->id = probe->unsent = 0;
+}
+
 void probe_deinit(struct probe *probe)
 {
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)

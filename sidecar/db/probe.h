@@ -20,6 +20,9 @@ struct probe {
 
 void probe_deinit(struct probe *probe);
 
+/* See route_renumber(). It ends the last probe. */
+void probe_renumber(struct probe *probe, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+
 /* See client_probe(). */
 int probe_send(struct probe *probe, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
 

@@ -388,6 +388,34 @@ void route_init(struct route *route, const struct client_config *config, int epo
     open_spare(route, route_next_endpoint(route, 0));
 }
 
+void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_MAX])
+{
+    const struct route old = *route;
+    size_t first_kept = CLIENT_ENDPOINT_GONE;
+
+    memset(route->status.endpoints, 0, sizeof route->status.endpoints);
+    memset(route->unusable, 0, sizeof route->unusable);
+    memset(route->servers, 0, sizeof route->servers);
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        if (indexes[i] == CLIENT_ENDPOINT_GONE)
+            continue;
+        route->status.endpoints[indexes[i]] = old.status.endpoints[i];
+        route->unusable[indexes[i]] = old.unusable[i];
+        route->servers[indexes[i]] = old.servers[i];
+        first_kept = min_u64(first_kept, indexes[i]);
+    }
+    route_close_role(route, CLIENT_FAILBACK);
+    for (struct route_connection *c = route->connections; c < route->connections + CLIENT_CONNECTIONS; c++) {
+        c->endpoint = indexes[c->endpoint];
+        if (c->endpoint != CLIENT_ENDPOINT_GONE)
+            continue;
+        route_close(route, c);
+        c->endpoint = first_kept == CLIENT_ENDPOINT_GONE ? 0 : first_kept; /* a new one may have a typo */
+    }
+    if (route->connections[CLIENT_SPARE].endpoint == route->connections[CLIENT_LEASE].endpoint)
+        route_close_role(route, CLIENT_SPARE); /* the next tick may find another node for it */
+}
+
 void route_deinit(struct route *route)
 {
     for (enum client_connection_role role = 0; role < CLIENT_CONNECTIONS; role++)

@@ -65,6 +65,9 @@ void route_init(struct route *route, const struct client_config *config, int epo
                 const char *extra_condition);
 void route_deinit(struct route *route);
 
+/* Call when the endpoints have changed. @indexes: for each old index, what client_find_endpoint() gave. */
+void route_renumber(struct route *route, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+
 size_t route_next_endpoint(const struct route *route, size_t endpoint);
 
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */

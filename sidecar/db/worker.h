@@ -168,3 +168,9 @@ static inline struct worker_result worker_timeout_result(bool writes)
 }
 
 void worker_result_deinit(struct worker_result *result);
+
+/* For a statement whose connection we have closed ourselves. No endpoint is at fault, so it has no error. */
+static inline struct worker_result worker_cut_off_result(bool may_be_applied)
+{
+    return (struct worker_result){.outcome = may_be_applied ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED};
+}

@@ -76,11 +76,15 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
     if (h->old_build)
         findings_add(f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
                      "another build is installed: this sidecar runs the old one until it is restarted");
-    if (h->waits_for_restart[0])
+    if (h->changes.need_reload[0])
+        findings_add(
+            f, FINDING_WARN, "sidecar", NULL, "systemctl reload galera-lease@NAME, or send it SIGHUP",
+            "the configuration has changed, but the sidecar has not reloaded it: %s", h->changes.need_reload);
+    if (h->changes.need_restart[0])
         findings_add(
             f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
             "the configuration has changed, but the sidecar keeps the old value until it is restarted: %s",
-            h->waits_for_restart);
+            h->changes.need_restart);
     if (!h->guardian_up)
         findings_add(f, FINDING_FAIL, "guardian", NULL, "check the sidecar's log, then restart it",
                      "the sidecar runs without its guardian: it does not lead");

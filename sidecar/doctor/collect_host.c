@@ -23,15 +23,15 @@ static void copy_status_text(const json_t *s, const char *key, char *buf, size_t
 }
 
 /* Without the digests, only a reload shows what has changed. */
-static void find_waiting_options(const json_t *s, const struct config *c, char *buf, size_t size)
+static void find_changed_options(const json_t *s, const struct config *c, struct config_changes *ret)
 {
     const json_t *names = json_object_get(json_object_get(s, "reload"), "waits_for_restart");
 
-    if (!s || config_running_compare(c, buf, size))
+    if (!s || config_running_compare(c, ret))
         return;
     for (size_t i = 0; i < json_array_size(names); i++)
         if (json_is_string(json_array_get(names, i)))
-            strbuf_append_or_cut(buf, size, "%s%s", buf[0] ? ", " : "",
+            strbuf_append_or_cut(ret->need_restart, sizeof ret->need_restart, "%s%s", i > 0 ? ", " : "",
                                  json_string_value(json_array_get(names, i)));
 }
 
@@ -57,7 +57,7 @@ static void read_status(struct doctor_facts *facts)
     if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
         copy_status_text(health, "why", h->health_error, sizeof h->health_error);
     h->controller_starting = json_is_true(json_object_get(s, "starting"));
-    find_waiting_options(s, facts->config, h->waits_for_restart, sizeof h->waits_for_restart);
+    find_changed_options(s, facts->config, &h->changes);
     json_decref(s);
 }
 

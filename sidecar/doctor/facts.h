@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "config/config.h"
+#include "config/running.h"
 #include "config/watchdog.h"
 #include "systemd/shape.h"
 #include "systemd/startable.h"
@@ -133,7 +133,7 @@ struct doctor_host {
     char last_output[DOCTOR_TEXT_MAX];   /* ... and its last line; empty: none */
     long long status_age_s, pid;         /* from the status file */
     bool guardian_up, regression;
-    char waits_for_restart[DOCTOR_ACTION_MAX];     /* names of options; empty: none */
+    struct config_changes changes;
     struct config_watchdog_verdict watchdog;       /* as the running sidecar reports it */
     struct config_watchdog_verdict next_watchdog;  /* as this build and this configuration would find it */
     bool guardian_executable, launcher_executable; /* both can be run */

@@ -1,6 +1,7 @@
 #include "http/keypair.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,17 +12,19 @@
 struct keypair_reader {
     struct keypair_config config;
     struct thread thread;
+    char cert[PATH_MAX], key[PATH_MAX]; /* with the lock held, like the next field */
+    bool paths_changed;
     bool has_posted;
     int error; /* of the last try */
     struct keypair last_read, last_posted;
 };
 
-static void read_and_post(struct keypair_reader *k)
+static void read_and_post(struct keypair_reader *k, const char *cert, const char *key)
 {
-    int r = fsio_read(k->config.cert, k->last_read.cert, sizeof k->last_read.cert, NULL);
+    int r = fsio_read(cert, k->last_read.cert, sizeof k->last_read.cert, NULL);
 
     if (r == 0)
-        r = fsio_read(k->config.key, k->last_read.key, sizeof k->last_read.key, NULL);
+        r = fsio_read(key, k->last_read.key, sizeof k->last_read.key, NULL);
     if (r == -ENOENT && k->has_posted) /* a renewal may be under way */
         return;
     if (r < 0 && r != k->error)
@@ -40,14 +43,31 @@ static void read_and_post(struct keypair_reader *k)
 static void reader_thread(void *userdata)
 {
     struct keypair_reader *k = userdata;
+    char cert[PATH_MAX], key[PATH_MAX];
 
-    for (bool stopping = false; !stopping;) {
-        read_and_post(k);
-        thread_lock(&k->thread);
-        thread_sleep(&k->thread, KEYPAIR_POLL_S * NS_PER_S);
-        stopping = k->thread.stopping;
+    thread_lock(&k->thread);
+    while (!k->thread.stopping) {
+        strcpy(cert, k->cert);
+        strcpy(key, k->key);
+        k->paths_changed = false;
         thread_unlock(&k->thread);
+        if (cert[0])
+            read_and_post(k, cert, key);
+        thread_lock(&k->thread);
+        if (!k->paths_changed)
+            thread_wait_at_most(&k->thread, KEYPAIR_POLL_S * NS_PER_S);
     }
+    thread_unlock(&k->thread);
+}
+
+void keypair_reader_set_paths(struct keypair_reader *k, const char *cert, const char *key)
+{
+    thread_lock(&k->thread);
+    snprintf(k->cert, sizeof k->cert, "%s", cert);
+    snprintf(k->key, sizeof k->key, "%s", key);
+    k->paths_changed = true;
+    thread_wake(&k->thread);
+    thread_unlock(&k->thread);
 }
 
 int keypair_reader_new(const struct keypair_config *config, struct keypair_reader **ret)

@@ -13,9 +13,8 @@ struct keypair {
     char cert[KEYPAIR_FILE_MAX], key[KEYPAIR_FILE_MAX]; /* PEM */
 };
 
-/* Texts and buffer are the caller's, and must outlive the thread. */
+/* The buffer is the caller's, and must outlive the thread. */
 struct keypair_config {
-    const char *cert, *key;
     struct double_buffer *double_buffer;
     void (*on_error)(void *userdata, int error); /* runs in the thread, once for each new error */
     void *userdata;
@@ -24,4 +23,6 @@ struct keypair_config {
 struct keypair_reader;
 
 int keypair_reader_new(const struct keypair_config *config, struct keypair_reader **ret); /* 0 or -errno */
-struct keypair_reader *keypair_reader_free(struct keypair_reader *reader);                /* does not wait */
+void keypair_reader_set_paths(struct keypair_reader *reader, const char *cert,
+                              const char *key);                            /* "": none */
+struct keypair_reader *keypair_reader_free(struct keypair_reader *reader); /* does not wait */

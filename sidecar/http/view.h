@@ -26,7 +26,7 @@
 /* The last result of health_url for the controller that leads here. */
 enum view_health { VIEW_HEALTH_UNKNOWN, VIEW_HEALTHY, VIEW_UNHEALTHY };
 
-/* Never changes while the sidecar runs. */
+/* Changes only with a reload. */
 struct view_constants {
     pid_t pid;
     bool tls; /* this server and those of the other members use https */

@@ -16,9 +16,6 @@
 /* In run_dir. Each new worker writes config_sync_digest() in hex, and its pid, once it reads the FIFO. */
 #define SYNC_WORKER_FILE "sync.worker"
 
-/* If this file is in run_dir, the sidecar ends once it follows, and systemd starts it in its new sandbox. */
-#define SYNC_RESTART_FILE "restart-as-follower"
-
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
                                 struct sync_problem *ret_problem);
 

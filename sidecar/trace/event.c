@@ -78,7 +78,13 @@ static const struct field settings_fields[] = {
     {"stop_timeout", FIELD_NS, EVENT_OFFSET(settings.stop_timeout_ns)},
     {"stall_timeout", FIELD_NS, EVENT_OFFSET(settings.stall_timeout_ns)},
     {"syncs", FIELD_BOOL, EVENT_OFFSET(settings.syncs)},
+    {"has_health_url", FIELD_BOOL, EVENT_OFFSET(settings.has_health_url)},
+    {"require_match", FIELD_BOOL, EVENT_OFFSET(settings.require_match)},
     {NULL}};
+static const struct field endpoints_fields[] = {{"count", FIELD_U32, EVENT_OFFSET(endpoints.count)},
+                                                {"kept", FIELD_U32, EVENT_OFFSET(endpoints.kept)},
+                                                {"indexes", FIELD_U64, EVENT_OFFSET(endpoints.indexes)},
+                                                {NULL}};
 static const struct field health_fields[] = {{"epoch", FIELD_U64, EVENT_OFFSET(health.epoch)},
                                              {"healthy", FIELD_BOOL, EVENT_OFFSET(health.healthy)},
                                              {NULL}};
@@ -120,6 +126,7 @@ static const struct line_format formats[] = {
     {"probe", probe_fields},
     {"stop", NULL},
     {"files", files_fields},
+    {"endpoints", endpoints_fields},
     {NULL},
 };
 

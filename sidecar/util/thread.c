@@ -88,8 +88,7 @@ void thread_wait_for_wake(struct thread *t)
     pthread_cond_wait(&t->cond, &t->lock);
 }
 
-/* The lock is held. */
-static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
+static struct timespec from_now(uint64_t ns)
 {
     struct timespec until;
 
@@ -97,6 +96,22 @@ static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
     ns += (uint64_t)until.tv_nsec;
     until.tv_sec += (time_t)(ns / NS_PER_S);
     until.tv_nsec = (long)(ns % NS_PER_S);
+    return until;
+}
+
+void thread_wait_at_most(struct thread *t, uint64_t ns)
+{
+    struct timespec until = from_now(ns);
+
+    if (!t->stopping)
+        pthread_cond_timedwait(&t->cond, &t->lock, &until);
+}
+
+/* The lock is held. */
+static void wait_for_flag(struct thread *t, const bool *flag, uint64_t ns)
+{
+    struct timespec until = from_now(ns);
+
     while (!*flag && pthread_cond_timedwait(&t->cond, &t->lock, &until) != ETIMEDOUT)
         ;
 }

@@ -38,8 +38,9 @@ void thread_lock(struct thread *thread);
 void thread_unlock(struct thread *thread);
 
 /* For the thread, with the lock held. */
-void thread_wait_for_wake(struct thread *thread);      /* until it is woken or stopped; may return early */
-void thread_sleep(struct thread *thread, uint64_t ns); /* until the time is over or it is stopped */
+void thread_wait_for_wake(struct thread *thread); /* until it is woken or stopped; may return early */
+void thread_wait_at_most(struct thread *thread, uint64_t ns); /* the same, with a time limit */
+void thread_sleep(struct thread *thread, uint64_t ns);        /* until the time is over or it is stopped */
 
 /* For the owner. Only thread_wake() may be called with the lock held. */
 void thread_wake(struct thread *thread);

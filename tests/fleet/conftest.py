@@ -51,6 +51,7 @@ DISABLED = (
     "mariadb.socket",
     "haproxy",
     "cron",
+    "named",
     "atd",
     "monit",
     "supervisor",

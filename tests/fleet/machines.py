@@ -18,6 +18,8 @@ LIBRARIES = {
 }
 # For test_sync_programs.py. Not every mirror still has them for Debian 11.
 SYNCED_SERVICES = () if RELEASE == "bullseye" else ("slurmctld", "munge", "icinga2")
+# For the Ansible role, and for the DNS update of docs/hooks.md. They run on the default release only.
+OTHER_PROGRAMS = ("python3-apt", "bind9", "bind9-dnsutils") if RELEASE == "bookworm" else ()
 PACKAGES = (
     "systemd",
     "systemd-sysv",
@@ -44,6 +46,7 @@ PACKAGES = (
     "beanstalkd",
     *SYNCED_SERVICES,
     *(["slurm-client"] if SYNCED_SERVICES else []),
+    *OTHER_PROGRAMS,
     *LIBRARIES[RELEASE],
 )
 BOOT_S = 180  # a busy host; an idle one needs 5
@@ -174,6 +177,7 @@ class Machine:
                     "--register=no",
                     "--keep-unit",
                     f"--network-namespace-path=/run/netns/{self.label}",
+                    "--capability=CAP_NET_ADMIN",
                     "--resolv-conf=off",
                     "--timezone=off",
                     "--link-journal=no",

@@ -179,6 +179,8 @@ static void take_settings(const struct world *w, struct input *in, struct lease_
     e->type = LEASE_EVENT_SETTINGS;
     e->settings.priority = w->config.priority;
     e->settings.syncs = w->config.syncs;
+    e->settings.has_health_url = w->config.has_health_url;
+    e->settings.require_match = w->config.require_match;
     e->settings.max_check_failures = w->config.max_check_failures;
     e->settings.start_timeout_ns = w->config.start_timeout_ns;
     e->settings.stall_timeout_ns = take_duration(in, w->config.timing.ttl_ns);

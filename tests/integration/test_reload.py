@@ -166,16 +166,16 @@ def test_new_backup_beside_a_hook_is_reported(sidecar):
 
 
 def test_other_options_wait_for_a_restart(sidecar):
-    lines = sidecar.reload('priority = 7;\nttl = "30s";\nprecheck = "";\ncontroller_endpoint = "unix:/s";\n')
+    lines = sidecar.reload('priority = 7;\nttl = "30s";\nprecheck = "";\nstandalone = true;\n')
     assert lines == [
-        "level=warning event=reload option=controller_endpoint file=FILE line=6",
+        "level=warning event=reload option=standalone file=FILE line=6",
         "level=warning event=reload option=ttl file=FILE line=4",
         "level=info event=reload option=priority from=100 to=7",
         "level=info event=reload file=FILE taken=1 waiting=2",
     ]
     assert 'hint="Restart the sidecar to apply it"' in sidecar.log.read_text()
-    sidecar.wait(lambda: sidecar.status()["reload"]["waits_for_restart"] == ["controller_endpoint", "ttl"])
-    assert "waits for:  a restart, to change controller_endpoint, ttl" in status_lines(sidecar)
+    sidecar.wait(lambda: sidecar.status()["reload"]["waits_for_restart"] == ["standalone", "ttl"])
+    assert "waits for:  a restart, to change standalone, ttl" in status_lines(sidecar)
     sidecar.reload("")
     sidecar.wait(lambda: sidecar.status()["reload"]["waits_for_restart"] == [])
 

@@ -4,6 +4,8 @@ import json
 import pathlib
 import subprocess
 
+from sidecars import Raw
+
 RECEIVER = pathlib.Path(__file__).resolve().parent / "receiver.py"
 
 
@@ -33,3 +35,15 @@ class WebhookSink:
     def end(self):
         self.process.kill()
         self.process.wait()
+
+
+def webhook(url, **extra):
+    settings = " ".join(
+        f"{k} = {json.dumps(v) if not isinstance(v, tuple) else '(' + ', '.join(map(json.dumps, v)) + ')'};"
+        for k, v in ({"url": url} | extra).items()
+    )
+    return "{ " + settings + " }"
+
+
+def webhooks(*hooks):
+    return Raw(f"( {', '.join(hooks)} )")

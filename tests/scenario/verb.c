@@ -160,7 +160,9 @@ static int verb_settings(struct play *p, char *words[], unsigned count, const ch
                                                 .start_timeout_ns = c->start_timeout_ns,
                                                 .stop_timeout_ns = c->stop_timeout_ns,
                                                 .stall_timeout_ns = c->stall_timeout_ns,
-                                                .syncs = c->syncs}};
+                                                .syncs = c->syncs,
+                                                .has_health_url = c->has_health_url,
+                                                .require_match = c->require_match}};
     int r = verb_parse_over(&t, "settings", words, count, ret_error);
 
     if (r == 0)

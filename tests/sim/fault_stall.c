@@ -115,6 +115,8 @@ static bool reload(struct world *w, struct host *h)
     struct lease_event e = {
         .type = LEASE_EVENT_SETTINGS,
         .settings = {.priority = c->priority,
+                     .has_health_url = c->has_health_url,
+                     .require_match = c->require_match,
                      .max_restarts = c->max_restarts,
                      .max_check_failures = c->max_check_failures,
                      .restart_window_ns = c->restart_window_ns,

@@ -596,3 +596,43 @@ def test_restore_of_a_newer_backup_ends_above_that_of_an_older_one(group):
         epochs += member.node.query("SELECT epoch FROM galera_lease.epoch WHERE name = %s", (group.lease,))[0]
         time.sleep(1)
     assert epochs[0] < epochs[1]
+
+
+# ---------------------------------------------------------------- settings
+
+
+@drill("operating.md: Change a setting", "operating.md: Add or remove a database node")
+def test_remove_and_add_a_database_node(site):
+    spare = site.group.members.pop().node
+    leader, _ = site.start()
+    all_endpoints = {m: [e["endpoint"] for e in m.status()["endpoints"]] for m in site.group.members}
+    spare.stop()
+    for member, endpoints in all_endpoints.items():
+        member.endpoints = [e for e in endpoints if e != f"{spare.address}:3306"]
+        reload(member)
+    for member in site.group.members:
+        member.endpoints.append(f"{spare.address}:3306")
+        reload(member)
+        assert [e["endpoint"] for e in member.status()["endpoints"]] == member.endpoints
+    spare.start()
+    site.lab.wait_complete()
+    site.lab.wait_min_uptime()
+    if not site.local:
+        wait_for("the protection", lambda: leader.status()["stall_protection"] == "ready", 2 * TTL_S)
+    assert_undisturbed(site.group)
+    site.cut_leader_off()
+
+
+@drill("operating.md: Change the ttl")
+def test_change_the_ttl(site):
+    for member in site.members:
+        member.options["ttl"] = f"{2 * TTL_S}s"
+    leader, *followers = site.start()
+    for member in site.members:
+        member.options["ttl"] = f"{TTL_S}s"
+    for follower in followers:
+        site.restart(follower)
+    site.switch_to(followers[0])
+    site.restart(leader)
+    assert len(spans(site.group)) == 2
+    site.cut_leader_off()

@@ -184,10 +184,11 @@ def test_off_for_good(site):
     leader, *followers = site.start_synced()
     site.run(leader, "files", "off", "--reason", "a drill")
     for member in site.members:
+        wait_state(member, "off")
         del member.options["sync"]
-    for follower in followers:
-        site.restart(follower)
+        reload(member)
+        assert "sync" not in member.status()
+    assert len(leader.starts()) == 1
     site.switch_to(followers[0])
-    site.restart(leader)
     assert tree(followers[0]) == {}
     site.cut_leader_off()

@@ -10,8 +10,8 @@ import time
 import pytest
 
 from certificates import Authority
-from sidecars import Raw, wait_for
-from webhook_sink import WebhookSink
+from sidecars import wait_for
+from webhook_sink import WebhookSink, webhook, webhooks
 
 
 @pytest.fixture
@@ -20,18 +20,6 @@ def sinks():
     yield started
     for sink in started:
         sink.end()
-
-
-def webhook(url, **extra):
-    settings = " ".join(
-        f"{k} = {json.dumps(v) if not isinstance(v, tuple) else '(' + ', '.join(map(json.dumps, v)) + ')'};"
-        for k, v in ({"url": url} | extra).items()
-    )
-    return "{ " + settings + " }"
-
-
-def webhooks(*hooks):
-    return Raw(f"( {', '.join(hooks)} )")
 
 
 def delivery_counts(member, number):

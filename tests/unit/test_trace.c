@@ -141,6 +141,15 @@ static void random_settings(struct lease_event *e)
     e->settings.start_timeout_ns = random_number();
     e->settings.stop_timeout_ns = random_number();
     e->settings.stall_timeout_ns = random_number();
+    e->settings.has_health_url = random_below(2);
+    e->settings.require_match = random_below(2);
+}
+
+static void random_endpoints(struct lease_event *e)
+{
+    e->endpoints.count = (uint32_t)random_number();
+    e->endpoints.kept = (uint32_t)random_number();
+    e->endpoints.indexes = random_number();
 }
 
 static void random_read(struct lease_event *e)
@@ -158,7 +167,7 @@ static void random_event(struct trace_event *t)
     struct lease_event *e = &t->event;
 
     memset(t, 0, sizeof *t);
-    e->type = random_below(LEASE_EVENT_FILES + 1);
+    e->type = random_below(LEASE_EVENT_ENDPOINTS + 1);
     e->now.fast_ns = random_number();
     e->now.slow_ns = random_below(2) ? e->now.fast_ns : random_number() + 1;
     random_nonce(e->entropy);
@@ -201,6 +210,7 @@ static void random_event(struct trace_event *t)
         random_name(e->files.preferred[random_below(LEASE_PREFERRED_MAX)]);
         break;
     case LEASE_EVENT_SETTINGS: random_settings(e); break;
+    case LEASE_EVENT_ENDPOINTS: random_endpoints(e); break;
     case LEASE_EVENT_HEALTH:
         e->health.epoch = random_below(100);
         e->health.healthy = random_below(2);

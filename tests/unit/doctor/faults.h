@@ -316,7 +316,7 @@ FAULT(heavy_node_unseen, facts.node_count = 2; set_value(&facts.nodes[0], "wsrep
 FAULT(weights_unseen, facts.node_count = 1; set_value(&facts.nodes[0], "wsrep_cluster_weight", "5"))
 FAULT(equal_weights, set_value(&facts.nodes[0], "wsrep_cluster_weight", "3"))
 FAULT(one_node_with_binary_log, set_value(&facts.nodes[1], "version", "10.11.14-MariaDB-log"))
-FAULT(option_waits, strcpy(facts.host.waits_for_restart, "ttl, endpoints"))
+FAULT(option_waits, strcpy(facts.host.changes.need_restart, "ttl, endpoints"))
 FAULT(holder_not_seen, members[0].seen_ms = 60000; strcpy(facts.host.role, "follower"))
 FAULT(follower_not_watched, members[1].pace = ROWS_PACE_UNKNOWN)
 FAULT(holder_not_watched, holder_not_seen(); members[0].pace = ROWS_PACE_UNKNOWN)

@@ -1,0 +1,63 @@
+#include "daemon/endpoints.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/node.h"
+
+void endpoints_fill_config(const struct node *n, const struct config *c, struct client_config *ret)
+{
+    *ret = (struct client_config){.incarnation = n->incarnation,
+                                  .endpoint_count = c->endpoint_count,
+                                  .standalone = c->standalone,
+                                  .hedge_ns = c->timing.poll_ns,
+                                  .probe_idle_ns = 2 * c->timing.ttl_ns,
+                                  .silence_ns = lease_timing_endpoint_timeout_ns(&c->timing)};
+    strcpy(ret->lease, c->name);
+    strcpy(ret->member, c->member);
+    snprintf(ret->user, sizeof ret->user, "%s", c->user);
+    for (size_t i = 0; i < c->endpoint_count; i++) {
+        access_endpoint_parse(c->endpoints[i], &ret->endpoints[i]); /* config_load() has checked it */
+        if (strcmp(c->endpoints[i], c->controller_endpoint) == 0)
+            ret->controller = i;
+    }
+    strcpy(ret->password_file, c->password_file);
+    strcpy(ret->run_dir, c->run_dir);
+    config_get_tls(c, &ret->tls);
+}
+
+/* If no endpoint stays, a typo would cost the lease, and the new ones may belong to another cluster. */
+const char *endpoints_why_fixed(const struct node *n, const struct config *loaded)
+{
+    const struct config *c = n->config;
+    struct client_config wanted;
+
+    if (c->standalone != loaded->standalone || strcmp(c->user, loaded->user) != 0 ||
+        strcmp(c->password_file, loaded->password_file) != 0)
+        return "standalone, user or password_file has changed, too";
+    endpoints_fill_config(n, loaded, &wanted);
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (client_find_endpoint(n->client, i, &wanted) != CLIENT_ENDPOINT_GONE)
+            return NULL;
+    return "a reload must keep one endpoint, with its TLS options";
+}
+
+void endpoints_reload(struct node *n)
+{
+    const struct config *c = n->config;
+    struct lease_event e = {.type = LEASE_EVENT_ENDPOINTS,
+                            .endpoints = {.count = c->standalone ? 0 : (uint32_t)c->endpoint_count}};
+    struct client_config wanted;
+
+    endpoints_fill_config(n, c, &wanted);
+    for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++) {
+        size_t index = client_find_endpoint(n->client, i, &wanted);
+
+        if (index == CLIENT_ENDPOINT_GONE)
+            continue;
+        e.endpoints.kept |= 1u << i;
+        e.endpoints.indexes |= (uint64_t)index << i * LEASE_INDEX_BITS;
+    }
+    event_queue_push(&n->events, &e); /* before any answer with a new index */
+    client_set_endpoints(n->client, &wanted);
+}

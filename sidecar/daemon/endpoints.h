@@ -1,0 +1,13 @@
+#pragma once
+/* Gives the configured endpoints to the database client: at the start, and after a reload. */
+#include "config/config.h"
+#include "db/client.h"
+
+struct node;
+
+void endpoints_fill_config(const struct node *node, const struct config *config, struct client_config *ret);
+
+/* Why the running sidecar cannot change to the endpoints of @loaded; NULL: it can. */
+const char *endpoints_why_fixed(const struct node *node, const struct config *loaded);
+
+void endpoints_reload(struct node *node);
