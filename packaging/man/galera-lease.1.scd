@@ -177,7 +177,8 @@ and with synced files by another 20 s.
 	In JSON, _warnings_ has each message below the table, except alarms: its _code_, _level_ (NOTE, WARN
 	or FAIL), _text_ and _action_. The codes are write-stall, stopped, stop-unconfirmed, retired,
 	blocked-by-mark, obstacle, no-leader, no-failover, files-unstored, files-unseeded, files-off,
-	crash-loop and hold. Each member has _takeover_ms_, as in *STATUS FIELDS*.
+	crash-loop and hold. Each member has _takeover_ms_, as in *STATUS FIELDS*. Its _rank_ is
+	that of *--long*: 1 is the best, and null means none.
 
 *status* [*--timeout* _10s_] [*--json*]
 	Shows the status that this host's sidecar has written: role, epoch, time left, why it does not lead,
@@ -410,7 +411,8 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	Run the check hook, too (no other), and report whether it agrees with this member's role.
 
 *--long*
-	Also show the time since each member was last seen.
+	Also show the time since each member was last seen. If the members differ by _prefer_ or _priority_, a
+	line below the table ranks them.
 
 *--watch*, *--interval* _TIME_
 	Refresh every second, or at this interval (100ms to 1h). On a terminal, each list replaces the
@@ -606,6 +608,10 @@ rows, from the database.
    was here); _problem_ and _remedy_; _unstored_ms_ (null: no change waits); _missed_flush_ (a planned stop
    left files unstored). The newest _snapshot_ with _stored_at_ (Unix time), _files_, _bytes_ and _torn_; the
    _proven_ one. _done_bytes_ and _total_bytes_ of long work. _last_push_ is internal.
+|  *failback*
+:  only with *failback_after*. _state_: idle (it has nothing to ask for), waiting, paused (by a hold or another
+   request) or overruled (an operator chose the leader). _in_ms_: the rest of the wait, or null. _failures_:
+   how often that wait was doubled
 |  *watchdog*
 :  only with that option: _device_, _armed_, _fault_ and _advice_
 |  *adoption*

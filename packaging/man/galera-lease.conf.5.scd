@@ -65,6 +65,16 @@ The files named by *password_file* and the *tls_* options are read at each conne
 	Higher is preferred, up to 1000; 0 never leads. After a leader's failure a member with a lower
 	priority can win, because the members read the lease at different times.
 
+*prefer* (default (); reload)
+	Members that lead before all others, in this order, like ("node2", "node1"); 64 at most. Use the same
+	list on all hosts. The first has the priority 2000, the next 1999, and so on. A listed member with
+	*priority* 0 still never leads. Neither option moves a running controller, unless you set the next one.
+
+*failback_after* (default "0"; reload)
+	A follower with a higher priority than the leader's asks for a switchover to itself, once it has been
+	ready for this time; at most 24h. 0: never. Only the best follower asks, and only its own value counts.
+	docs/placement.md says when it waits.
+
 *controller_version* (default ""; reload)
 	The controller's version, shown in the list.
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/output.h"
+#include "config/config.h"
 #include "http/view_json.h"
 #include "db/lease_warning.h"
 #include "db/member_status.h"
@@ -144,6 +145,44 @@ static int fill_table(struct libscols_table *t, const struct listing *l, bool lo
     return r;
 }
 
+/* A member that cannot lead now publishes 0, but keeps its place in prefer. */
+static uint32_t priority_of(const struct listing *l, const struct rows_member *m)
+{
+    return m->member.priority == 0 && l->prefer ? config_listed_priority(l->prefer, m->member.name)
+                                                : m->member.priority;
+}
+
+/* 1 is the best. Equal members share a rank. 0: none. */
+static unsigned rank_of(const struct listing *l, const struct rows_member *m)
+{
+    unsigned rank = 1;
+
+    for (size_t i = 0; i < l->count; i++)
+        rank += priority_of(l, &l->members[i]) > priority_of(l, m);
+    return priority_of(l, m) == 0 ? 0 : rank;
+}
+
+/* A line below the table, because scripts count its columns. */
+static void print_ranks(const struct listing *l, FILE *f)
+{
+    unsigned printed = 0;
+
+    for (unsigned rank = 1; rank <= l->count; rank++)
+        for (size_t i = 0; i < l->count; i++)
+            if (rank_of(l, &l->members[i]) == rank)
+                fprintf(f, "%s%s=%u", printed++ ? ", " : "Rank: ", l->members[i].member.name, rank);
+    if (printed > 0)
+        fputc('\n', f);
+}
+
+static bool ranks_differ(const struct listing *l)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (rank_of(l, &l->members[i]) > 1)
+            return true;
+    return false;
+}
+
 int listing_print_table(const struct listing *l, bool long_list, FILE *f)
 {
     struct libscols_table *t = listing_new_table(f);
@@ -154,6 +193,8 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
     scols_unref_table(t);
     if (r == 0)
         fprintf(f, "Total: %zu controller(s)\n", l->count);
+    if (r == 0 && long_list && ranks_differ(l))
+        print_ranks(l, f);
     return r;
 }
 
@@ -304,6 +345,8 @@ int listing_print_json(const struct listing *l, FILE *f)
                             "seen_ms", (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment",
                             text, "starting", member_status_starting(MEMBER_CONTEXT(l), m), "takeover_ms",
                             view_json_takeover(m, s[0])));
+        json_object_set_new(json_array_get(list, i), "rank",
+                            rank_of(l, m) ? json_integer(rank_of(l, m)) : json_null());
     }
     /* json_pack() takes ownership of the lists, even if it fails. */
     json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",

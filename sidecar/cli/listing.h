@@ -11,6 +11,7 @@
 #include "db/freshness.h"
 #include "db/rows.h"
 
+struct config_list;
 struct libscols_table;
 
 struct listing {
@@ -20,8 +21,9 @@ struct listing {
     uint64_t failover_ms; /* the promised time, by this configuration */
     const struct rows_member *members;
     size_t count;
-    const struct table *hold;    /* hold_until and hold_reason; no row: none */
-    const struct table *bar;     /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
+    const struct config_list *prefer; /* that option; may be NULL */
+    const struct table *hold;         /* hold_until and hold_reason; no row: none */
+    const struct table *bar;          /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
     const struct table *alarms;  /* at, member, what, reason, epoch; up to LISTING_ALARMS_MAX + 1 of them */
     const char *unusable_reason; /* why nobody can lead through @endpoint; NULL: none is known */
     const char *endpoint;

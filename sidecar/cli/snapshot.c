@@ -80,5 +80,6 @@ struct listing snapshot_listing(const struct snapshot *s, const struct config *c
                             .failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
                             .members = s->members,
                             .count = s->count,
+                            .prefer = &c->prefer,
                             .freshness = s->freshness};
 }

@@ -186,6 +186,22 @@ static void print_sync(const json_t *status)
         print_line("stored:", "%s", files_summary_describe(&head, text));
 }
 
+static void print_failback(const json_t *f)
+{
+    const char *state = status_file_text(f, "state");
+    char left[FORMAT_AGE_SIZE];
+
+    if (strcmp(state, "waiting") == 0)
+        print_line(
+            "failback:", "it asks for the lease in %s%s", format_age((uint64_t)number_of(f, "in_ms"), left),
+            number_of(f, "failures") > 0 ? "; the wait is longer, because a failback did not last" : "");
+    else if (strcmp(state, "paused") == 0)
+        print_line("failback:", "put off, because of a hold or another request");
+    else if (strcmp(state, "overruled") == 0)
+        print_line("failback:",
+                   "none, because an operator chose the leader: galera-lease switchover moves it");
+}
+
 static void print_holder(const json_t *s)
 {
     const char *holder = status_file_text(s, "holder");
@@ -216,6 +232,7 @@ static void print_status_text(const json_t *s)
     print_field("not leader:", s, "why_not_leader", "");
     print_field("do:", s, "action", "");
     print_holder(s);
+    print_failback(json_object_get(s, "failback"));
     print_protection(s);
     print_sync(s);
     print_field("drift:", s, "drift", "");

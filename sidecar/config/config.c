@@ -6,6 +6,8 @@
 #include "config/reader.h"
 #include "util/parse.h"
 
+#define FIRST_LISTED_PRIORITY 2000
+
 static void store_setting(struct config_reader *r, const config_setting_t *s)
 {
     const struct option_row *o = option_find(config_setting_name(s));
@@ -97,6 +99,21 @@ int config_load(const char *path, config_verify_hook_fn verify, struct config *r
     config_destroy(&r.file);
     config_text_deinit(&r.text);
     return errors->count > 0;
+}
+
+uint32_t config_listed_priority(const struct config_list *prefer, const char *member)
+{
+    for (uint32_t i = 0; i < prefer->count; i++)
+        if (strcmp(prefer->text[i], member) == 0)
+            return FIRST_LISTED_PRIORITY - i;
+    return 0;
+}
+
+uint32_t config_priority(const struct config *c)
+{
+    uint32_t listed = config_listed_priority(&c->prefer, c->member);
+
+    return listed != 0 && c->priority != 0 ? listed : (uint32_t)c->priority;
 }
 
 const char *config_libexec_dir(const struct config *c)

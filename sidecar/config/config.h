@@ -74,6 +74,8 @@ struct config {
     struct lease_timing timing;
     uint64_t restart_window_ns, start_timeout_ns, stop_timeout_ns, stall_timeout_ns;
     uint64_t priority, max_check_failures, max_restarts, controller_port, history_days;
+    struct config_list prefer;
+    uint64_t failback_after_ns;
     char controller_version[CONFIG_TEXT_MAX];
     char controller_unit[CONFIG_UNITS_SIZE], controller_exclude[CONFIG_UNITS_SIZE]; /* util/wordlist.h */
     bool controller_accept_risk;
@@ -133,6 +135,12 @@ int config_load(const char *path, config_verify_hook_fn verify, struct config *r
 
 /* The endpoint that the controller itself uses. */
 const char *config_controller_endpoint(const struct config *config);
+
+/* The priority that prefer gives to @member. It is above all values of the option priority. 0: not listed. */
+uint32_t config_listed_priority(const struct config_list *prefer, const char *member);
+
+/* This member's priority, by both options. */
+uint32_t config_priority(const struct config *config);
 
 /* libexec_dir, or else the installed directory. */
 const char *config_libexec_dir(const struct config *config);

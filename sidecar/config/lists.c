@@ -1,4 +1,4 @@
-/* Lists of strings: endpoints, units, events, the compared files, and the lines in them that do not count. */
+/* Lists of strings: endpoints, units, events, paths, patterns, members and addresses. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -6,6 +6,7 @@
 #include "config/reader.h"
 #include "systemd/unit_info.h"
 #include "util/macro.h"
+#include "util/parse.h"
 #include "util/strbuf.h"
 #include "util/wordlist.h"
 
@@ -123,6 +124,8 @@ static const char *text_error(const struct config_list *list, const struct entry
         return "is too long";
     if (config_list_has(list, e->text))
         return "is given twice";
+    if (e->option->type == OPTION_MEMBERS)
+        return parse_name_valid(e->text) ? NULL : "is not a valid name of a member";
     if (e->option->type != OPTION_PATHS)
         return NULL;
     if (e->text[0] != '/')
@@ -204,6 +207,23 @@ static void add_entries(struct config_reader *r, const struct option_row *o, con
     }
 }
 
+/* One string in place of a list. An empty one is an empty list. */
+static void add_single(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
+{
+    struct entry e = {.option = o, .setting = s};
+
+    join_strings(r, &e, config_setting_get_string(s));
+    if (e.text[0])
+        add_text(r, &e);
+}
+
+static const char *example_entry(const struct option_row *o)
+{
+    if (o->type == OPTION_PATTERNS)
+        return o->flags & OPTION_SYNC ? "*.log" : "^#";
+    return o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "node1";
+}
+
 void config_store_list(struct config_reader *r, const struct option_row *o, const config_setting_t *s)
 {
     unsigned count = (unsigned)config_setting_length(s); /* 0 for a single value */
@@ -232,10 +252,10 @@ void config_store_list(struct config_reader *r, const struct option_row *o, cons
                 CONFIG_UNITS_MAX);
     } else if (is_list && count <= o->max) {
         add_entries(r, o, s, add_text);
+    } else if (config_setting_get_string(s) && o->type == OPTION_MEMBERS) {
+        add_single(r, o, s);
     } else {
         config_error(r, s, o->name, "must be a list of at most %u strings in quotes, like (\"%s\")", o->max,
-                     o->type == OPTION_PATHS  ? "/etc/cmon.cnf"
-                     : o->flags & OPTION_SYNC ? "*.log"
-                                              : "^#");
+                     example_entry(o));
     }
 }

@@ -1,5 +1,6 @@
 #pragma once
 /* The one table of options: the single source for the parser, the sample configuration and the manual. */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,6 +16,7 @@ enum option_type {
     OPTION_EVENTS,    /* list of events to send: "role", "alarm", or a note's name */
     OPTION_PATHS,     /* list of at most max absolute paths */
     OPTION_PATTERNS,  /* list of at most max extended regular expressions */
+    OPTION_MEMBERS,   /* a member's name, or a list of at most max */
     OPTION_UNITS,     /* a unit's name, or a list of them; stored as a word list (util/wordlist.h) */
     OPTION_WEBHOOKS,  /* list of groups, with rows of their own */
 };
@@ -44,6 +46,12 @@ struct option_row {
 
 extern const struct option_row option_rows[];
 extern const size_t option_row_count;
+
+/* Is its field a struct config_list? */
+static inline bool option_is_text_list(const struct option_row *o)
+{
+    return o->type == OPTION_PATHS || o->type == OPTION_PATTERNS || o->type == OPTION_MEMBERS;
+}
 
 const struct option_row *option_find(const char *name);
 

@@ -111,6 +111,7 @@ static void store_by_type(struct config_reader *r, const struct option_row *o, c
     case OPTION_URL: store_url(r, o, text, where); break;
     case OPTION_ENDPOINTS:
     case OPTION_EVENTS:
+    case OPTION_MEMBERS:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
     case OPTION_WEBHOOKS: break;
@@ -122,8 +123,8 @@ void config_store_value(struct config_reader *r, const struct option_row *o, con
     int type = config_setting_type(s);
     char number[24];
 
-    if (o->type == OPTION_ENDPOINTS || o->type == OPTION_PATHS || o->type == OPTION_PATTERNS ||
-        o->type == OPTION_EVENTS || (o->type == OPTION_UNITS && type != CONFIG_TYPE_STRING)) {
+    if (o->type == OPTION_ENDPOINTS || option_is_text_list(o) || o->type == OPTION_EVENTS ||
+        (o->type == OPTION_UNITS && type != CONFIG_TYPE_STRING)) {
         config_store_list(r, o, s);
     } else if (o->type == OPTION_NUMBER && type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
         config_error(r, s, o->name, "must be a whole number without quotes");

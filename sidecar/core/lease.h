@@ -116,6 +116,15 @@ uint64_t lease_backoff_left_ns(const struct lease *lease);
  */
 uint64_t lease_takeover_ns(const struct lease *lease);
 
+/*
+ * R20: is this member a ready follower that ranks above a holder whose renewals commit? An unfit holder
+ * publishes no priority. It then counts with @listed_priority; 0: that is unknown, too.
+ */
+bool lease_failback_possible(const struct lease *lease, uint32_t listed_priority);
+
+/* R20: how long that must have been true, after @failures failbacks that did not last. */
+uint64_t lease_failback_wait_ns(uint64_t failback_after_ns, uint64_t failures);
+
 /* What the next heartbeat may do to the row of our name in the member table (R10). */
 enum lease_heartbeat_mode {
     LEASE_HEARTBEAT_WAIT,      /* no heartbeat yet */

@@ -114,7 +114,7 @@ static bool find_and_pin_helpers(struct node *n)
 static void fill_lease_config(const struct config *c, struct lease_config *ret)
 {
     *ret = (struct lease_config){.timing = c->timing,
-                                 .priority = (uint32_t)c->priority,
+                                 .priority = config_priority(c),
                                  .max_restarts = (uint32_t)c->max_restarts,
                                  .max_check_failures = (uint32_t)c->max_check_failures,
                                  .restart_window_ns = c->restart_window_ns,

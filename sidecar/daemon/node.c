@@ -276,6 +276,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_FINISH_REQUEST:
     case CLIENT_EVENT: history_log_if_refused(n, a); break;
     case CLIENT_PRUNE: history_continue_pruning(n, a); break;
+    case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(n, a); break;
+    case CLIENT_FAILBACK_REQUEST:
     case CLIENT_HEARTBEAT:
     case CLIENT_ABANDON_REQUESTS: break;
     }
@@ -314,6 +316,7 @@ static void on_tick(void *userdata)
     sync_child_supervise(n);
     confinement_restart_if_due(n);
     guardian_supervise(n);
+    failback_supervise(n);
     tracing_log_problems(&n->tracing, n->config->name);
     history_prune_if_due(n);
     service_send_pending();

@@ -15,6 +15,7 @@
 #include "daemon/crashes.h"
 #include "daemon/errors.h"
 #include "daemon/event_queue.h"
+#include "daemon/failback.h"
 #include "daemon/fitness.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
@@ -83,6 +84,7 @@ struct node {
     struct unit_watch unit_watch;
     struct members members;
     struct requests requests;
+    struct failback failback;
     struct history history;
     struct crashes crashes;
     struct status status;

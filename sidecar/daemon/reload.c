@@ -86,7 +86,7 @@ static const char *format_option(const struct option_row *o, const struct config
         return *(const char *)option_value(c, o) ? "set" : "unset";
     if (o->type == OPTION_BOOL)
         return *(const bool *)option_value(c, o) ? "true" : "false";
-    if (o->type == OPTION_PATHS || o->type == OPTION_PATTERNS)
+    if (option_is_text_list(o))
         return format_text(buf, size, "\"%zu entries\"",
                            ((const struct config_list *)option_value(c, o))->count);
     if (o->type != OPTION_NUMBER && o->type != OPTION_DURATION)
@@ -158,7 +158,7 @@ static void queue_settings(struct node *n)
 {
     const struct config *c = n->config;
     struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
-                            .settings = {.priority = (uint32_t)c->priority,
+                            .settings = {.priority = config_priority(c),
                                          .max_restarts = (uint32_t)c->max_restarts,
                                          .max_check_failures = (uint32_t)c->max_check_failures,
                                          .restart_window_ns = c->restart_window_ns,

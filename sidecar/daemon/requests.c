@@ -228,6 +228,16 @@ static bool refuse_if_unfit(struct node *n)
     return true;
 }
 
+/* R20: the hold may have begun after the other member had looked for one. */
+static bool refuse_failback_in_hold(struct node *n)
+{
+    if (!starts_with(n->requests.current.reason, ACTION_FAILBACK_PREFIX) ||
+        lease_hold_left_ns(&n->lease) == 0)
+        return false;
+    finish_request(n, "refused: there is no failback during a hold");
+    return true;
+}
+
 /* R18: a stop of the lease cannot be refused. */
 static bool is_forced(const struct rows_request *q)
 {
@@ -264,7 +274,7 @@ static void execute_request(struct node *n)
     switch (q->action) {
     case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
     case ACTION_SWITCHOVER:
-        if (refuse_if_silent(n, q->target))
+        if (refuse_if_silent(n, q->target) || refuse_failback_in_hold(n))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;

@@ -114,6 +114,7 @@ static void collect_details(struct node *n, struct view_details *d)
     d->adoption.watch_left_ns = lease_adoption_watch_left_ns(l);
     guardian_watchdog_status(n, &d->watchdog);
     d->reload = *reload_status(n->reload);
+    d->failback = failback_status(n);
     d->sync = n->sync.report.status;
     d->unstored = n->sync.report.unstored;
     d->missed_flush = n->sync.missed_flush;

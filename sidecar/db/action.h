@@ -56,5 +56,8 @@ static const struct action_spec action_specs[] = {
 #define ACTION_FORCE_PREFIX "force: "
 #define ACTION_STOP_PREFIX  "stop: " /* as in sql/003_stop.sql */
 
+/* How the reason of a switchover begins if a better member has asked for it (R20). */
+#define ACTION_FAILBACK_PREFIX "failback: "
+
 /* In the outcome of a handover. */
 #define ACTION_UNSTORED_TEXT "files are not stored"

@@ -50,7 +50,7 @@ static void insert(struct background_queue *queue, const struct background_queue
 static bool is_read(enum client_kind kind)
 {
     return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
-           kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP;
+           kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP || kind == CLIENT_FAILBACK_FACTS;
 }
 
 static bool is_queued_only_once(enum client_kind kind)

@@ -73,6 +73,8 @@ enum client_kind {
     CLIENT_PRUNE,
     CLIENT_HISTORY,
     CLIENT_CRASH_LOOP,
+    CLIENT_FAILBACK_FACTS,
+    CLIENT_FAILBACK_REQUEST,
     CLIENT_PROBE,
 };
 
@@ -240,6 +242,8 @@ int client_send_event(struct client *client, const struct client_event *event);
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
 int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
+int client_read_failback_facts(struct client *client); /* see db/failback.h */
+int client_request_failback(struct client *client);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "db/client_internal.h"
+#include "db/failback.h"
 #include "db/statement.h"
 #include "util/clocks.h"
 
@@ -116,6 +117,20 @@ int client_read_crash_loop(struct client *client, struct crash_loop_window windo
     char sql[WORKER_SQL_MAX];
     int r = crash_loop_statement(sql, sizeof(sql), client->config.lease, window);
     return r < 0 ? r : enqueue(client, CLIENT_CRASH_LOOP, 0, false, sql);
+}
+
+int client_read_failback_facts(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = failback_read_statement(sql, sizeof(sql), client->config.lease, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_FACTS, 0, true, sql);
+}
+
+int client_request_failback(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member);
+    return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_REQUEST, 0, false, sql);
 }
 
 const struct rows_member *client_member_info(const struct client *client, const char *member)

@@ -2,7 +2,7 @@
 db_deps = [dep_mariadb, dep_threads, util_dep]
 libdb = static_library('db',
   'access.c', 'admission.c', 'advice.c', 'answer.c', 'background_queue.c', 'backoff.c', 'bar.c', 'blocking.c',
-  'blocking_request.c', 'client.c', 'client_background.c', 'cluster.c', 'crash_loop.c', 'facts.c',
+  'blocking_request.c', 'client.c', 'client_background.c', 'cluster.c', 'crash_loop.c', 'facts.c', 'failback.c',
   'files_summary.c', 'freshness.c', 'lease_warning.c', 'link.c', 'link_open.c', 'local_account.c', 'mark.c',
   'member_status.c', 'probe.c', 'pulse.c', 'reach.c', 'reason.c', 'replication.c', 'route.c', 'route_slow.c',
   'route_stall.c', 'route_status.c', 'rows.c',

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "db/action.h"
+
 static const char *const explanations[LEASE_REASONS] = {
     [LEASE_REASON_START] = "its sidecar was launched",
     [LEASE_REASON_RESUME] = "it kept the lease through a restart of its sidecar",
@@ -37,6 +39,8 @@ const char *reason_explain_row(const char *reason, const char *who)
 {
     size_t length = strcspn(reason, ",:");
 
+    if (who[0] == '\0' && strstr(reason, ": " ACTION_FAILBACK_PREFIX))
+        return "a preferred member asked for the lease";
     for (enum lease_reason r = 0; r < LEASE_REASONS && who[0] == '\0'; r++)
         if (strlen(lease_reason_name(r)) == length && strncmp(reason, lease_reason_name(r), length) == 0)
             return reason_explain(r);

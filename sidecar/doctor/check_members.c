@@ -201,6 +201,29 @@ static bool holder_is_unwatched(const struct doctor_facts *facts)
     return member_status_leader_unknown(&context, d->members, d->member_count);
 }
 
+/* A name with a typo ranks no host, and nothing else would show that. */
+static void check_prefer(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+    const struct config_list *prefer = &facts->config->prefer;
+
+    for (size_t i = 0; i < prefer->count; i++) {
+        const struct rows_member *m = d->members;
+
+        while (m < d->members + d->member_count && strcmp(m->member.name, prefer->text[i]) != 0)
+            m++;
+        if (m == d->members + d->member_count)
+            findings_add(f, FINDING_WARN, "members", prefer->text[i],
+                         "write the name as galera-lease list shows it, or enable that host",
+                         "prefer names it, but there is no such member");
+        else if (m->member.priority != 0 &&
+                 m->member.priority != config_listed_priority(prefer, prefer->text[i]))
+            findings_add(f, FINDING_WARN, "members", prefer->text[i],
+                         "set the same prefer on all hosts, and reload",
+                         "it does not have the rank that prefer gives it here");
+    }
+}
+
 void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -219,6 +242,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
             strcmp(d->row.holder, m->member.name) == 0)
             leader = m;
     }
+    check_prefer(facts, f);
     if (bar_is_set(&d->row)) {
         check_bar(&d->row, f);
         return;

@@ -50,6 +50,17 @@ struct view_reload {
     char waits_for_restart[VIEW_LONG_TEXT_MAX]; /* names of options, each followed by a space */
 };
 
+struct view_failback {
+    enum {
+        VIEW_FAILBACK_OFF,
+        VIEW_FAILBACK_IDLE,
+        VIEW_FAILBACK_WAITING,
+        VIEW_FAILBACK_PAUSED,
+        VIEW_FAILBACK_OVERRULED
+    } state;
+    uint64_t left_ns, failures;
+};
+
 struct view_receiver {
     char name[32], error[VIEW_TEXT_MAX];
     uint64_t put, delivered, failed, dropped, retries, waiting;
@@ -72,6 +83,7 @@ struct view_details {
     } adoption;
     struct view_watchdog watchdog;
     struct view_reload reload;
+    struct view_failback failback;
     struct sync_status sync;
     struct files_member unstored; /* as the holder or the owner has published it */
     bool missed_flush;            /* a planned stop has left files unstored */

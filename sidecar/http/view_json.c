@@ -130,6 +130,15 @@ static json_t *sync_json(const struct view *v)
     return o;
 }
 
+static json_t *failback_json(const struct view_failback *f)
+{
+    static const char *const states[] = {"off", "idle", "waiting", "paused", "overruled"};
+
+    return json_pack("{s:s, s:o, s:o}", "state", states[f->state], "in_ms",
+                     f->state == VIEW_FAILBACK_WAITING ? ms_json(f->left_ns) : json_null(), "failures",
+                     u64_json(f->failures));
+}
+
 static void add_optional_fields(const struct view *v, json_t *o)
 {
     static const char *const health_names[] = {"not asked", "healthy", "unhealthy"};
@@ -147,6 +156,8 @@ static void add_optional_fields(const struct view *v, json_t *o)
                                       "watch_left_ms", ms_json(d->adoption.watch_left_ns)));
     if (d->sync.state != SYNC_STATE_NONE)
         json_object_set_new(o, "sync", sync_json(v));
+    if (d->failback.state != VIEW_FAILBACK_OFF)
+        json_object_set_new(o, "failback", failback_json(&d->failback));
     if (w->configured)
         json_object_set_new(o, "watchdog",
                             json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",

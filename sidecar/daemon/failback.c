@@ -1,0 +1,91 @@
+#include "daemon/failback.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "daemon/node.h"
+#include "util/log.h"
+#include "util/macro.h"
+
+static bool is_possible(const struct node *n)
+{
+    const struct config *c = n->config;
+    const char *holder = n->lease.row.holder;
+    const struct rows_member *row = client_member_info(n->client, holder);
+    /* An unlisted holder ranks below a listed member, whatever its priority. */
+    uint32_t listed =
+        (uint32_t)max_u64(config_listed_priority(&c->prefer, holder), config_list_has(&c->prefer, c->member));
+
+    return c->failback_after_ns != 0 && row && rows_member_has_role(row, "leader") &&
+           rows_member_reason(row) != ROWS_REASON_STARTING && lease_failback_possible(&n->lease, listed);
+}
+
+static uint64_t wait_left_ns(const struct node *n)
+{
+    const struct failback *f = &n->failback;
+
+    return sub_u64(f->since_slow_ns + lease_failback_wait_ns(n->config->failback_after_ns, f->facts.failures),
+                   n->lease.now.slow_ns);
+}
+
+/* If a still better member is ready, the controller would move twice. */
+static bool is_due(const struct node *n)
+{
+    return !n->failback.facts.chosen && wait_left_ns(n) == 0 && lease_rank(&n->lease) == 0;
+}
+
+void failback_supervise(struct node *n)
+{
+    struct failback *f = &n->failback;
+
+    if (!is_possible(n)) {
+        f->since_slow_ns = 0;
+        return;
+    }
+    bool begins = f->since_slow_ns == 0 || strcmp(f->holder, n->lease.row.holder) != 0;
+
+    if (begins) {
+        *f = (struct failback){.since_slow_ns = n->lease.now.slow_ns};
+        strcpy(f->holder, n->lease.row.holder);
+    }
+    if (begins || is_due(n)) /* the first read is for the status */
+        client_read_failback_facts(n->client);
+}
+
+void failback_request_if_allowed(struct node *n, const struct client_answer *a)
+{
+    struct failback *f = &n->failback;
+    struct failback_facts facts;
+
+    if (f->since_slow_ns == 0 || !is_possible(n) || strcmp(f->holder, n->lease.row.holder) != 0)
+        return;
+    if (!failback_decode(*a->table, &facts) || facts.epoch != n->lease.row.version.epoch) {
+        f->since_slow_ns = n->lease.now.slow_ns;
+        return;
+    }
+    f->facts = facts;
+    n->status_due = true;
+    if (facts.busy)
+        f->since_slow_ns = n->lease.now.slow_ns;
+    if (!is_due(n))
+        return;
+    log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
+             "lease=%s member=%s leader=%s failures=%" PRIu64, n->config->name, n->config->member, f->holder,
+             facts.failures);
+    client_request_failback(n->client);
+    f->since_slow_ns = 0;
+}
+
+struct view_failback failback_status(const struct node *n)
+{
+    const struct failback *f = &n->failback;
+
+    if (n->config->failback_after_ns == 0)
+        return (struct view_failback){VIEW_FAILBACK_OFF};
+    if (f->since_slow_ns == 0 || lease_rank(&n->lease) != 0)
+        return (struct view_failback){VIEW_FAILBACK_IDLE};
+    return (struct view_failback){f->facts.chosen ? VIEW_FAILBACK_OVERRULED
+                                  : f->facts.busy ? VIEW_FAILBACK_PAUSED
+                                                  : VIEW_FAILBACK_WAITING,
+                                  .left_ns = wait_left_ns(n), .failures = f->facts.failures};
+}

@@ -1,0 +1,17 @@
+#pragma once
+/* With failback_after, a follower that ranks above the leader asks for a switchover to itself (R20). */
+#include "db/client.h"
+#include "db/failback.h"
+#include "http/view.h"
+
+struct node;
+
+struct failback {
+    char holder[LEASE_NAME_MAX + 1];
+    uint64_t since_slow_ns;      /* a failback from that holder has been possible since then; 0: it is not */
+    struct failback_facts facts; /* as last read */
+};
+
+void failback_supervise(struct node *node); /* once a second */
+void failback_request_if_allowed(struct node *node, const struct client_answer *facts);
+struct view_failback failback_status(const struct node *node);
