@@ -76,6 +76,7 @@ and with synced files by another 20 s.
 *enable* [*--timeout* _30s_] [*--i-stopped-it*] [*--socket* _PATH_] [*--user* _NAME_]
 \[*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_]
 \[*--exclude-unit* _UNIT_] [*--accept-risk*] [*--sync* _PATH_] [*--sync-exclude* _PATTERN_]
+\[*--extra-hooks* _PATH_]
 \[*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*]
 \[*--dry-run*]
 	Runs this host's sidecar as a service, now and after each boot. It reads the state, makes a plan, and
@@ -373,6 +374,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	A file or directory that moves with the lease, and a shell pattern for what does not. Both can be
 	repeated, and are added to _sync_ and _sync_exclude_. If an included file sets that option, *enable*
 	refuses, and prints the line to write.
+
+*--extra-hooks* _PATH_
+	Your script, or a directory of them, to run before each start and after each stop. It is stored as
+	_extra_hooks_.
 
 *--force*
 	Hand over although synced files are not stored. The next leader starts with the last snapshot. The

@@ -625,6 +625,15 @@ demote and fence hooks that find the program itself.
 	Reports the controller's real state by exit code. 0: it runs. 3: it is stopped and nothing is left.
 	Any other code: it is unhealthy.
 
+*extra_hooks* (default ""; reload)
+	Your own hook beside *controller_unit* or *controller_command*. It runs as _promote_ before each
+	start, as _demote_ after each graceful stop, and as _fence_ at the end of each fence. It shares the
+	budget of promote and demote. In a fence it has *kill_budget* plus *check_budget*, and up to four
+	times that in later attempts. A stop counts only once it has succeeded. docs/hooks.md has examples.
+
+	After a reload, the next stop or start uses it. But a sidecar in the sandbox cannot: run
+	*galera-lease enable*, which removes the sandbox.
+
 *precheck* (default "")
 	Decides whether this host may lead. Exit code 0 means yes. Otherwise the first line of output gives
 	the reason. A leader keeps leading.
@@ -717,8 +726,8 @@ LANG=C.UTF-8 and these variables:
    there is no such process. Not set: the sidecar has not searched, so the hook must
 |  GALERA_LEASE_UNIT, GALERA_LEASE_UNITS
 :  if *controller_unit* is given: its first unit, and all of them, separated by spaces
-|  GALERA_LEASE_COMMAND
-:  promote only: *controller_command*, if it is given
+|  GALERA_LEASE_COMMAND, _ADDRESS
+:  promote only: *controller_command* and this host's *address*, if they are given
 |  GALERA_LEASE_EVENT, _FROM, _ALARM
 :  notify only: "role" or the alarm, the role before, 1 for an alarm
 

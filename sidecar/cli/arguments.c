@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/service.h"
+#include "config/options.h"
 #include "systemd/unit_info.h"
 #include "util/macro.h"
 #include "util/parse.h"
@@ -38,7 +39,7 @@ enum store_kind {
     STORE_REASON,
     STORE_TIME,
     STORE_UNIT,
-    STORE_SYNC,
+    STORE_LIST,
     STORE_CONFIG,
     STORE_LEASE
 };
@@ -51,6 +52,7 @@ static const struct flag {
     size_t field; /* in struct cli_options */
     const char *help;
     const struct time_range *range; /* STORE_TIME */
+    const char *option;             /* STORE_LIST: the option with the same entries */
 } flags[] = {
     {FLAG_CONFIG, "config", "FILE", STORE_CONFIG, FIELD(config_path), "configuration of the lease"},
     {FLAG_LEASE, "lease", "NAME", STORE_LEASE, FIELD(config_path),
@@ -85,10 +87,12 @@ static const struct flag {
      "a unit that is tied to the controller, but may run on every host"},
     {FLAG_ACCEPT_RISK, "accept-risk", NULL, STORE_TRUE, FIELD(accept_risk),
      "accept units whose stop cannot be proved: their work may run twice"},
-    {FLAG_SYNC, "sync", "PATH", STORE_SYNC, FIELD(sync),
-     "a file or directory that moves with the lease; can be repeated"},
-    {FLAG_SYNC_EXCLUDE, "sync-exclude", "PATTERN", STORE_SYNC, FIELD(sync_exclude),
-     "what does not move, like '*.log'; can be repeated"},
+    {FLAG_SYNC, "sync", "PATH", STORE_LIST, FIELD(sync),
+     "a file or directory that moves with the lease; can be repeated", .option = "sync"},
+    {FLAG_SYNC_EXCLUDE, "sync-exclude", "PATTERN", STORE_LIST, FIELD(sync_exclude),
+     "what does not move, like '*.log'; can be repeated", .option = "sync_exclude"},
+    {FLAG_EXTRA_HOOKS, "extra-hooks", "PATH", STORE_TEXT, FIELD(extra_hooks),
+     "your script, or a directory of them, to run before each start and after each stop"},
     {FLAG_ENDPOINT, "endpoint", "NODE", STORE_TEXT, FIELD(endpoint),
      "a node of the cluster, like db1:3306, if this host has no database server"},
     {FLAG_TLS_CA, "tls-ca", "FILE", STORE_TEXT, FIELD(tls_ca),
@@ -189,8 +193,8 @@ static int store_unit(const struct cli_verb *v, const char *text, char list[CONF
     return CLI_OK;
 }
 
-static int store_sync(const struct cli_verb *v, const struct flag *f, const char *given,
-                      struct config_list *list)
+static int store_entry(const struct cli_verb *v, const struct flag *f, const char *given,
+                       struct config_list *list)
 {
     char text[CONFIG_TEXT_MAX];
     size_t length = strlen(given);
@@ -200,15 +204,11 @@ static int store_sync(const struct cli_verb *v, const struct flag *f, const char
     if (length == 0 || length >= sizeof text)
         return refuse_argument(v, f, given, length == 0 ? "is empty" : "is too long");
     snprintf(text, sizeof text, "%.*s", (int)length, given);
-    for (const char *c = text; *c; c++)
-        if (*c < ' ' || *c > '~')
-            return refuse_argument(v, f, given, "contains characters that are not printable ASCII");
     if (config_list_has(list, text))
         return CLI_OK;
-    const char *problem = list->count == CONFIG_LIST_MAX ? "is one too many" : NULL;
+    const struct option_row *o = option_find(f->option);
+    const char *problem = list->count == o->max ? "is one too many" : config_entry_error(o, list, text);
 
-    if (!problem && f->id == FLAG_SYNC)
-        problem = text[0] == '/' ? config_sync_path_error(list, text) : "must be an absolute path";
     if (problem)
         return refuse_argument(v, f, given, problem);
     strcpy(list->text[list->count++], text);
@@ -225,7 +225,7 @@ static int store_flag(const struct cli_verb *v, const struct flag *f, const char
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
     case STORE_TIME: return store_time(v, f, text, field);
     case STORE_UNIT: return store_unit(v, text, field);
-    case STORE_SYNC: return store_sync(v, f, text, field);
+    case STORE_LIST: return store_entry(v, f, text, field);
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:
         if (!parse_name_valid(text))

@@ -42,6 +42,7 @@ enum cli_flag {
     FLAG_SYNC = 1ULL << 36,
     FLAG_SYNC_EXCLUDE = 1ULL << 37,
     FLAG_FORCE = 1ULL << 38,
+    FLAG_EXTRA_HOOKS = 1ULL << 39,
 };
 
 struct cli_verb {

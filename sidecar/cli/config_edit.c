@@ -13,14 +13,32 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 
+static void print_quoted(FILE *f, const char *text)
+{
+    fputc('"', f);
+    for (const char *c = text; *c; c++)
+        fprintf(f, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
+    fputc('"', f);
+}
+
 static void print_entries(FILE *f, const struct config_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
-        fputs(i > 0 ? ", \"" : "\"", f);
-        for (const char *c = list->text[i]; *c; c++)
-            fprintf(f, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
-        fputc('"', f);
+        fputs(i > 0 ? ", " : "", f);
+        print_quoted(f, list->text[i]);
     }
+}
+
+static void print_whole_lines(FILE *f, const char *text)
+{
+    fprintf(f, "%s%s", text, text[0] && text[strlen(text) - 1] != '\n' ? "\n" : "");
+}
+
+void config_edit_print_string(FILE *f, const char *name, const char *value)
+{
+    fprintf(f, "%s = ", name);
+    print_quoted(f, value);
+    fprintf(f, ";\n");
 }
 
 void config_edit_print_list(FILE *f, const char *name, const struct config_list *list)
@@ -82,7 +100,7 @@ char *config_edit_append(const char *text, const char *name, const struct config
     if (entries->count == 0) {
         fputs(text, f);
     } else if (value.kind == TOKEN_END) {
-        fprintf(f, "%s%s", text, text[0] && text[strlen(text) - 1] != '\n' ? "\n" : "");
+        print_whole_lines(f, text);
         config_edit_print_list(f, name, entries);
     } else {
         ok = print_with_entries(f, text, value, entries);
@@ -91,6 +109,19 @@ char *config_edit_append(const char *text, const char *name, const struct config
         return edited;
     free(edited);
     return NULL;
+}
+
+char *config_edit_add_string(const char *text, const char *name, const char *value)
+{
+    _cleanup_(freep) char *edited = NULL;
+    size_t size = 0;
+    FILE *f = find_value(text, name).kind == TOKEN_END ? open_memstream(&edited, &size) : NULL;
+
+    if (!f)
+        return NULL;
+    print_whole_lines(f, text);
+    config_edit_print_string(f, name, value);
+    return fclose(f) == 0 ? steal_ptr(edited) : NULL;
 }
 
 /* The text is in memory, so only the working directory can lead to the files that it includes. */

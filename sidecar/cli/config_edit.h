@@ -1,10 +1,11 @@
 #pragma once
-/* Adds entries to a list in the text of a configuration. Every other byte stays. */
+/* Adds options and entries to the text of a configuration. Every other byte stays. */
 #include <stdio.h>
 
 #include "config/config.h"
 
-/* Prints the line `name = ("a", "b");`. */
+/* These print the line `name = "a";` or `name = ("a", "b");`. */
+void config_edit_print_string(FILE *file, const char *name, const char *value);
 void config_edit_print_list(FILE *file, const char *name, const struct config_list *list);
 
 /*
@@ -12,6 +13,9 @@ void config_edit_print_list(FILE *file, const char *name, const struct config_li
  * option is no list, or there is no memory.
  */
 char *config_edit_append(const char *text, const char *name, const struct config_list *entries);
+
+/* Adds the option at the end. NULL: the text has it already, or there is no memory. */
+char *config_edit_add_string(const char *text, const char *name, const char *value);
 
 /* Loads @text as if it were the file @path. Returns what config_load() returns, or a negative errno. */
 int config_edit_load(const char *text, const char *path, struct config *ret, struct config_errors *errors);

@@ -11,14 +11,26 @@
 #include "util/address.h"
 #include "util/wordlist.h"
 
+static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZE])
+{
+    int verdict = hook_verify(path, ret_reason, CONFIG_MESSAGE_SIZE);
+
+    return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
+}
+
 int enable_options_check_usage(const struct cli_options *o)
 {
     const char *problem = NULL;
+    char reason[CONFIG_MESSAGE_SIZE];
 
     if (o->units[0] && o->command)
         problem = "--unit or --command: give one of them";
     else if (o->command && (o->excluded_units[0] || o->accept_risk))
         problem = "--exclude-unit and --accept-risk are for units, not for --command";
+    else if (o->extra_hooks && o->extra_hooks[0] != '/')
+        problem = "--extra-hooks needs an absolute path";
+    else if (o->extra_hooks && is_refused_hook(o->extra_hooks, reason))
+        problem = reason;
     else if (o->tls_ca && o->no_tls)
         problem = "--tls-ca or --no-tls: give one of them";
     else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)

@@ -3,9 +3,6 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "cli/config_edit.h"
-#include "config/running.h"
-#include "config/text.h"
 #include "db/version.h"
 #include "schema/survey.h"
 #include "sync/protocol.h"
@@ -19,80 +16,6 @@
 void enable_sync_deinit(struct enable_sync *s)
 {
     files_deinit(&s->files);
-    free(s->edited_text);
-}
-
-/* ------------------------------------------------------------------ the configuration */
-
-/* Appends the entries of @given that @list lacks, also to @ret_added. */
-static int merge_list(struct config_list *list, const struct config_list *given, bool paths,
-                      struct config_list *ret_added)
-{
-    ret_added->count = 0;
-    for (size_t i = 0; i < given->count; i++) {
-        const char *text = given->text[i];
-
-        if (config_list_has(list, text))
-            continue;
-        const char *problem = list->count == CONFIG_LIST_MAX ? "is one too many"
-                              : paths                        ? config_sync_path_error(list, text)
-                                                             : NULL;
-
-        if (problem)
-            return output_verb_fail(CLI_USAGE, "enable", "--sync%s \"%s\" %s. " UNCHANGED,
-                                    paths ? "" : "-exclude", text, problem);
-        strcpy(list->text[list->count++], text);
-        strcpy(ret_added->text[ret_added->count++], text);
-    }
-    return CLI_OK;
-}
-
-static bool text_gives_config(const char *text, const struct config *wanted)
-{
-    static struct config loaded;
-    static struct config_errors errors;
-    bool same = config_edit_load(text, wanted->file, &loaded, &errors) == 0;
-
-    for (size_t i = 0; same && i < option_row_count; i++)
-        same =
-            config_option_digest(&loaded, &option_rows[i]) == config_option_digest(wanted, &option_rows[i]);
-    return same;
-}
-
-static void print_line_to_write(const struct config *c, const char *name, const struct config_list *list)
-{
-    const struct config_origin *origin = &c->origins[option_find(name) - option_rows];
-
-    fprintf(stderr, "      do: in %s, write: ", origin->line != 0 ? origin->file : c->file);
-    config_edit_print_list(stderr, name, list);
-}
-
-int enable_sync_edit_config(struct enable_sync *s)
-{
-    static struct config_list paths, excludes;
-    static char text[CONFIG_FILE_SIZE_MAX + 1];
-    struct config *c = s->config;
-    int r = merge_list(&c->sync, &s->options->sync, true, &paths);
-
-    if (r == CLI_OK)
-        r = merge_list(&c->sync_exclude, &s->options->sync_exclude, false, &excludes);
-    if (r != CLI_OK || paths.count + excludes.count == 0)
-        return r;
-    if (c->sync.count == 0)
-        return output_verb_fail(CLI_USAGE, "enable", "--sync-exclude has no effect without --sync");
-    _cleanup_(freep) char *with_paths =
-        fsio_read(c->file, text, sizeof text, NULL) == 0 ? config_edit_append(text, "sync", &paths) : NULL;
-
-    s->edited_text = with_paths ? config_edit_append(with_paths, "sync_exclude", &excludes) : NULL;
-    if (s->edited_text && text_gives_config(s->edited_text, c))
-        return CLI_OK;
-    output_error("enable cannot add this to %s. " UNCHANGED ". Edit the configuration, and repeat this",
-                 c->file);
-    if (paths.count > 0)
-        print_line_to_write(c, "sync", &c->sync);
-    if (excludes.count > 0)
-        print_line_to_write(c, "sync_exclude", &c->sync_exclude);
-    return CLI_USAGE;
 }
 
 /* ------------------------------------------------------------------ refusals */
@@ -205,7 +128,7 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
         r = decide_seed(s);
     if (r == CLI_OK && s->seeds)
         r = check_seed(s, db);
-    if (r == CLI_OK && (s->seeds || s->edited_text))
+    if (r == CLI_OK && (s->seeds || s->edited))
         r = check_paths(s);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
         r = check_adoption(s);
@@ -225,15 +148,6 @@ static int write_seed(void *context)
     return files_write_seed(context, false);
 }
 
-static int save_config(void *context)
-{
-    const struct enable_sync *s = context;
-    int r = config_edit_save(s->config->file, s->edited_text);
-
-    return r < 0 ? output_fail(CLI_FAILED, "%s cannot be written: %s", s->config->file, strerror(-r))
-                 : CLI_OK;
-}
-
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
 {
     struct sync_seed seed = local_load_seed(s->config->state_dir);
@@ -242,8 +156,6 @@ void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
         plan_call(plan, create_key, &s->files, "write %s", s->files.settings.key_file);
     if (s->seeds && (!seed.present || seed.epoch != s->files.store.stored.epoch))
         plan_call(plan, write_seed, &s->files, "mark this host as the source of the synced files");
-    if (s->edited_text)
-        plan_call(plan, save_config, s, "add the options of file sync to %s", s->config->file);
 }
 
 /* A worker with the old paths would use up the seed. So it is told only once it has the new ones. */

@@ -13,23 +13,20 @@ struct enable_sync {
     struct config *config;
     const struct membership *lease;
     const struct service *service;
+    bool edited; /* enable adds to the options of file sync */
 
     struct files files;
-    char *edited_text; /* of the configuration; NULL: it stays */
     bool needs_init, needs_key, was_seeded;
     bool seeds; /* this host's files are to be stored */
 };
 
 void enable_sync_deinit(struct enable_sync *sync);
 
-/* Adds --sync and --sync-exclude to an existing configuration, so far only in memory. */
-int enable_sync_edit_config(struct enable_sync *sync);
-
 /* Reads the stored files, and refuses what cannot work. @adopts: the controller runs, and is to keep running.
  */
 int enable_sync_check(struct enable_sync *sync, struct blocking *db, bool adopts);
 
-/* The key, the seed and the configuration. They come before the sidecar starts or reloads. */
+/* The key and the seed. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);
 
 /* The last step. */

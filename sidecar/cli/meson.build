@@ -2,7 +2,7 @@
 cli_deps = [daemon_dep, doctor_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
   'admin.c', 'adopt.c', 'arguments.c', 'ca_file.c', 'config_edit.c', 'departure.c', 'enable_options.c',
-  'enable_reload.c',
+  'enable_config.c', 'enable_reload.c',
   'enable_sync.c', 'files.c', 'files_check.c', 'files_restore.c', 'files_show.c', 'files_worker.c',
   'hook_conf.c',
   'listing.c', 'membership.c', 'outcome.c', 'output.c', 'plan.c', 'print_config.c', 'repair.c', 'restore.c',

@@ -239,6 +239,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .unit = o->units[0] ? units->names : NULL,
                         .excluded_units = o->excluded_units,
                         .accept_risk = o->accept_risk,
+                        .extra_hooks = o->extra_hooks,
                         .sync = &o->sync,
                         .sync_exclude = &o->sync_exclude,
                         .command = o->command};

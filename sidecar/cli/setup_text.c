@@ -7,18 +7,6 @@
 #include "util/cleanup.h"
 #include "util/wordlist.h"
 
-/* In quotes, as libconfig reads them. */
-static void add_quoted(FILE *f, const char *name, const char *value)
-{
-    fprintf(f, "%s = \"", name);
-    for (; *value; value++) {
-        if (*value == '"' || *value == '\\')
-            fputc('\\', f);
-        fputc(*value, f);
-    }
-    fprintf(f, "\";\n");
-}
-
 static void add_units(FILE *f, const struct setup *s)
 {
     char text[3 * CONFIG_UNITS_SIZE];
@@ -38,11 +26,13 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
         return false;
     fprintf(f, "# Written by galera-lease enable. The same file serves every host. All options: "
                "galera-lease.conf(5)\n");
-    add_quoted(f, "name", s->name);
+    config_edit_print_string(f, "name", s->name);
     if (s->unit)
         add_units(f, s);
     else
-        add_quoted(f, "controller_command", s->command);
+        config_edit_print_string(f, "controller_command", s->command);
+    if (s->extra_hooks)
+        config_edit_print_string(f, "extra_hooks", s->extra_hooks);
     if (s->sync && s->sync->count > 0)
         config_edit_print_list(f, "sync", s->sync);
     if (s->sync_exclude && s->sync_exclude->count > 0)
@@ -56,11 +46,11 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
     fprintf(f, "user = \"" SETUP_USER "\";\n"
                "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
     if (s->tls_ca)
-        add_quoted(f, "tls_ca", s->tls_ca);
+        config_edit_print_string(f, "tls_ca", s->tls_ca);
     if (s->unencrypted)
         fprintf(f, "tls = false;\n");
     if (s->network[0])
-        add_quoted(f, "address", s->network);
+        config_edit_print_string(f, "address", s->network);
     fprintf(f, "ttl = \"%" PRIu64 "s\";\n", s->ttl_s);
     return fflush(f) == 0;
 }

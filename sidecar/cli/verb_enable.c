@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/adopt.h"
+#include "cli/enable_config.h"
 #include "cli/enable_options.h"
 #include "cli/enable_reload.h"
 #include "cli/enable_sync.h"
@@ -31,6 +32,7 @@ struct enable {
     struct first_host first_host;
     struct service service;
     struct membership lease;
+    struct enable_config edit;
     struct enable_sync sync;
     struct enable_reload reload;
     bool is_first_host; /* there is no configuration yet */
@@ -81,7 +83,8 @@ static int read_and_check_host(struct enable *e)
     if (r == CLI_OK && !e->is_first_host)
         r = enable_options_match_config(o, c, &e->units);
     if (r == CLI_OK && !e->is_first_host)
-        r = enable_sync_edit_config(&e->sync);
+        r = enable_config_edit(&e->edit);
+    e->sync.edited = wordlist_has(e->edit.added, "sync") || wordlist_has(e->edit.added, "sync_exclude");
     if (r == CLI_OK)
         r = check_other_leases(o, &e->units);
     if (r == CLI_OK && c->controller_unit[0])
@@ -220,6 +223,7 @@ static void plan_files(struct plan *plan, struct enable *e)
     const struct config *c = &e->config;
 
     enable_sync_plan_files(plan, &e->sync);
+    enable_config_plan(plan, &e->edit);
     enable_reload_plan_mark(plan, &e->reload);
     bool reload = service_plan_files(plan, c, e->units.names, e->options.dry_run);
 
@@ -341,6 +345,12 @@ static void print_next_steps(const struct enable *e)
                "     If that host has a configuration of its own, copy only %s.\n"
                "  2. There: galera-lease enable, with the same --sync and --sync-exclude\n",
                key);
+    else if (e->edit.added[0] && e->lease.has_other_members && !membership_other_holds(&e->lease, c))
+        printf("\n"
+               "Next, for each other member. Until then it takes over without %s:\n"
+               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
+               "  2. There: galera-lease enable\n",
+               e->edit.added);
     if (new_paths && !starts_with(key, SERVICE_CONFIG_DIR))
         printf("Each host also needs the key: scp -p %s HOST:%s\n", key, key);
 }
@@ -384,6 +394,7 @@ int verb_enable(const struct cli_options *given)
     e = (struct enable){
         .options = *given,
         .first_host = {.options = &e.options, .config = &e.config},
+        .edit = {.options = &e.options, .config = &e.config},
         .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = choose_config(&e);
@@ -391,6 +402,7 @@ int verb_enable(const struct cli_options *given)
     if (r == CLI_OK && (r = plan_and_run(&e)) != CLI_OK)
         warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
     blocking_close(e.first_host.db);
+    free(e.edit.text);
     enable_sync_deinit(&e.sync);
     units_deinit(&e.requested_units);
     units_deinit(&e.units);

@@ -83,7 +83,7 @@ struct config {
     char http_listen[CONFIG_TEXT_MAX], http_redirect[CONFIG_TEXT_MAX];
     char http_tls_cert[CONFIG_PATH_MAX], http_tls_key[CONFIG_PATH_MAX];
     char promote[CONFIG_PATH_MAX], demote[CONFIG_PATH_MAX], fence[CONFIG_PATH_MAX], check[CONFIG_PATH_MAX];
-    char precheck[CONFIG_PATH_MAX], notify[CONFIG_PATH_MAX];
+    char extra_hooks[CONFIG_PATH_MAX], precheck[CONFIG_PATH_MAX], notify[CONFIG_PATH_MAX];
     uint64_t notify_budget_ns;
     char health_url[CONFIG_URL_MAX], health_text[CONFIG_TEXT_MAX], health_ca[CONFIG_PATH_MAX];
     char health_pin[CONFIG_PATH_MAX];
@@ -148,8 +148,10 @@ const char *config_libexec_dir(const struct config *config);
 /* sync_key_file, or else NAME.key beside the configuration. Returns @ret. */
 const char *config_sync_key_file(const struct config *config, char ret[2 * CONFIG_PATH_MAX]);
 
-/* What is wrong with an absolute path as one more entry of sync; NULL: nothing. */
-const char *config_sync_path_error(const struct config_list *sync, const char *path);
+/* What is wrong with @text as one more entry of @list, which belongs to @option; NULL: nothing. */
+struct option_row;
+const char *config_entry_error(const struct option_row *option, const struct config_list *list,
+                               const char *text);
 
 bool config_list_has(const struct config_list *list, const char *text);
 

@@ -94,7 +94,7 @@ bool config_paths_overlap(const char *a, const char *b)
     return strncmp(a, b, length) == 0 && strchr("/", a[length]) && strchr("/", b[length]);
 }
 
-const char *config_sync_path_error(const struct config_list *list, const char *path)
+static const char *sync_path_error(const struct config_list *list, const char *path)
 {
     const char *last = strrchr(path, '/');
 
@@ -113,32 +113,31 @@ const char *config_sync_path_error(const struct config_list *list, const char *p
     return NULL;
 }
 
-/* What is wrong with a path or a pattern as an entry of @list; NULL: nothing. */
-static const char *text_error(const struct config_list *list, const struct entry *e)
+const char *config_entry_error(const struct option_row *o, const struct config_list *list, const char *text)
 {
-    if (e->text[0] == '\0')
+    if (text[0] == '\0')
         return "is empty";
-    if (!config_is_printable(e->text))
+    if (!config_is_printable(text))
         return "contains characters that are not printable ASCII";
-    if (strlen(e->text) >= CONFIG_TEXT_MAX)
+    if (strlen(text) >= CONFIG_TEXT_MAX)
         return "is too long";
-    if (config_list_has(list, e->text))
+    if (config_list_has(list, text))
         return "is given twice";
-    if (e->option->type == OPTION_MEMBERS)
-        return parse_name_valid(e->text) ? NULL : "is not a valid name of a member";
-    if (e->option->type != OPTION_PATHS)
+    if (o->type == OPTION_MEMBERS)
+        return parse_name_valid(text) ? NULL : "is not a valid name of a member";
+    if (o->type != OPTION_PATHS)
         return NULL;
-    if (e->text[0] != '/')
+    if (text[0] != '/')
         return "must be an absolute path";
-    if (e->option->flags & OPTION_SYNC)
-        return config_sync_path_error(list, e->text);
-    return strpbrk(e->text, ",:") ? "must not contain ',' or ':'" : NULL;
+    if (o->flags & OPTION_SYNC)
+        return sync_path_error(list, text);
+    return strpbrk(text, ",:") ? "must not contain ',' or ':'" : NULL;
 }
 
 static void add_text(struct config_reader *r, const struct entry *e)
 {
     struct config_list *list = config_field(r->base, e->option);
-    const char *problem = text_error(list, e);
+    const char *problem = config_entry_error(e->option, list, e->text);
     char reason[128];
 
     if (problem)

@@ -90,6 +90,8 @@ const struct option_row option_rows[] = {
     {"fence", OPTION_PATH, OPTION_REQUIRED | OPTION_HOOK, FIELD(fence), NULL, 0, 0, "hook: stop it by force"},
     {"check", OPTION_PATH, OPTION_REQUIRED | OPTION_HOOK, FIELD(check), NULL, 0, 0,
      "hook: 0 running, 3 stopped, else unhealthy"},
+    {"extra_hooks", OPTION_PATH, OPTION_HOOK | OPTION_RELOADABLE, FIELD(extra_hooks), "", 0, 0,
+     "hook: runs before each start of the controller, and after each stop or fence"},
     {"precheck", OPTION_PATH, OPTION_HOOK, FIELD(precheck), "", 0, 0,
      "hook: 0 this host may lead; else it prints why not, and this member is not elected"},
     {"notify", OPTION_PATH, OPTION_HOOK, FIELD(notify), "", 0, 0,

@@ -17,6 +17,8 @@ const char *sandbox_custom_driver_option(const struct config *c)
 
     if (c->controller_command[0])
         return "controller_command";
+    if (c->extra_hooks[0])
+        return "extra_hooks";
     snprintf(shipped, sizeof shipped, "%s/hooks/systemd", config_libexec_dir(c));
     for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
         if (hooks[i][1][0] && strcmp(hooks[i][1], shipped) != 0 &&

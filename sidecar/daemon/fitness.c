@@ -242,6 +242,9 @@ static void run_start_check(void *userdata, struct poller_result *ret)
     struct node *n = userdata;
     struct start_problem problem = {0};
 
+    pthread_mutex_lock(&n->config_lock);
+    strcpy(n->fitness.start_check.extra_hooks, n->config->extra_hooks);
+    pthread_mutex_unlock(&n->config_lock);
     ret->ok = !start_check_fails(&n->fitness.start_check, n->config, &problem);
     if (!ret->ok)
         snprintf(ret->text, sizeof ret->text, "%s\n%s", problem.reason, problem.remedy);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/unit.h"
 #include "daemon/node.h"
 #include "util/clocks.h"
 #include "util/log.h"
@@ -94,10 +95,28 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
 }
 
+/* Detached units keep what these hooks have set up. */
+static const char *extra_hooks(const struct node *n)
+{
+    return n->config->extra_hooks[0] && !unit_is_detached(n->config->run_dir) ? n->config->extra_hooks : NULL;
+}
+
+/* Would the core take this result for a confirmed stop? A leader only learns that its controller has died. */
+static bool confirms_stop(const struct node *n, enum hook_outcome outcome)
+{
+    return outcome == HOOK_STOPPED && n->lease.role != LEASE_LEADER && !n->lease.controller.stopped;
+}
+
 static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = LEASE_HOOK_FAILED}};
 
+    if (confirms_stop(n, outcome) && extra_hooks(n) && !n->hooks.extra_hooks_done) { /* R9 */
+        log_warning("extra-hooks",
+                    "The controller has stopped, but that counts only once the extra hooks have succeeded",
+                    NULL, "lease=%s extra_hooks=%s", n->config->name, n->config->extra_hooks);
+        outcome = HOOK_FAILED;
+    }
     if (outcome == HOOK_OK || outcome == HOOK_STOPPED)
         e.hook.result = outcome == HOOK_OK ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
     count_hook_end(n, e.hook.result == LEASE_HOOK_FAILED);
@@ -107,6 +126,8 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 static void finish_hook(struct node *n, enum hook_outcome outcome)
 {
     record_outcome(n, outcome);
+    if (n->hooks.kind == LEASE_HOOK_DEMOTE)
+        n->hooks.extra_hooks_done = outcome == HOOK_OK && n->hooks.run.extra_part != 0;
     if (n->hooks.kind == LEASE_HOOK_PROMOTE && outcome != HOOK_OK)
         unit_watch_explain_failed_start(n);
     queue_result(n, n->hooks.id, outcome);
@@ -204,6 +225,8 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
     struct hook_facts facts = hooks_make_facts(n);
     char error[HOOK_LINE_MAX];
 
+    spec.extra = check ? NULL : extra_hooks(n);
+    facts.address = promote ? n->config->address : NULL;
     facts.role = lease_role_name(n->lease.role);
     facts.reason = lease_reason_name(c->hook.reason);
     facts.previous = c->hook.previous;
@@ -250,6 +273,7 @@ static bool choose_quick_check(struct node *n, const struct lease_command *c)
 void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
+    n->hooks.extra_hooks_done = n->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
     if (choose_quick_check(n, c)) {
@@ -324,10 +348,16 @@ void hooks_kill(struct node *n, uint32_t id)
     n->hooks.id = 0;
 }
 
+void hooks_reload(struct node *n)
+{
+    page_set_extra_hooks(n->guardian.page, n->config->extra_hooks);
+}
+
 int hooks_init(struct node *n)
 {
     int r = quick_check_init(&n->hooks.quick_check, n->config);
 
     n->hooks.end_fd = n->hooks.out_fd = -1;
+    hooks_reload(n);
     return r < 0 ? r : loop_watch(n->loop, n->hooks.quick_check.fd, on_quick_check, n);
 }

@@ -21,6 +21,8 @@ struct hooks {
     bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
     int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
 
+    bool extra_hooks_done; /* they have succeeded in the last demote, and no start has followed */
+
     struct quick_check quick_check;
     bool check_works;         /* the check hook has run, and its last answer was running or stopped */
     bool quick_check_running; /* the hook runs only if the quick check cannot tell */
@@ -29,6 +31,7 @@ struct hooks {
 };
 
 int hooks_init(struct node *node); /* 0 or -errno */
+void hooks_reload(struct node *node);
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
 

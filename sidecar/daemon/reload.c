@@ -13,6 +13,7 @@
 #include "daemon/endpoints.h"
 #include "daemon/node.h"
 #include "config/running.h"
+#include "config/sandbox.h"
 #include "db/backoff.h"
 #include "http/client.h"
 #include "util/format.h"
@@ -145,6 +146,8 @@ static const char *why_fixed(const struct reload *r, const struct option_row *o)
 
     if (!(o->flags & OPTION_RELOADABLE))
         return "";
+    if (strcmp(o->name, "extra_hooks") == 0 && getenv(SANDBOX_VARIABLE))
+        return "it does not fit the sandbox: run galera-lease enable first";
     if (wordlist_has(ENDPOINT_OPTIONS, o->name))
         return endpoints_why_fixed(n, &r->loaded);
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
@@ -188,6 +191,7 @@ static void tell_parts(struct node *n, const char *applied)
         void (*reload)(struct node *node);
     } parts[] = {
         {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
+        {"extra_hooks", hooks_reload},
         {"files ignore_lines", monitors_reload_files},
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},

@@ -97,15 +97,15 @@ static bool hook_file_unusable(const char *path, struct start_problem *ret)
 }
 
 /* In a directory of hooks, an earlier part may provide a later one. So only the first part counts. */
-static bool promote_would_fail(const struct config *c, struct start_problem *ret)
+static bool promote_would_fail(const char *path, struct start_problem *ret)
 {
     char original[NAME_MAX + 1];
     glob_t parts = {0};
     struct stat st;
 
-    if (stat(c->promote, &st) < 0 || !S_ISDIR(st.st_mode))
-        return hook_file_unusable(c->promote, ret);
-    bool fails = fsio_glob(c->promote, "/*", 0, &parts) == 0 &&
+    if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
+        return hook_file_unusable(path, ret);
+    bool fails = fsio_glob(path, "/*", 0, &parts) == 0 &&
                  !backup_parse_name(basename(parts.gl_pathv[0]), original) &&
                  hook_file_unusable(parts.gl_pathv[0], ret);
 
@@ -135,7 +135,8 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
 /* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
 bool start_check_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
-    if (state_dir_broken(s, c, ret) || promote_would_fail(c, ret))
+    if (state_dir_broken(s, c, ret) || (s->extra_hooks[0] && promote_would_fail(s->extra_hooks, ret)) ||
+        promote_would_fail(c->promote, ret))
         return true;
     if (config_promotes_with(c, "systemd"))
         return run_dir_broken(c, ret) ||

@@ -12,7 +12,8 @@
 
 /* Begins as zero. */
 struct start_check {
-    atomic_bool save_failed; /* any thread sets it when the state file could not be written */
+    char extra_hooks[CONFIG_PATH_MAX]; /* the caller's copy of that option, which a reload can change */
+    atomic_bool save_failed;           /* any thread sets it when the state file could not be written */
     struct start_watch units;
 };
 

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "controller/unit.h"
 #include "guardian/process.h"
 #include "guardian/orphan.h"
 #include "guardian/page.h"
@@ -115,6 +116,11 @@ static struct controller_ref controller_of(const struct guardian *g)
     return ref;
 }
 
+static bool is_logged(unsigned attempt)
+{
+    return attempt == 1 || attempt % 50 == 0;
+}
+
 /* Kills once more, after the check hook. True: nothing is left that we know of. */
 static bool kill_and_confirm(const struct guardian *g)
 {
@@ -154,6 +160,28 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
     return check_outcome == HOOK_STOPPED && !kill_and_confirm(g) ? HOOK_FAILED : check_outcome;
 }
 
+/* R9: they come last, and need not end within K. Detached units keep what these hooks have set up. */
+static bool run_extra_hooks(struct guardian *g, const char *reason, unsigned attempt)
+{
+    const struct page_config *c = &g->page->config;
+    const char *path = g->page->extra_hooks[atomic_load(&g->page->extra_hooks_index) % 2];
+    uint64_t budget_ns = min_u64(attempt, PAGE_BUDGET_FACTOR_MAX) * (c->kill_budget_ns + c->check_budget_ns);
+
+    if (!path[0] || unit_is_detached(c->run_dir))
+        return true;
+    atomic_fetch_add(&g->page->fence_attempts, 1);
+    enum hook_outcome outcome = run_hook(g, HOOK_FENCE, path, budget_ns, reason);
+
+    if (outcome != HOOK_OK && is_logged(attempt))
+        log_error("fence-unconfirmed",
+                  "An extra hook has failed, so the stop does not count. The fence repeats. A living sidecar "
+                  "keeps the lease until then",
+                  "See the lines with event=hook-output. Fix the hook, or remove extra_hooks and reload",
+                  "lease=%s member=%s epoch=%llu attempt=%u extra_hooks=%s outcome=%s", c->lease, c->member,
+                  (unsigned long long)g->hook.epoch, attempt, path, hook_outcome_name(outcome));
+    return outcome == HOOK_OK;
+}
+
 /* Call only after the first attempt: the log may be a file on a disk that hangs. */
 static void log_fence(const struct guardian *g, unsigned long long epoch, const char *reason)
 {
@@ -186,7 +214,8 @@ static void write_fence_record(const struct guardian *g, unsigned long long epoc
 static bool may_exit(struct guardian *g, enum hook_outcome check_outcome)
 {
     read_signal(g);
-    return g->got_stop_signal && check_outcome == HOOK_FAILED && sidecar_has_died(g) && kill_and_confirm(g);
+    return g->got_stop_signal && (check_outcome == HOOK_FAILED || check_outcome == HOOK_STOPPED) &&
+           sidecar_has_died(g) && kill_and_confirm(g);
 }
 
 /* False: the guardian was told to exit, and the stop is not confirmed. */
@@ -202,13 +231,14 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
         atomic_fetch_add(&g->page->fence_attempts, 1);
 
         enum hook_outcome check_outcome = fence_once(g, reason, attempt, &fence_outcome);
+        bool undone = run_extra_hooks(g, reason, attempt);
 
         if (attempt == 1)
             log_fence(g, epoch, reason);
-        if (check_outcome == HOOK_STOPPED)
+        if (check_outcome == HOOK_STOPPED && undone)
             break;
         /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */
-        if (attempt == 1 || attempt % 50 == 0)
+        if (check_outcome != HOOK_STOPPED && is_logged(attempt))
             log_error(
                 "fence-unconfirmed",
                 "The controller may still run. The fence repeats until the check hook says stopped. A living "
@@ -220,9 +250,9 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
         if (may_exit(g, check_outcome)) {
             log_error("unstopped",
                       "The guardian ends as requested. No process of the controller is left, but the check "
-                      "hook never confirmed that",
-                      "Fix the check hook: exit code 3 is expected", "lease=%s member=%s epoch=%llu check=%s",
-                      c->lease, c->member, epoch, c->check_hook);
+                      "hook never confirmed that, or an extra hook has failed",
+                      "Fix that hook. The check hook must exit with 3",
+                      "lease=%s member=%s epoch=%llu check=%s", c->lease, c->member, epoch, c->check_hook);
             return false;
         }
         clocks_sleep(RETRY_NS);

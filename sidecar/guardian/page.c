@@ -1,6 +1,7 @@
 #include "guardian/page.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,7 +10,7 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-#define MAGIC        UINT32_C(0x676c7036)
+#define MAGIC        UINT32_C(0x676c7037)
 #define ANCHOR_TRIES 8
 
 /* The word: deadline in us (rounded down; 0: none), 8 bits of generation, stopped, fencing. */
@@ -161,6 +162,14 @@ bool page_is_stopped(const struct page *page, uint64_t *ret_epoch)
         return false;
     *ret_epoch = atomic_load(&page->epoch);
     return true;
+}
+
+void page_set_extra_hooks(struct page *page, const char *path)
+{
+    uint32_t unused = !atomic_load(&page->extra_hooks_index);
+
+    snprintf(page->extra_hooks[unused], PAGE_PATH_MAX, "%s", path);
+    atomic_store(&page->extra_hooks_index, unused);
 }
 
 void page_clear_supervisors(struct page *page)

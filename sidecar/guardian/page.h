@@ -87,6 +87,9 @@ struct page {
     _Atomic uint32_t watchdog_driver, watchdog_min_timeout_s;
     /* The sidecar has confirmed that nothing of an earlier start runs. */
     atomic_bool stop_confirmed;
+    /* That option, which a reload can change. The sidecar fills the unused copy, and then names it. */
+    char extra_hooks[2][PAGE_PATH_MAX];
+    _Atomic uint32_t extra_hooks_index;
 };
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd);
@@ -101,6 +104,7 @@ void page_order_fence(struct page *page, uint64_t epoch);
 int page_disarm(struct page *page); /* PAGE_FENCING: wait for the guardian's "stopped" */
 bool page_is_fencing(const struct page *page);
 bool page_is_stopped(const struct page *page, uint64_t *ret_epoch);
+void page_set_extra_hooks(struct page *page, const char *path);
 void page_clear_supervisors(struct page *page); /* call when no process is left, before the next promote */
 
 /* A reader's own clock, counted on from the newest anchor it has seen. Zero-initialise it. */

@@ -58,6 +58,8 @@ void hook_environment_fill(struct hook_run *run, const struct hook_spec *s, cons
     }
     if (f->command && f->command[0])
         add_variable(run, "GALERA_LEASE_COMMAND", f->command);
+    if (f->address && f->address[0])
+        add_variable(run, "GALERA_LEASE_ADDRESS", f->address);
     if (f->event) {
         add_variable(run, "GALERA_LEASE_EVENT", f->event);
         add_variable(run, "GALERA_LEASE_FROM", f->from);

@@ -95,7 +95,7 @@ static int list_dir(struct hook_run *run, const char *dir)
     free(files);
     unsigned left = r == 0 ? backup_filter(paths, (unsigned)count) : (unsigned)count;
 
-    if (r == 0 && left > HOOK_PARTS_MAX)
+    if (r == 0 && run->part_count + left > HOOK_PARTS_MAX)
         r = -E2BIG;
     for (unsigned i = 0; paths && i < left; i++) {
         if (r == 0)
@@ -107,29 +107,48 @@ static int list_dir(struct hook_run *run, const char *dir)
     return r;
 }
 
-static int list_parts(struct hook_run *run, const char *path)
+static int add_parts(struct hook_run *run, const char *path)
 {
+    unsigned first = run->part_count;
     struct stat st;
 
+    if (first == HOOK_PARTS_MAX)
+        return -E2BIG;
     if (stat(path, &st) < 0)
         return -errno;
     if (!S_ISDIR(st.st_mode)) {
         run->parts[run->part_count++] = strdup(path);
-        return run->parts[0] ? 0 : -ENOMEM;
+        return run->parts[first] ? 0 : -ENOMEM;
     }
     int r = list_dir(run, path);
 
     if (r < 0)
         return r;
-    qsort(run->parts, run->part_count, sizeof run->parts[0],
+    qsort(run->parts + first, run->part_count - first, sizeof run->parts[0],
           run->kind == HOOK_DEMOTE || run->kind == HOOK_FENCE ? by_name_reversed : by_name);
-    const char *backup = run->kind == HOOK_PROMOTE ? backup_find_first(run->parts, run->part_count) : NULL;
+    const char *backup =
+        run->kind == HOOK_PROMOTE ? backup_find_first(run->parts + first, run->part_count - first) : NULL;
 
     if (backup) {
         snprintf(run->backup_name, sizeof run->backup_name, "%s", backup);
         return -ETXTBSY;
     }
-    return run->part_count > 0 ? 0 : -ENOENT;
+    return run->part_count > first ? 0 : -ENOENT;
+}
+
+static int list_parts(struct hook_run *run, const struct hook_spec *s)
+{
+    bool has_extra = s->extra && s->extra[0];
+    int r = has_extra && s->kind == HOOK_PROMOTE ? add_parts(run, s->extra) : 0;
+
+    if (r == 0)
+        r = add_parts(run, s->path);
+    if (r < 0 || !has_extra || s->kind != HOOK_DEMOTE)
+        return r;
+    run->extra_part = run->part_count;
+    if (add_parts(run, s->extra) < 0) /* the controller still gets its graceful stop */
+        run->failed_code = CHILD_EXIT_EXEC;
+    return 0;
 }
 
 /*
@@ -217,7 +236,7 @@ int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hoo
                           .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
     hook_environment_fill(run, s, f);
     bool copied = run->run_dir && run->launcher && (run->cgroup || !s->cgroup);
-    int r = copied ? list_parts(run, s->path) : -ENOMEM;
+    int r = copied ? list_parts(run, s) : -ENOMEM;
 
     if (r == 0 && s->kind == HOOK_PROMOTE)
         process_write_record(run->run_dir, s->cgroup, 0); /* may fail: the page has the cgroup too */
@@ -260,6 +279,8 @@ static enum hook_outcome finish_part(struct hook_run *run, int code, bool timed_
     }
     if (code != 0 && !kinds[run->kind].keeps_going)
         return HOOK_FAILED;
+    if (run->failed_code != 0 && run->next_part == run->extra_part)
+        run->next_part = run->part_count; /* the controller may still use what the extra parts take away */
     if (run->next_part < run->part_count) {
         int r = start_part(run);
 

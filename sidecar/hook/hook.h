@@ -65,6 +65,7 @@ struct hook_facts {
     const char *promote_cgroup; /* where the controller lives; "" without cgroups */
     const char *unit;           /* the controller's systemd unit; NULL or "": none was given */
     const char *command;        /* promote only: the controller's command; NULL or "": none */
+    const char *address;        /* promote only: the option of that name */
     uint64_t epoch;
     const uint8_t *nonce;     /* 16 bytes */
     const char *event, *from; /* notify: what happened; the role before. NULL otherwise */
@@ -74,6 +75,7 @@ struct hook_facts {
 struct hook_spec {
     enum hook_kind kind;
     const char *path;
+    const char *extra; /* more parts: before those of a promote, after those of a demote. NULL or "": none */
     const char *launcher;
     const char *cgroup; /* of the slot; NULL: none */
     int page_fd;        /* promote: the page to check; else -1 */
@@ -84,6 +86,7 @@ struct hook_run {
     enum hook_kind kind;
     char *parts[HOOK_PARTS_MAX];
     unsigned part_count, next_part;
+    unsigned extra_part;                /* demote: the first part of hook_spec.extra; 0: none */
     unsigned current_part, failed_part; /* the current or last part; the first failed part of a stop */
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;

@@ -1,0 +1,101 @@
+"""R9: the operator's own scripts run before each start, and after each stop or fence."""
+
+import signal
+
+import pytest
+
+from lease_row import wait_renewals
+from member_steps import published_priority, reload, write_script
+from sidecars import wait_for
+from stall_steps import start_members
+
+
+def write_scripts(member):
+    """Each logs its call, and how many controllers run. It fails while the file NAME.HOOK exists."""
+    directory = member.dir / "extra"
+    directory.mkdir()
+    for name in "ab":
+        write_script(
+            directory / name,
+            f"running=$(pgrep -cf '[t]icker {member.group.dir}/')\n"
+            f'echo "{member.name} {name} $GALERA_LEASE_HOOK $running" >>{member.group.dir}/calls\n'
+            f'[ ! -e "{member.dir}/{name}.$GALERA_LEASE_HOOK" ]\n',
+        )
+    return str(directory)
+
+
+def calls(group):
+    return (group.dir / "calls").read_text().splitlines()
+
+
+@pytest.fixture
+def pair(group):
+    for index in (1, 2):
+        member = group.add(index)
+        member.options["extra_hooks"] = write_scripts(member)
+    start_members(group)
+    assert calls(group)[:4] == ["m1 b demote 0", "m1 a demote 0", "m1 a promote 0", "m1 b promote 0"]
+    (group.dir / "calls").write_text("")
+    wait_for("a successor", lambda: published_priority(group.members[1])[0], 5)
+    return group.members
+
+
+def test_scripts_surround_the_controller(pair, group):
+    first, second = pair
+    assert first.cli("switchover", "--to", "m2").returncode == 0
+    assert calls(group) == ["m1 b demote 0", "m1 a demote 0", "m2 a promote 0", "m2 b promote 0"]
+    second.kill()
+    wait_for("the fence", lambda: len(calls(group)) >= 6, 5)
+    assert calls(group)[4:6] == ["m2 b fence 0", "m2 a fence 0"]
+
+
+def test_lease_stays_until_the_scripts_succeed(pair, group):
+    first, second = pair
+    for hook in ("demote", "fence"):
+        (first.dir / f"b.{hook}").touch()
+    assert first.cli("step-down", "--no-wait").returncode == 0
+    wait_for("three fences", lambda: calls(group).count("m1 a fence 0") >= 3, 5)
+    assert second.starts() == [] and "An extra hook has failed" in first.log_text()
+    (first.dir / "b.fence").unlink()
+    assert group.wait_leader(10, other_than=first) is second
+
+
+@pytest.mark.deep
+def test_failed_script_starts_nothing_and_is_undone(pair, group):
+    first, second = pair
+    (second.dir / "b.promote").touch()
+    first.cli("switchover", "--to", "m2")
+    wait_for("the next start", lambda: len(first.starts()) == 2, 10)
+    assert second.starts() == []
+    assert calls(group)[2:6] == ["m2 a promote 0", "m2 b promote 0", "m2 b demote 0", "m2 a demote 0"]
+    (second.dir / "extra/a").chmod(0o644)
+    wait_for("the start check", lambda: "extra/a" in published_priority(second)[1], 5)
+
+
+@pytest.mark.deep
+def test_scripts_wait_for_a_failed_demote(group):
+    member = group.add(1)
+    member.options["extra_hooks"] = write_scripts(member)
+    member.hook["demote"] = write_script(member.dir / "demote", "exit 1\n")
+    start_members(group)
+    assert member.terminate() == 0
+    assert calls(group)[-3:] == ["m1 b promote 0", "m1 b fence 0", "m1 a fence 0"]
+
+
+@pytest.mark.deep
+def test_reload_adds_and_removes_the_scripts(group):
+    first, second = group.add(1), group.add(2)
+    start_members(group)
+    for member in (first, second):
+        reload(member, extra_hooks=write_scripts(member))
+    wait_renewals(group)
+    assert not (group.dir / "calls").exists() and len(first.starts()) == 1
+    for hook in ("demote", "fence"):
+        (first.dir / f"a.{hook}").touch()
+    first.signal(signal.SIGTERM)
+    wait_for("a failed fence", lambda: "An extra hook has failed" in first.log_text(), 5)
+    first.options["extra_hooks"] = ""
+    first.write_config()
+    first.signal(signal.SIGHUP)
+    assert group.wait_leader(10, other_than=first) is second
+    assert calls(group)[-2:] == ["m2 a promote 0", "m2 b promote 0"]
