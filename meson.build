@@ -61,6 +61,7 @@ pkgdatadir = get_option('prefix') / get_option('datadir') / 'galera-lease'
 subdir('sidecar/core')
 subdir('sidecar/util')
 subdir('sidecar/trace')
+subdir('sidecar/net')
 subdir('sidecar/proc')
 subdir('sidecar/controller')
 subdir('sidecar/systemd')

@@ -91,6 +91,8 @@ static const struct flag {
      "a file or directory that moves with the lease; can be repeated", .option = "sync"},
     {FLAG_SYNC_EXCLUDE, "sync-exclude", "PATTERN", STORE_LIST, FIELD(sync_exclude),
      "what does not move, like '*.log'; can be repeated", .option = "sync_exclude"},
+    {FLAG_FLOATING_IP, "floating-ip", "ADDRESS", STORE_LIST, FIELD(floating_ip),
+     "an address that moves with the lease, like 10.0.0.100/24; can be repeated", .option = "floating_ip"},
     {FLAG_EXTRA_HOOKS, "extra-hooks", "PATH", STORE_TEXT, FIELD(extra_hooks),
      "your script, or a directory of them, to run before each start and after each stop"},
     {FLAG_ENDPOINT, "endpoint", "NODE", STORE_TEXT, FIELD(endpoint),

@@ -43,6 +43,7 @@ enum cli_flag {
     FLAG_SYNC_EXCLUDE = 1ULL << 37,
     FLAG_FORCE = 1ULL << 38,
     FLAG_EXTRA_HOOKS = 1ULL << 39,
+    FLAG_FLOATING_IP = 1ULL << 40,
 };
 
 struct cli_verb {

@@ -22,7 +22,7 @@ struct cli_options {
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host;
     char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
     const char *command, *endpoint, *tls_ca, *extra_hooks;            /* of enable */
-    struct config_list sync, sync_exclude;                            /* of enable */
+    struct config_list sync, sync_exclude, floating_ip;               /* of enable */
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */

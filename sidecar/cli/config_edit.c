@@ -75,6 +75,15 @@ static struct token find_value(const char *text, const char *name)
 static bool print_with_entries(FILE *f, const char *text, struct token last,
                                const struct config_list *entries)
 {
+    if (last.kind == TOKEN_STRING) { /* one entry in place of a list */
+        bool empty = last.length == 2;
+
+        fprintf(f, "%.*s(%.*s%s", (int)(last.at - text), text, empty ? 0 : (int)last.length, last.at,
+                empty ? "" : ", ");
+        print_entries(f, entries);
+        fprintf(f, ")%s", last.at + last.length);
+        return true;
+    }
     if (!is_one_of(last, "(["))
         return false;
     for (struct token t = token_after(last); t.kind == TOKEN_STRING || is_one_of(t, ","); t = token_after(t))

@@ -104,6 +104,8 @@ int enable_config_edit(struct enable_config *e)
 
     if (r == CLI_OK)
         r = extend_list(e, "sync_exclude", "--sync-exclude", &o->sync_exclude);
+    if (r == CLI_OK)
+        r = extend_list(e, "floating_ip", "--floating-ip", &o->floating_ip);
     set_extra_hooks(e);
     if (r != CLI_OK || !e->added[0])
         return r;

@@ -28,13 +28,15 @@ void enable_reload_plan_mark(struct plan *plan, struct enable_reload *r)
     if (!r->service->running)
         return;
     r->restarts = fsio_exists(FSIO_PATH(c->run_dir, CONFIG_RESTART_FILE));
-    if (!sandbox_would_change(c))
+    bool lacks_rights = !r->restarts && service_lacks_network_rights(c);
+
+    if (!lacks_rights && !sandbox_would_change(c))
         return;
-    if (c->sync.count == 0 && !sandbox_is_outdated(c)) {
+    if (!lacks_rights && c->sync.count == 0 && !sandbox_is_outdated(c)) {
         printf("a change of the sidecar's sandbox takes effect at its next restart\n");
         return;
     }
-    r->restarts = true;
+    r->restarts = r->new_mark = true;
     plan_call_quietly(plan, write_mark, r);
 }
 
@@ -78,7 +80,6 @@ static int restart_follower(void *context)
 void enable_reload_plan(struct plan *plan, struct enable_reload *r)
 {
     const struct config *c = r->config;
-    bool new_mark = r->restarts && sandbox_would_change(c);
 
     if (!r->service->running)
         return;
@@ -86,10 +87,10 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
         plan_call(plan, restart_follower, r, "systemctl restart %s", r->service->name);
         return;
     }
-    if (new_mark)
+    if (r->new_mark)
         printf("the controller keeps running. The sidecar restarts in its new sandbox once another member "
                "leads\n");
-    if (new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c)))
+    if (r->new_mark || needs_reload(c) || (c->sync.count > 0 && !files_worker_is_current(c)))
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
 }
 

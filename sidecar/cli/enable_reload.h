@@ -8,6 +8,7 @@ struct enable_reload {
     const struct service *service;
 
     bool restarts; /* for its sandbox: now if it follows, else later by itself */
+    bool new_mark; /* this run has found that */
 };
 
 /* Comes before the sandbox is written. */

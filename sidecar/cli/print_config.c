@@ -100,6 +100,7 @@ static json_t *value_json(const void *base, const struct option_row *o)
     case OPTION_UNITS: return units_json(value);
     case OPTION_ENDPOINTS: return texts_json(value, ((const struct config *)base)->endpoint_count);
     case OPTION_MEMBERS:
+    case OPTION_ADDRESSES:
     case OPTION_PATHS:
     case OPTION_PATTERNS: {
         const struct config_list *list = value;

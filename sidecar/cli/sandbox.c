@@ -13,6 +13,7 @@
 
 #define PROTECT_SYSTEM "ProtectSystem=full\n"
 #define SYNC_RIGHTS    "CapabilityBoundingSet=CAP_CHOWN CAP_FSETID\n"
+#define NETWORK_RIGHTS "CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW\n"
 #define READ_ONLY      "ReadOnlyPaths="
 #define WRITABLE       "ReadWritePaths="
 
@@ -35,11 +36,12 @@ static const char settings[] =
     "CapabilityBoundingSet=CAP_SYS_NICE CAP_SYS_RESOURCE\n"
     "# To serve HTTP on any port, as another user.\n"
     "CapabilityBoundingSet=CAP_NET_BIND_SERVICE CAP_SETUID CAP_SETGID\n"
+    "# To add and announce floating IPs. A reload can bring the first one.\n" NETWORK_RIGHTS
     "NoNewPrivileges=yes\n"
     "ReadOnlyPaths=-/proc/sys -/proc/sysrq-trigger\n"
     "ProtectKernelModules=yes\n"
     "ProtectKernelLogs=yes\n"
-    "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK\n"
+    "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK AF_PACKET\n"
     "RestrictNamespaces=yes\n"
     "RestrictRealtime=yes\n";
 
@@ -183,6 +185,7 @@ bool sandbox_text_fits(const char *text, const struct config *c)
     char real[PATH_MAX];
 
     if (sandbox_any_custom_option(c) || (c->sync.count > 0 && !strstr(text, SYNC_RIGHTS)) ||
+        (c->floating_ip.count > 0 && !strstr(text, NETWORK_RIGHTS)) ||
         (sandbox_needs_system_write(c) && (strstr(text, PROTECT_SYSTEM) || strstr(text, READ_ONLY "\""))))
         return false;
     sandbox_list_sync_directories(c, &writable);

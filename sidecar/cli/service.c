@@ -3,9 +3,11 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "cli/sandbox.h"
@@ -243,4 +245,15 @@ int service_await_start(const struct config *c)
     return output_fail(
         CLI_FAILED, "the sidecar %s, so this host does not compete for the lease: journalctl -u %s says why",
         s.running ? "does not get through its start" : "has exited", s.name);
+}
+
+bool service_lacks_network_rights(const struct config *c)
+{
+    json_auto_t *status = c->floating_ip.count > 0 ? service_read_fresh_status(c) : NULL;
+    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3,
+                                              (int)json_integer_value(json_object_get(status, "pid"))};
+    struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {0};
+
+    return status && syscall(SYS_capget, &header, rights) == 0 &&
+           !(rights[0].effective & CAP_TO_MASK(CAP_NET_ADMIN)) && interfaces_may_change();
 }

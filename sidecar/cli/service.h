@@ -40,5 +40,8 @@ int service_await_start(const struct config *config);
 json_t *service_read_fresh_status(const struct config *config);
 json_t *service_read_last_status(const struct config *config);
 
+/* Did the running sidecar start in a sandbox that is too old for its floating IPs? */
+bool service_lacks_network_rights(const struct config *config);
+
 /* The role in the status of the local sidecar; "": none answers. */
 const char *service_read_role(const struct config *config, char ret[ROWS_WORD_MAX + 1]);

@@ -240,6 +240,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .excluded_units = o->excluded_units,
                         .accept_risk = o->accept_risk,
                         .extra_hooks = o->extra_hooks,
+                        .floating_ip = &o->floating_ip,
                         .sync = &o->sync,
                         .sync_exclude = &o->sync_exclude,
                         .command = o->command};

@@ -23,8 +23,8 @@ struct setup {
     const char *name, *unit, *command; /* one of the last two is NULL */
     const char *excluded_units;        /* a list, like unit */
     bool accept_risk;
-    const char *extra_hooks;                       /* may be NULL */
-    const struct config_list *sync, *sync_exclude; /* may be NULL */
+    const char *extra_hooks;                                     /* may be NULL */
+    const struct config_list *sync, *sync_exclude, *floating_ip; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
     bool unencrypted;              /* connect to other hosts without TLS */

@@ -33,6 +33,8 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
         config_edit_print_string(f, "controller_command", s->command);
     if (s->extra_hooks)
         config_edit_print_string(f, "extra_hooks", s->extra_hooks);
+    if (s->floating_ip && s->floating_ip->count > 0)
+        config_edit_print_list(f, "floating_ip", s->floating_ip);
     if (s->sync && s->sync->count > 0)
         config_edit_print_list(f, "sync", s->sync);
     if (s->sync_exclude && s->sync_exclude->count > 0)

@@ -11,8 +11,10 @@
 #include "cli/cli.h"
 #include "cli/hook_conf.h"
 #include "cli/sandbox.h"
+#include "cli/service.h"
 #include "doctor/check.h"
 #include "doctor/collect.h"
+#include "doctor/status_file.h"
 #include "hook/hook.h"
 #include "util/strbuf.h"
 
@@ -140,9 +142,10 @@ static void check_hook_configs(const struct config *c, struct findings *f)
                      "write that file: without it the controller does not start on this host", "%s",
                      errors.warnings[i] + strlen("warning: "));
     if (sandbox_is_outdated(c))
-        findings_add(
-            f, FINDING_WARN, "hooks", NULL, "run galera-lease enable again, then restart the sidecar",
-            "a hook, command or directory does not fit the sidecar's sandbox, so it may not start again");
+        findings_add(f, FINDING_WARN, "hooks", NULL,
+                     "run galera-lease enable again, then restart the sidecar",
+                     "a hook, command, directory or floating IP does not fit the sidecar's sandbox, so it "
+                     "may not start again");
 }
 
 /* Hooks, password file, certificates: as this user sees them. */
@@ -171,6 +174,31 @@ static void check_files(const struct cli_options *o, const struct config *c, str
     if (c->standalone)
         findings_add(f, FINDING_WARN, "config", NULL, "use a Galera cluster of three nodes",
                      "standalone = true: one server without a quorum decides; when it is down, nobody leads");
+}
+
+/* Only the sidecar knows of its rights, and of another machine that answers. */
+static void check_floating_ips(const struct config *c, struct findings *f)
+{
+    json_auto_t *status = c->floating_ip.count > 0 ? service_read_fresh_status(c) : NULL;
+    const json_t *reported = json_object_get(status, "floating_ip"),
+                 *list = json_object_get(reported, "addresses");
+    struct start_problem problem;
+
+    if (!config_find_floating_ip_problem(c, &problem))
+        start_problem_set(&problem, "%s\n%s", status_file_text(reported, "problem"),
+                          status_file_text(reported, "remedy"));
+    if (problem.reason[0]) {
+        findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.reason);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *ip = json_array_get(list, i);
+
+        findings_add(f, FINDING_OK, "address", status_file_text(ip, "address"), NULL,
+                     json_is_true(json_object_get(ip, "present")) ? "is on %s"
+                                                                  : "goes to %s when this member leads",
+                     status_file_text(ip, "interface"));
+    }
 }
 
 static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,
@@ -212,6 +240,7 @@ int verb_check(const struct cli_options *o)
         return print_result(o, config.name, &f, true);
     }
     check_files(o, &config, &f);
+    check_floating_ips(&config, &f);
     /* An unusable password file was already reported. The servers' answers are useful even without it. */
     if (config.password_file[0])
         access_password_read(config.password_file, password);

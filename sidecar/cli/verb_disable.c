@@ -8,10 +8,12 @@
 #include "cli/admin.h"
 #include "cli/departure.h"
 #include "cli/files.h"
+#include "cli/floating_ip_setup.h"
 #include "cli/service.h"
 #include "cli/units.h"
 #include "controller/unit.h"
 #include "doctor/status_file.h"
+#include "net/owned.h"
 #include "schema/schema.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
@@ -249,8 +251,12 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
         plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
     if (d->sidecar_can_detach)
         plan_call_quietly(plan, detach_units, d);
+    if (d->facts.leads) /* they could expire while the sidecar ends */
+        plan_call_quietly(plan, floating_ip_setup_make_permanent, &d->config);
     plan_disable_sidecar(plan, d);
     plan_call_quietly(plan, detach_units, d);
+    if (d->config.floating_ip.count > 0)
+        plan_call(plan, floating_ip_setup_make_permanent, &d->config, "keep the floating IPs on this host");
     plan_call_quietly(plan, replan_if_stopped, d);
     units_plan_enable(plan, &d->units);
     bool reload = service_plan_remove_files(plan, &d->config);
@@ -258,6 +264,7 @@ static void plan_leave_as_last(struct plan *plan, struct disable *d)
     if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
         plan_systemctl(plan, "daemon-reload");
     units_plan_start(plan, &d->units);
+    plan_call_with_path(plan, owned_forget_all, d->config.run_dir);
     plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
 }
 
@@ -268,6 +275,7 @@ static void plan_leave_to_others(struct plan *plan, struct disable *d)
     plan_push_if_failing(plan, d);
     plan_call_with_path(plan, unit_attach, d->config.run_dir);
     plan_disable_sidecar(plan, d);
+    plan_call_quietly(plan, floating_ip_setup_remove, &d->config);
     if (blocks && d->facts.service_enabled)
         plan_call_quietly(plan, replan_if_last, d);
     bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
@@ -319,6 +327,8 @@ static void print_result(const struct disable *d, bool changed)
     else if (changed)
         printf("This host no longer competes for the lease %s%s\n", lease,
                d->facts.has_units ? "" : ", and its controller is stopped here");
+    if (d->departure == DEPARTURE_LAST_MEMBER)
+        floating_ip_setup_print_kept(&d->config);
 }
 
 /* The administrator is needed only for an old schema. An error in these options is refused in any case. */

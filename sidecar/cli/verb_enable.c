@@ -9,6 +9,7 @@
 #include "cli/enable_options.h"
 #include "cli/enable_reload.h"
 #include "cli/enable_sync.h"
+#include "cli/floating_ip_setup.h"
 #include "cli/membership.h"
 #include "cli/service.h"
 #include "cli/setup.h"
@@ -35,6 +36,7 @@ struct enable {
     struct enable_config edit;
     struct enable_sync sync;
     struct enable_reload reload;
+    struct floating_ip_setup floating_ips;
     bool is_first_host; /* there is no configuration yet */
 };
 
@@ -158,6 +160,9 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
     if (r == CLI_OK)
         r = check_duplicate_name(e, db);
     if (r == CLI_OK)
+        r = floating_ip_setup_check(&e->floating_ips, db,
+                                    e->is_first_host || wordlist_has(e->edit.added, "floating_ip"));
+    if (r == CLI_OK)
         r = enable_sync_check(&e->sync, db, will_adopt(e));
     if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) /* else the plan has init already */
         plan_call(plan, run_init, &e->options, "galera-lease init");
@@ -247,6 +252,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     plan_call_with_path(plan, unit_attach, c->run_dir);
     plan_files(plan, e);
     enable_reload_plan(plan, &e->reload);
+    floating_ip_setup_plan_takeover(plan, &e->floating_ips);
     bool adopts = will_adopt(e);
 
     if (retired_here(e) && adopts)
@@ -261,6 +267,7 @@ static void plan_host(struct plan *plan, struct enable *e)
     if (retired_here(e))
         plan_call(plan, revive_when_controlled, e, "revive the lease %s", c->name);
     enable_sync_plan_wait(plan, &e->sync);
+    floating_ip_setup_plan_wait(plan, &e->floating_ips);
 }
 
 /* What the plan does to the controller, if the operator may not expect it. */
@@ -395,6 +402,7 @@ int verb_enable(const struct cli_options *given)
         .options = *given,
         .first_host = {.options = &e.options, .config = &e.config},
         .edit = {.options = &e.options, .config = &e.config},
+        .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
         .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = choose_config(&e);

@@ -48,15 +48,19 @@ static int print_errors_json(const char *path, const struct config *c, const str
 static void check_host(const struct config *c, struct config_errors *errors)
 {
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
+    struct start_problem problem;
 
     hook_conf_check(c, errors);
     if (sandbox_is_outdated(c))
-        config_errors_add(
-            errors, CONFIG_WARNING,
-            "%s: warning: a hook, command or directory does not fit the sandbox of the sidecar's unit, so "
-            "the sidecar may not start. Run galera-lease enable again before you restart it",
-            c->file);
+        config_errors_add(errors, CONFIG_WARNING,
+                          "%s: warning: a hook, command, directory or floating IP does not fit the sandbox "
+                          "of the sidecar's unit, so "
+                          "the sidecar may not start. Run galera-lease enable again before you restart it",
+                          c->file);
     config_watchdog_check(c, errors);
+    if (config_find_floating_ip_problem(c, &problem))
+        config_errors_add(errors, CONFIG_WARNING, "%s: warning: %s, so this member cannot be elected: %s",
+                          c->file, problem.reason, problem.remedy);
     for (size_t i = nonfatal; i < errors->nonfatal_count; i++)
         fprintf(stderr, "%s\n", errors->nonfatal[i]);
     for (size_t i = warnings; i < errors->warning_count; i++)

@@ -202,6 +202,27 @@ static void print_failback(const json_t *f)
                    "none, because an operator chose the leader: galera-lease switchover moves it");
 }
 
+/* The addresses of a sidecar that does not answer may have expired. */
+static void print_floating_ips(const json_t *s)
+{
+    const json_t *f = json_object_get(s, "floating_ip"), *list = json_object_get(f, "addresses");
+    const char *problem = status_file_text(f, "problem");
+
+    if (json_is_false(json_object_get(s, "answers")))
+        return;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *ip = json_array_get(list, i);
+        bool present = json_is_true(json_object_get(ip, "present"));
+
+        print_line("address:", "%s is %s%s", status_file_text(ip, "address"),
+                   present ? "on " : "not on this host", present ? status_file_text(ip, "interface") : "");
+    }
+    if (!strstr(status_file_text(s, "why_not_leader"), problem)) {
+        print_field("problem:", f, "problem", "");
+        print_field("do:", f, "remedy", "");
+    }
+}
+
 static void print_holder(const json_t *s)
 {
     const char *holder = status_file_text(s, "holder");
@@ -233,6 +254,7 @@ static void print_status_text(const json_t *s)
     print_field("do:", s, "action", "");
     print_holder(s);
     print_failback(json_object_get(s, "failback"));
+    print_floating_ips(s);
     print_protection(s);
     print_sync(s);
     print_field("drift:", s, "drift", "");

@@ -67,7 +67,7 @@ static const struct cli_verb verbs[] = {
     {"enable",
      CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
          FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
-         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_EXTRA_HOOKS,
+         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS,
      30, verb_enable, "run the sidecar of this host as a service, also after a boot"},
     {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN, 10, verb_disable,
      "undo enable: the controller moves to another member"},

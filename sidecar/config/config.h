@@ -15,6 +15,7 @@
 #include "db/access.h"
 #include "hook/hook.h"
 #include "monitor/drift.h"
+#include "net/floating_ip.h"
 
 #define CONFIG_TEXT_MAX      256
 #define CONFIG_PATH_MAX      256
@@ -63,6 +64,7 @@ struct config {
     char name[LEASE_NAME_MAX + 1], member[LEASE_NAME_MAX + 1];
     char address[CONFIG_TEXT_MAX];
     char address_network[CONFIG_TEXT_MAX]; /* if given as a network; address is empty if we are not in it */
+    struct config_list floating_ip;
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
     char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints; empty: the first */
@@ -141,6 +143,13 @@ uint32_t config_listed_priority(const struct config_list *prefer, const char *me
 
 /* This member's priority, by both options. */
 uint32_t config_priority(const struct config *config);
+
+/* Parses the entries of floating_ip. */
+struct floating_ip_list config_floating_ips(const struct config_list *floating_ip);
+bool config_ttl_fits_floating_ip(const struct config *config);
+
+/* True: a floating IP would not work on this host now. */
+bool config_find_floating_ip_problem(const struct config *config, struct start_problem *ret);
 
 /* libexec_dir, or else the installed directory. */
 const char *config_libexec_dir(const struct config *config);

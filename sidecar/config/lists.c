@@ -113,6 +113,24 @@ static const char *sync_path_error(const struct config_list *list, const char *p
     return NULL;
 }
 
+struct floating_ip_list config_floating_ips(const struct config_list *texts)
+{
+    struct floating_ip_list ips = {0};
+
+    for (size_t i = 0; i < texts->count && i < FLOATING_IPS_MAX; i++)
+        floating_ip_parse(texts->text[i], &ips.list[ips.count++]);
+    return ips;
+}
+
+static const char *floating_ip_error(const struct config_list *list, const char *text)
+{
+    const struct floating_ip_list earlier = config_floating_ips(list);
+    struct floating_ip ip;
+    const char *problem = floating_ip_parse(text, &ip);
+
+    return !problem && floating_ip_find(&earlier, &ip.address) ? "has the address of another entry" : problem;
+}
+
 const char *config_entry_error(const struct option_row *o, const struct config_list *list, const char *text)
 {
     if (text[0] == '\0')
@@ -125,6 +143,8 @@ const char *config_entry_error(const struct option_row *o, const struct config_l
         return "is given twice";
     if (o->type == OPTION_MEMBERS)
         return parse_name_valid(text) ? NULL : "is not a valid name of a member";
+    if (o->type == OPTION_ADDRESSES)
+        return floating_ip_error(list, text);
     if (o->type != OPTION_PATHS)
         return NULL;
     if (text[0] != '/')
@@ -220,6 +240,8 @@ static const char *example_entry(const struct option_row *o)
 {
     if (o->type == OPTION_PATTERNS)
         return o->flags & OPTION_SYNC ? "*.log" : "^#";
+    if (o->type == OPTION_ADDRESSES)
+        return "10.0.0.100/24";
     return o->type == OPTION_PATHS ? "/etc/cmon.cnf" : "node1";
 }
 
@@ -251,7 +273,7 @@ void config_store_list(struct config_reader *r, const struct option_row *o, cons
                 CONFIG_UNITS_MAX);
     } else if (is_list && count <= o->max) {
         add_entries(r, o, s, add_text);
-    } else if (config_setting_get_string(s) && o->type == OPTION_MEMBERS) {
+    } else if (config_setting_get_string(s) && (o->type == OPTION_MEMBERS || o->type == OPTION_ADDRESSES)) {
         add_single(r, o, s);
     } else {
         config_error(r, s, o->name, "must be a list of at most %u strings in quotes, like (\"%s\")", o->max,

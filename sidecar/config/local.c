@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include "config/reader.h"
+#include "net/owned.h"
 #include "util/address.h"
+#include "util/cleanup.h"
 
 /* Tests the directory of the socket, which exists even while the server is down. */
 static bool socket_directory_exists(const char *socket)
@@ -62,14 +64,23 @@ static void put_own_node_first(struct config *c)
 
 static void resolve_address(struct config *c)
 {
+    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    const struct floating_ip_list floating = config_floating_ips(&c->floating_ip);
     struct address network;
     unsigned bits;
 
     if (!address_parse_network(c->address, &network, &bits))
         return;
     strcpy(c->address_network, c->address);
-    if (!address_find_local(&network, bits, c->address, sizeof c->address))
-        c->address[0] = '\0';
+    c->address[0] = '\0';
+    interfaces_read(&host);
+    for (size_t i = 0; i < host.address_count && !c->address[0]; i++) {
+        const struct address *own = &host.addresses[i].address;
+
+        if (address_in_network(own, &network, bits) && !floating_ip_find(&floating, own) &&
+            !owned_has(c->run_dir, own))
+            address_format(own, c->address);
+    }
 }
 
 void config_adapt_to_host(struct config *c)
@@ -77,4 +88,17 @@ void config_adapt_to_host(struct config *c)
     if (c->own_node_first)
         put_own_node_first(c);
     resolve_address(c);
+}
+
+bool config_find_floating_ip_problem(const struct config *c, struct start_problem *ret)
+{
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+
+    if (ips.count == 0 || interfaces_read(&host) < 0)
+        return false;
+    for (size_t i = 0; i < ips.count; i++)
+        if (!floating_ip_choose_interface(&ips.list[i], &ips, &host, ret))
+            return true;
+    return false;
 }

@@ -15,6 +15,8 @@ const struct option_row option_rows[] = {
     {"address", OPTION_TEXT, OPTION_RELOADABLE, FIELD(address), "", 0, 0,
      "the address of this controller for people and clients; a network, like \"10.0.0.0/24\", means this "
      "host's address in it"},
+    {"floating_ip", OPTION_ADDRESSES, OPTION_RELOADABLE, FIELD(floating_ip), NULL, 0, FLOATING_IPS_MAX,
+     "addresses that move with the lease, like \"10.0.0.100/24\" or \"10.0.0.100/24 dev eth0\""},
     {"endpoints", OPTION_ENDPOINTS, OPTION_REQUIRED | OPTION_RELOADABLE, FIELD(endpoints), NULL, 0, 0,
      "Galera nodes in order of preference: \"unix:/path\" or \"host:port\""},
     {"controller_endpoint", OPTION_TEXT, OPTION_RELOADABLE, FIELD(controller_endpoint), "", 0, 0,

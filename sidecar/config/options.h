@@ -17,6 +17,7 @@ enum option_type {
     OPTION_PATHS,     /* list of at most max absolute paths */
     OPTION_PATTERNS,  /* list of at most max extended regular expressions */
     OPTION_MEMBERS,   /* a member's name, or a list of at most max */
+    OPTION_ADDRESSES, /* a floating IP, or a list of at most max */
     OPTION_UNITS,     /* a unit's name, or a list of them; stored as a word list (util/wordlist.h) */
     OPTION_WEBHOOKS,  /* list of groups, with rows of their own */
 };
@@ -50,7 +51,8 @@ extern const size_t option_row_count;
 /* Is its field a struct config_list? */
 static inline bool option_is_text_list(const struct option_row *o)
 {
-    return o->type == OPTION_PATHS || o->type == OPTION_PATTERNS || o->type == OPTION_MEMBERS;
+    return o->type == OPTION_PATHS || o->type == OPTION_PATTERNS || o->type == OPTION_MEMBERS ||
+           o->type == OPTION_ADDRESSES;
 }
 
 const struct option_row *option_find(const char *name);

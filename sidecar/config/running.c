@@ -36,6 +36,7 @@ uint64_t config_option_digest(const struct config *c, const struct option_row *o
     case OPTION_NUMBER:
     case OPTION_EVENTS:
     case OPTION_MEMBERS:
+    case OPTION_ADDRESSES:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
     case OPTION_WEBHOOKS: break; /* the struct was zeroed first */

@@ -207,6 +207,30 @@ static void check_http(struct config_reader *r)
         config_reject_option(r, "http_tls_cert", "has no effect without http_listen");
 }
 
+bool config_ttl_fits_floating_ip(const struct config *c)
+{
+    return c->timing.ttl_ns >= c->timing.renew_ns + FLOATING_IP_MIN_LEASE_NS;
+}
+
+static void check_floating_ips(struct config_reader *r)
+{
+    const struct config *c = r->config;
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+    struct access_endpoint endpoint;
+    struct address address;
+
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
+            address_parse(endpoint.host, &address) && floating_ip_find(&ips, &address))
+            config_reject_option(r, "floating_ip",
+                                 "%s is a database node in endpoints: choose a free address", endpoint.host);
+    if (ips.count > 0 && !r->errors->timing_invalid && !config_ttl_fits_floating_ip(c))
+        config_reject_option(
+            r, "floating_ip",
+            "needs a ttl that is at least 3s longer than renew: the kernel counts the lifetime "
+            "of an address in whole seconds");
+}
+
 void config_complete_and_check(struct config_reader *r)
 {
     struct config *c = r->config;
@@ -228,4 +252,5 @@ void config_complete_and_check(struct config_reader *r)
     config_check_key_pair(r, "http_tls_key", c->http_tls_cert, c->http_tls_key);
     if (!r->errors->timing_invalid)
         config_check_timing(r);
+    check_floating_ips(r);
 }

@@ -112,6 +112,7 @@ static void store_by_type(struct config_reader *r, const struct option_row *o, c
     case OPTION_ENDPOINTS:
     case OPTION_EVENTS:
     case OPTION_MEMBERS:
+    case OPTION_ADDRESSES:
     case OPTION_PATHS:
     case OPTION_PATTERNS:
     case OPTION_WEBHOOKS: break;

@@ -264,6 +264,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_FITNESS:
         l->election.fit = e->fitness.fit;
         l->restart.impossible = e->fitness.cannot_start;
+        l->address_lost = e->fitness.address_lost;
         break;
     case LEASE_EVENT_SETTINGS: apply_settings(l, e); break;
     case LEASE_EVENT_HEALTH: apply_health(l, e); break;

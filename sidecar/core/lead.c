@@ -155,6 +155,8 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     if (l->shutting_down)
         lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
+    if (l->address_lost && peers_other_can_lead(l)) /* R19: alone, it does more good without its address */
+        lead_begin_handover(l, LEASE_REASON_ADDRESS);
     if (advance_handover(l)) {
         leave_demote(l, out, l->handover.reason);
         return;

@@ -101,7 +101,8 @@ static void back_off(struct lease *l)
     if (l->reason == LEASE_REASON_PROMOTE_FAILED)
         wait = ttl << min_u64(l->controller.promote_failures, 4);
     else if (l->reason == LEASE_REASON_UNVERIFIED || l->reason == LEASE_REASON_UNHEALTHY ||
-             l->reason == LEASE_REASON_GUARDIAN || l->reason == LEASE_REASON_FILES)
+             l->reason == LEASE_REASON_GUARDIAN || l->reason == LEASE_REASON_FILES ||
+             l->reason == LEASE_REASON_ADDRESS)
         wait = ttl;
     else if (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER)
         wait = ttl / 2;

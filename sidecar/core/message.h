@@ -138,6 +138,7 @@ enum lease_reason {
     LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
     LEASE_REASON_RESTART,        /* an operator or the host asked for a stop or restart of the controller */
     LEASE_REASON_FILES,          /* the controller's files could not be applied or stored */
+    LEASE_REASON_ADDRESS,        /* a floating IP could not be restored */
     LEASE_REASONS
 };
 
@@ -290,6 +291,7 @@ struct lease_event {
         struct {
             bool fit;
             bool cannot_start; /* unfit, and even a restart on this host would fail (R9) */
+            bool address_lost; /* a floating IP is gone, and cannot be restored (R19) */
         } fitness;
         struct {
             uint32_t priority; /* 0: not elected again; a leader keeps leading */

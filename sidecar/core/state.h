@@ -334,6 +334,7 @@ struct lease {
     struct lease_stop stop;
     struct lease_restart restart;
     struct lease_files files;
+    bool address_lost; /* as the shell last reported (R19) */
 
     /* write stalls (R15) */
     bool all_read_pulse; /* all other members do */

@@ -49,7 +49,8 @@ static void execute_command(struct node *n, const struct lease_command *c)
                   (unsigned long long)c->write.wanted.version.epoch,
                   (unsigned long long)c->write.wanted.version.counter);
         counters_write_sent(&n->counters, c->write.kind, clocks_boot_ns());
-        if (client_write_lease(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
+        if (!floating_ips_admit_write(&n->floating_ips, c->write.wanted.ttl_ms) ||
+            client_write_lease(n->client, c->write.op, c->write.kind, &c->write.expected, &c->write.wanted,
                                requests_hold_reason(n, &c->write.wanted)) < 0)
             queue_refusal(n, c->write.op, true);
         break;

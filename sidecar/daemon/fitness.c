@@ -14,7 +14,9 @@
 /* The reason is empty if there is none. */
 static const struct start_problem *first_start_problem(const struct fitness *f)
 {
-    return f->start_problem.reason[0] ? &f->start_problem : &f->node_problem;
+    if (f->start_problem.reason[0])
+        return &f->start_problem;
+    return f->node_problem.reason[0] ? &f->node_problem : &f->address_problem;
 }
 
 /* R14: an adoption starts nothing, and its refusal would stop a running controller. */
@@ -22,7 +24,8 @@ static bool start_blocked(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
 
-    return (f->start_wait_end_ns != 0 || first_start_problem(f)->reason[0]) &&
+    return (f->start_wait_end_ns != 0 || floating_ips_unchecked(&n->floating_ips) ||
+            first_start_problem(f)->reason[0]) &&
            n->lease.adoption.until_fast_ns == 0;
 }
 
@@ -54,9 +57,12 @@ static bool cannot_start(const struct node *n)
 static void report_fitness(struct node *n)
 {
     struct lease_event e = {.type = LEASE_EVENT_FITNESS,
-                            .fitness = {.fit = is_fit(n), .cannot_start = cannot_start(n)}};
+                            .fitness = {.fit = is_fit(n),
+                                        .cannot_start = cannot_start(n),
+                                        .address_lost = n->floating_ips.lost_for_good}};
 
     n->fitness.reported_fit = e.fitness.fit;
+    n->fitness.reported_address_lost = e.fitness.address_lost;
     event_queue_push(&n->events, &e);
     n->heartbeat_due = true; /* fitness affects the ranking */
     n->status_due = true;
@@ -66,7 +72,8 @@ void fitness_report_if_changed(struct node *n)
 {
     if (clocks_boot_ns() >= n->fitness.start_wait_end_ns)
         n->fitness.start_wait_end_ns = 0;
-    if (!n->lease.exited && is_fit(n) != n->fitness.reported_fit)
+    if (!n->lease.exited && (is_fit(n) != n->fitness.reported_fit ||
+                             n->floating_ips.lost_for_good != n->fitness.reported_address_lost))
         report_fitness(n);
 }
 
@@ -129,6 +136,21 @@ void fitness_update_endpoint(struct node *n)
                  endpoint);
     f->endpoint_checked = true;
     f->endpoint_reachable = !reason;
+    report_fitness(n);
+}
+
+void fitness_update_floating_ips(struct node *n)
+{
+    struct fitness *f = &n->fitness;
+    const struct start_problem *problem = &n->floating_ips.report.problem;
+
+    if (strcmp(problem->reason, f->address_problem.reason) == 0) {
+        fitness_report_if_changed(n);
+        return;
+    }
+    f->address_problem = *problem;
+    if (first_start_problem(f) == &f->address_problem)
+        log_start_problem(n);
     report_fitness(n);
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 /*
  * Decides whether this member may be elected (R9, R11), and reports that to the core. It needs its
- * controller's database node, a required watchdog, a passed precheck hook and a passed start check.
+ * controller's database node, a required watchdog, a link for its floating IPs, a passed precheck hook and a
+ * passed start check.
  */
 #include "daemon/start_check.h"
 #include "monitor/poller.h"
@@ -14,22 +15,24 @@ struct fitness {
     struct poller *precheck;                   /* NULL: none is configured */
     struct poller_result precheck_result;      /* the last result */
     bool has_precheck_result;
-    bool reported_fit; /* as last reported to the core */
+    bool reported_fit, reported_address_lost; /* as last reported to the core */
 
     struct poller *start_poller;
-    struct start_check start_check;     /* belongs to that poller */
-    uint64_t start_wait_end_ns;         /* its first result is awaited until then; 0: no longer */
-    struct start_problem start_problem; /* its last result */
-    struct start_problem node_problem;  /* the controller's database node has read_only on */
+    struct start_check start_check;       /* belongs to that poller */
+    uint64_t start_wait_end_ns;           /* its first result is awaited until then; 0: no longer */
+    struct start_problem start_problem;   /* its last result */
+    struct start_problem node_problem;    /* the controller's database node has read_only on */
+    struct start_problem address_problem; /* a floating IP does not work here */
 };
 
 void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */
 void fitness_end(struct fitness *fitness);
 
 void fitness_report_if_changed(struct node *node);
-void fitness_update_endpoint(struct node *node);  /* after a database answer or a tick */
-void fitness_update_watchdog(struct node *node);  /* after a report of the guardian */
-void fitness_mark_save_failed(struct node *node); /* the state file could not be written */
+void fitness_update_endpoint(struct node *node);     /* after a database answer or a tick */
+void fitness_update_watchdog(struct node *node);     /* after a report of the guardian */
+void fitness_update_floating_ips(struct node *node); /* after a report of their keeper */
+void fitness_mark_save_failed(struct node *node);    /* the state file could not be written */
 
 /* Why this member cannot be elected: one sentence. */
 void fitness_unfit_reason(const struct node *node, char *buf, size_t size);

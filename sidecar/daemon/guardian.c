@@ -146,7 +146,7 @@ void guardian_queue_if_stopped(struct node *n)
 {
     uint64_t epoch;
 
-    if (page_is_stopped(n->guardian.page, &epoch))
+    if (page_is_stopped(n->guardian.page, &epoch) && floating_ips_remove(n))
         queue_event(n, LEASE_GUARDIAN_STOPPED, epoch);
 }
 
@@ -213,8 +213,10 @@ void guardian_extend(struct node *n, const struct lease_command *c)
     n->guardian.deadline_ns = c->guardian.deadline_ns;
     if (page_extend(n->guardian.page, c->guardian.deadline_ns, &n->clocks) == PAGE_FENCING)
         guardian_queue_fencing(n);
-    if (earlier)
+    if (earlier) {
         guardian_process_wake(&n->guardian.process); /* it sleeps until the old deadline */
+        floating_ips_follow_earlier_deadline(&n->floating_ips);
+    }
 }
 
 void guardian_disarm(struct node *n)

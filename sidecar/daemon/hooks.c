@@ -13,6 +13,12 @@
 
 static void on_hook_ready(void *userdata);
 
+/* The core takes the hook for running, but it has no process yet. */
+static bool is_deferred(const struct node *n)
+{
+    return n->hooks.quick_check_running || n->hooks.start_waits;
+}
+
 static bool leads_in_stall(const struct node *n)
 {
     return n->lease.role == LEASE_LEADER && lease_stalled(&n->lease);
@@ -117,6 +123,9 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
                     NULL, "lease=%s extra_hooks=%s", n->config->name, n->config->extra_hooks);
         outcome = HOOK_FAILED;
     }
+    n->hooks.waiting_stop_id = confirms_stop(n, outcome) && !floating_ips_remove(n) ? id : 0;
+    if (n->hooks.waiting_stop_id != 0)
+        return;
     if (outcome == HOOK_OK || outcome == HOOK_STOPPED)
         e.hook.result = outcome == HOOK_OK ? LEASE_HOOK_DONE : LEASE_HOOK_STOPPED;
     count_hook_end(n, e.hook.result == LEASE_HOOK_FAILED);
@@ -167,7 +176,7 @@ static void on_hook_ready(void *userdata)
 {
     struct node *n = userdata;
 
-    if (n->hooks.id == 0 || n->hooks.killing_leftovers || n->hooks.quick_check_running)
+    if (n->hooks.id == 0 || n->hooks.killing_leftovers || is_deferred(n))
         return;
     unwatch_hook(n); /* before dispatch closes the fds: their numbers may be reused at once */
     enum hook_outcome outcome = hook_dispatch(&n->hooks.run);
@@ -270,6 +279,34 @@ static bool choose_quick_check(struct node *n, const struct lease_command *c)
     return n->lease.role == LEASE_LEADER || n->lease.role == LEASE_DEMOTING;
 }
 
+static void run_deferred_command(struct node *n)
+{
+    struct lease_command c = n->hooks.deferred_command;
+
+    clocks_sample(&n->clocks);
+    c.hook.budget_ns = sub_u64(n->hooks.until_fast_ns, n->clocks.fast_ns);
+    run_hook_command(n, &c);
+}
+
+void hooks_continue(struct node *n)
+{
+    const struct start_problem *problem = &n->floating_ips.report.problem;
+
+    if (n->hooks.waiting_stop_id != 0)
+        queue_result(n, n->hooks.waiting_stop_id, HOOK_STOPPED);
+    if (!n->hooks.start_waits || floating_ips_add(n) == FLOATING_IPS_PENDING)
+        return;
+    n->hooks.start_waits = false;
+    n->hooks.id = 0;
+    if (floating_ips_add(n) == FLOATING_IPS_DONE) {
+        run_deferred_command(n);
+        return;
+    }
+    log_error("floating-ip", "The controller is not started without its floating IP. The lease is released",
+              problem->remedy, "lease=%s why=%s", n->config->name, LOG_QUOTE(problem->reason));
+    queue_result(n, n->hooks.deferred_command.hook.id, HOOK_NOT_RUN);
+}
+
 void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
@@ -284,18 +321,19 @@ void hooks_start(struct node *n, const struct lease_command *c)
         n->hooks.quick_check_running =
             quick_check_start(&n->hooks.quick_check, c->hook.id, expected, scan_rogue);
     }
-    if (!n->hooks.quick_check_running) {
+    n->hooks.start_waits = c->hook.hook == LEASE_HOOK_PROMOTE && floating_ips_add(n) != FLOATING_IPS_DONE;
+    if (!is_deferred(n)) {
         run_hook_command(n, c);
         return;
     }
     n->hooks.deferred_command = *c;
     n->hooks.id = c->hook.id;
+    hooks_continue(n);
 }
 
 static void on_quick_check(void *userdata)
 {
     struct node *n = userdata;
-    struct lease_command c = n->hooks.deferred_command;
     enum hook_outcome outcome;
     uint32_t id;
 
@@ -309,9 +347,7 @@ static void on_quick_check(void *userdata)
         queue_result(n, id, outcome);
         return;
     }
-    clocks_sample(&n->clocks);
-    c.hook.budget_ns = sub_u64(n->hooks.until_fast_ns, n->clocks.fast_ns);
-    run_hook_command(n, &c);
+    run_deferred_command(n);
 }
 
 void hooks_sync_budget(struct node *n)
@@ -319,17 +355,20 @@ void hooks_sync_budget(struct node *n)
     if (n->hooks.id == 0 || n->hooks.id != n->lease.hook.id ||
         n->lease.hook.until_fast_ns <= n->hooks.until_fast_ns)
         return;
-    hook_extend_budget(&n->hooks.run, n->lease.hook.until_fast_ns - n->hooks.until_fast_ns);
+    if (!is_deferred(n))
+        hook_extend_budget(&n->hooks.run, n->lease.hook.until_fast_ns - n->hooks.until_fast_ns);
     n->hooks.until_fast_ns = n->lease.hook.until_fast_ns;
 }
 
 void hooks_kill(struct node *n, uint32_t id)
 {
+    if (n->hooks.waiting_stop_id == id)
+        n->hooks.waiting_stop_id = 0;
     if (n->hooks.id == 0 || n->hooks.id != id)
         return;
     bool timed_out = n->lease.now.fast_ns >= n->hooks.until_fast_ns;
 
-    if (n->hooks.kind != LEASE_HOOK_CHECK)
+    if (n->hooks.kind != LEASE_HOOK_CHECK && !is_deferred(n))
         log_warning("hook-kill", "The hook was killed", NULL,
                     "lease=%s hook=%s step=%s epoch=%llu why=\"%s\"", n->config->name,
                     hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run),
@@ -337,11 +376,11 @@ void hooks_kill(struct node *n, uint32_t id)
                     timed_out ? "its budget is used up" : "something else is more urgent");
     /* A hook that is killed for more urgent work does not count as failed. */
     count_hook_end(n, timed_out);
-    if (!n->hooks.quick_check_running) {
+    if (!is_deferred(n)) {
         unwatch_hook(n);
         hook_deinit(&n->hooks.run); /* kills the hook and its remaining processes */
     }
-    n->hooks.quick_check_running = false;
+    n->hooks.quick_check_running = n->hooks.start_waits = false;
     if (n->hooks.kind == LEASE_HOOK_PROMOTE)
         crash_cleanup_unmark_promote(n);
     n->hooks.killing_leftovers = false;

@@ -23,6 +23,9 @@ struct hooks {
 
     bool extra_hooks_done; /* they have succeeded in the last demote, and no start has followed */
 
+    bool start_waits;         /* for the floating IPs, with deferred_command */
+    uint32_t waiting_stop_id; /* this check's "stopped" waits until they are removed; 0: none */
+
     struct quick_check quick_check;
     bool check_works;         /* the check hook has run, and its last answer was running or stopped */
     bool quick_check_running; /* the hook runs only if the quick check cannot tell */
@@ -34,6 +37,7 @@ int hooks_init(struct node *node); /* 0 or -errno */
 void hooks_reload(struct node *node);
 void hooks_start(struct node *node, const struct lease_command *command);
 void hooks_kill(struct node *node, uint32_t id);
+void hooks_continue(struct node *node); /* with what has waited for the floating IPs (R19) */
 
 /* What all hooks share, also precheck and notify. Any thread: a reload changes none of it. */
 struct hook_facts hooks_make_facts(const struct node *node);

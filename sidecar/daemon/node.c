@@ -78,6 +78,7 @@ static void run_steps(void *userdata)
         if (n->events.count > 0 && !n->lease.exited)
             continue;
         hooks_sync_budget(n);
+        floating_ips_update(n);
         monitors_update_epoch(n);
         fitness_report_if_changed(n);
         members_announce_priority(n);
@@ -232,6 +233,8 @@ static void on_write(struct node *n, const struct client_answer *a)
                             .write = {.op = a->id, .result = a->outcome, .denied = a->denied}};
 
     counters_write_answered(&n->counters, a->outcome, clocks_boot_ns());
+    if (a->outcome == LEASE_RESULT_OK)
+        floating_ips_count_renewal(&n->floating_ips);
     push_and_step(n, &e);
     requests_query_if_announced(n, a);
 }
@@ -333,13 +336,8 @@ static int start_client(struct node *n)
 }
 
 /* The step for a fence may begin a new generation of the page, so the stop is read only after that step. */
-static void on_guardian_report(void *userdata)
+static void read_page(struct node *n)
 {
-    struct node *n = userdata;
-
-    if (!guardian_read_report(n))
-        return;
-    fitness_update_watchdog(n);
     run_steps(n);
     if (!page_is_fencing(n->guardian.page))
         return;
@@ -347,6 +345,27 @@ static void on_guardian_report(void *userdata)
         guardian_queue_fencing(n);
     run_steps(n);
     guardian_queue_if_stopped(n);
+}
+
+static void on_guardian_report(void *userdata)
+{
+    struct node *n = userdata;
+
+    if (!guardian_read_report(n))
+        return;
+    fitness_update_watchdog(n);
+    read_page(n);
+}
+
+/* A start, a check or a fence may have waited for this (R19). */
+static void on_floating_ips(void *userdata)
+{
+    struct node *n = userdata;
+
+    floating_ips_take_report(n);
+    fitness_update_floating_ips(n);
+    hooks_continue(n);
+    read_page(n);
 }
 
 int node_start(struct node *n, const struct lease_saved_state *saved)
@@ -362,6 +381,10 @@ int node_start(struct node *n, const struct lease_saved_state *saved)
         r = loop_watch(n->loop, saver_fd(n->saver), on_saved, n);
     if (r >= 0)
         r = hooks_init(n);
+    if (r >= 0)
+        r = floating_ips_init(n);
+    if (r >= 0)
+        r = loop_watch(n->loop, n->floating_ips.fd, on_floating_ips, n);
     if (r >= 0)
         r = start_client(n);
     if (r >= 0)

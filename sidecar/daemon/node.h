@@ -17,6 +17,7 @@
 #include "daemon/event_queue.h"
 #include "daemon/failback.h"
 #include "daemon/fitness.h"
+#include "daemon/floating_ips.h"
 #include "daemon/guardian.h"
 #include "daemon/history.h"
 #include "daemon/hooks.h"
@@ -53,8 +54,7 @@ enum node_timer {
 
 struct node {
     const struct config *config;
-    pthread_mutex_t
-        config_lock; /* other threads hold it while they copy an option that a reload can change */
+    pthread_mutex_t config_lock; /* other threads hold it while they copy a reloadable option */
     struct loop *loop;
     struct lease lease;
     struct clocks clocks;
@@ -81,6 +81,7 @@ struct node {
     struct cgroups cgroups;
     struct controller_watch controller;
     struct hooks hooks;
+    struct floating_ips floating_ips;
     struct unit_watch unit_watch;
     struct members members;
     struct requests requests;

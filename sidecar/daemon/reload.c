@@ -148,6 +148,8 @@ static const char *why_fixed(const struct reload *r, const struct option_row *o)
         return "";
     if (strcmp(o->name, "extra_hooks") == 0 && getenv(SANDBOX_VARIABLE))
         return "it does not fit the sandbox: run galera-lease enable first";
+    if (o->type == OPTION_ADDRESSES && !config_ttl_fits_floating_ip(r->config))
+        return "the sidecar still runs with a ttl that is too short for it";
     if (wordlist_has(ENDPOINT_OPTIONS, o->name))
         return endpoints_why_fixed(n, &r->loaded);
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
@@ -192,6 +194,7 @@ static void tell_parts(struct node *n, const char *applied)
     } parts[] = {
         {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
         {"extra_hooks", hooks_reload},
+        {"floating_ip", floating_ips_reload},
         {"files ignore_lines", monitors_reload_files},
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},

@@ -115,6 +115,7 @@ static void collect_details(struct node *n, struct view_details *d)
     guardian_watchdog_status(n, &d->watchdog);
     d->reload = *reload_status(n->reload);
     d->failback = failback_status(n);
+    floating_ips_status(&n->floating_ips, &d->floating_ips);
     d->sync = n->sync.report.status;
     d->unstored = n->sync.report.unstored;
     d->missed_flush = n->sync.missed_flush;

@@ -31,6 +31,7 @@
 #include "guardian/page.h"
 #include "guardian/watchdog.h"
 #include "hook/hook.h"
+#include "net/owned.h"
 #include "proc/cgroup.h"
 #include "proc/priority.h"
 #include "util/clocks.h"
@@ -50,6 +51,7 @@ struct guardian {
     struct page_clock clock;
     struct watchdog *watchdog; /* NULL: none */
     bool parent_dead, got_stop_signal;
+    int floating_ip_error; /* of the last attempt to fence */
 };
 
 static void notify_sidecar(struct guardian *g)
@@ -129,8 +131,28 @@ static bool kill_and_confirm(const struct guardian *g)
     return controller_kill_wait(&ref, 0) != CONTROLLER_RUNNING && controller_confirm_stop(&ref);
 }
 
+/* R19. Detached units keep their addresses. 0 or -errno. */
+static int remove_floating_ips(const struct page_config *c)
+{
+    return unit_is_detached(c->run_dir) ? 0 : owned_remove_from_host(c->run_dir);
+}
+
+static bool floating_ips_are_gone(const struct guardian *g, unsigned attempt)
+{
+    const struct page_config *c = &g->page->config;
+
+    if (g->floating_ip_error < 0 && is_logged(attempt))
+        log_error("fence-unconfirmed",
+                  "A floating IP cannot be removed, so the stop does not count. The fence repeats. A living "
+                  "sidecar keeps the lease until then",
+                  "Remove it with ip address del", "lease=%s member=%s epoch=%llu attempt=%u error=\"%s\"",
+                  c->lease, c->member, (unsigned long long)g->hook.epoch, attempt,
+                  strerror(-g->floating_ip_error));
+    return g->floating_ip_error == 0;
+}
+
 /*
- * Kills the controller first. The fence hook then undoes other things, such as an address or a systemd unit.
+ * Kills the controller first. The fence hook then undoes other things, such as a systemd unit.
  * Then the check confirms the stop. The first attempt must end within K, because the deadline comes M later.
  * Later attempts are past the deadline, and only need to succeed. They get more time with each attempt,
  * because hooks can be slow on an overloaded host.
@@ -152,6 +174,7 @@ static enum hook_outcome fence_once(struct guardian *g, const char *reason, unsi
         fence_ns = left - min_u64(check_ns, left / 2);
     }
     *ret_fence_outcome = run_hook(g, HOOK_FENCE, c->fence_hook, fence_ns, reason);
+    g->floating_ip_error = remove_floating_ips(c);
     if (first)
         check_ns = min_u64(check_ns, clocks_until_ns(end));
     enum hook_outcome check_outcome = run_hook(g, HOOK_CHECK, c->check_hook, check_ns, reason);
@@ -231,7 +254,7 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
         atomic_fetch_add(&g->page->fence_attempts, 1);
 
         enum hook_outcome check_outcome = fence_once(g, reason, attempt, &fence_outcome);
-        bool undone = run_extra_hooks(g, reason, attempt);
+        bool undone = run_extra_hooks(g, reason, attempt) && floating_ips_are_gone(g, attempt);
 
         if (attempt == 1)
             log_fence(g, epoch, reason);

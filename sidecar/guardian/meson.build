@@ -16,7 +16,7 @@ exe_process = executable('galera-lease-process',
   files('../libexec/process_main.c', '../libexec/process_start.c', '../libexec/process_stop.c'),
   dependencies: controller_dep, install: true, install_dir: pkglibexecdir)
 exe_guardian = executable('galera-lease-guardian', 'main.c', 'orphan.c', 'watchdog.c',
-  dependencies: [page_dep, device_dep, hook_dep, proc_dep, util_dep], install: true,
+  dependencies: [page_dep, device_dep, hook_dep, net_dep, proc_dep, util_dep], install: true,
   install_dir: pkglibexecdir)
 
 # This directory is the libexec_dir of a build tree, so it has the shipped hooks too.

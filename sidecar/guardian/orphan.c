@@ -1,11 +1,14 @@
 #include "guardian/orphan.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "controller/unit.h"
 #include "guardian/device.h"
+#include "net/owned.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
@@ -21,13 +24,11 @@ static bool lock_is_held(const char *state_dir)
     return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0;
 }
 
-int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
+static int kill_controller(const char *lease, const char *run_dir)
 {
     const struct controller_ref ref = {.run_dir = run_dir};
     enum controller_state state = CONTROLLER_RUNNING;
 
-    if (lock_is_held(state_dir))
-        return 0;
     /* Leave the watchdog running: hooks may have started a controller that only their check can see. */
     if (controller_probe(&ref) == CONTROLLER_STOPPED)
         return 0;
@@ -46,4 +47,17 @@ int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
             : "The controller's stop cannot be proved. When the lease expires, another controller starts",
         "Stop the controller by hand now", "lease=%s", lease);
     return 1;
+}
+
+int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
+{
+    if (lock_is_held(state_dir))
+        return 0;
+    int code = kill_controller(lease, run_dir);
+    int r = unit_is_detached(run_dir) ? 0 : owned_remove_from_host(run_dir);
+
+    if (r < 0)
+        log_warning("floating-ip", "A floating IP cannot be removed. It expires before the lease does", NULL,
+                    "lease=%s error=\"%s\"", lease, strerror(-r));
+    return code;
 }

@@ -190,6 +190,15 @@ static void render_write_stalls(struct metrics *m, const struct view *v, const s
 }
 
 /* Also on a member that lacks the option, because it cannot take over. */
+static void render_floating_ips(struct metrics *m, const struct view_floating_ips *f)
+{
+    if (f->count == 0)
+        return;
+    add_family(m, "floating_ip_present", "gauge", "1: this host has that floating IP.");
+    for (size_t i = 0; i < f->count; i++)
+        add_sample(m, "address", f->list[i].address, f->list[i].present);
+}
+
 static void render_sync(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct sync_status *s = &v->details.sync;
@@ -338,6 +347,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     render_renewals(&m, v);
     render_write_stalls(&m, v, now);
     render_sync(&m, v, now);
+    render_floating_ips(&m, &v->details.floating_ips);
     render_alarms(&m, v);
     render_hooks(&m, v);
     render_health(&m, v);

@@ -15,10 +15,11 @@
 #include "sync/status.h"
 #include "util/clocks.h"
 
-#define VIEW_RECEIVERS_MAX 9
-#define VIEW_TEXT_MAX      256
-#define VIEW_LONG_TEXT_MAX 1024
-#define VIEW_UNITS_MAX     4096
+#define VIEW_RECEIVERS_MAX    9
+#define VIEW_FLOATING_IPS_MAX 16
+#define VIEW_TEXT_MAX         256
+#define VIEW_LONG_TEXT_MAX    1024
+#define VIEW_UNITS_MAX        4096
 
 /* The loop posts a view at least once a second. After this time without one, it counts as hung. */
 #define VIEW_STALE_NS (3 * LEASE_NS_PER_S)
@@ -61,6 +62,15 @@ struct view_failback {
     uint64_t left_ns, failures;
 };
 
+struct view_floating_ips {
+    size_t count;
+    struct view_floating_ip {
+        char address[48], interface[16]; /* the interface is empty if none fits */
+        bool present;
+    } list[VIEW_FLOATING_IPS_MAX];
+    char problem[VIEW_TEXT_MAX], remedy[VIEW_TEXT_MAX];
+};
+
 struct view_receiver {
     char name[32], error[VIEW_TEXT_MAX];
     uint64_t put, delivered, failed, dropped, retries, waiting;
@@ -84,6 +94,7 @@ struct view_details {
     struct view_watchdog watchdog;
     struct view_reload reload;
     struct view_failback failback;
+    struct view_floating_ips floating_ips;
     struct sync_status sync;
     struct files_member unstored; /* as the holder or the owner has published it */
     bool missed_flush;            /* a planned stop has left files unstored */

@@ -139,6 +139,16 @@ static json_t *failback_json(const struct view_failback *f)
                      u64_json(f->failures));
 }
 
+static json_t *floating_ips_json(const struct view_floating_ips *f)
+{
+    json_t *list = json_array();
+
+    for (const struct view_floating_ip *ip = f->list; ip < f->list + f->count; ip++)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:b}", "address", ip->address, "interface",
+                                              ip->interface, "present", ip->present));
+    return json_pack("{s:o, s:s, s:s}", "addresses", list, "problem", f->problem, "remedy", f->remedy);
+}
+
 static void add_optional_fields(const struct view *v, json_t *o)
 {
     static const char *const health_names[] = {"not asked", "healthy", "unhealthy"};
@@ -158,6 +168,8 @@ static void add_optional_fields(const struct view *v, json_t *o)
         json_object_set_new(o, "sync", sync_json(v));
     if (d->failback.state != VIEW_FAILBACK_OFF)
         json_object_set_new(o, "failback", failback_json(&d->failback));
+    if (d->floating_ips.count > 0 || d->floating_ips.problem[0])
+        json_object_set_new(o, "floating_ip", floating_ips_json(&d->floating_ips));
     if (w->configured)
         json_object_set_new(o, "watchdog",
                             json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",

@@ -68,6 +68,7 @@ static const struct field request_fields[] = {
 static const struct field fitness_fields[] = {
     {"fit", FIELD_BOOL, EVENT_OFFSET(fitness.fit)},
     {"cannot_start", FIELD_BOOL, EVENT_OFFSET(fitness.cannot_start)},
+    {"address_lost", FIELD_BOOL, EVENT_OFFSET(fitness.address_lost)},
     {NULL}};
 static const struct field settings_fields[] = {
     {"priority", FIELD_U32, EVENT_OFFSET(settings.priority)},

@@ -9,9 +9,24 @@
 
 #include "util/parse.h"
 
-static unsigned address_bits(const struct address *a)
+bool address_equal(const struct address *a, const struct address *b)
 {
-    return a->family == AF_INET ? 32 : 128;
+    return address_in_network(a, b, address_bits(a));
+}
+
+const char *address_format(const struct address *a, char ret[ADDRESS_TEXT_SIZE])
+{
+    inet_ntop(a->family, a->bytes, ret, ADDRESS_TEXT_SIZE);
+    return ret;
+}
+
+unsigned address_mask_bits(const struct address *netmask)
+{
+    unsigned bits = 0;
+
+    for (size_t i = 0; i < sizeof netmask->bytes; i++)
+        bits += (unsigned)__builtin_popcount(netmask->bytes[i]);
+    return bits;
 }
 
 bool address_parse(const char *text, struct address *ret)
@@ -33,7 +48,7 @@ bool address_parse_network(const char *text, struct address *ret, unsigned *ret_
     return true;
 }
 
-static bool from_sockaddr(const struct sockaddr *a, struct address *ret)
+bool address_from_sockaddr(const struct sockaddr *a, struct address *ret)
 {
     *ret = (struct address){.family = a ? a->sa_family : AF_UNSPEC};
     if (ret->family == AF_INET)
@@ -52,7 +67,7 @@ bool address_in_network(const struct address *a, const struct address *b, unsign
            (mask == 0 || ((a->bytes[whole_bytes] ^ b->bytes[whole_bytes]) & mask) == 0);
 }
 
-bool address_find_local(const struct address *network, unsigned bits, char *buf, size_t size)
+static bool host_has(const struct address *wanted)
 {
     struct ifaddrs *list = NULL;
     struct address own;
@@ -61,19 +76,18 @@ bool address_find_local(const struct address *network, unsigned bits, char *buf,
     if (getifaddrs(&list) < 0)
         return false;
     for (const struct ifaddrs *i = list; i && !found; i = i->ifa_next)
-        if (from_sockaddr(i->ifa_addr, &own) && address_in_network(&own, network, bits))
-            found = inet_ntop(own.family, own.bytes, buf, (socklen_t)size) != NULL;
+        found = address_from_sockaddr(i->ifa_addr, &own) && address_equal(&own, wanted);
     freeifaddrs(list);
     return found;
 }
 
 bool address_is_local(const char *host)
 {
-    char name[256] = "", found[INET6_ADDRSTRLEN];
+    char name[256] = "";
     struct address a;
 
     if (address_parse(host, &a))
-        return address_find_local(&a, address_bits(&a), found, sizeof found);
+        return host_has(&a);
     gethostname(name, sizeof name - 1);
     size_t first_part = strcspn(name, ".");
 
@@ -83,7 +97,6 @@ bool address_is_local(const char *host)
 
 bool address_format_network(const char *address, char *buf, size_t size)
 {
-    char text[INET6_ADDRSTRLEN];
     struct ifaddrs *list = NULL;
     struct address wanted, own, mask;
     bool found = false;
@@ -91,17 +104,13 @@ bool address_format_network(const char *address, char *buf, size_t size)
     if (!address_parse(address, &wanted) || getifaddrs(&list) < 0)
         return false;
     for (const struct ifaddrs *i = list; i && !found; i = i->ifa_next) {
-        unsigned bits = 0;
-
-        if (!from_sockaddr(i->ifa_addr, &own) || !address_in_network(&own, &wanted, address_bits(&wanted)) ||
-            !from_sockaddr(i->ifa_netmask, &mask))
+        if (!address_from_sockaddr(i->ifa_addr, &own) || !address_equal(&own, &wanted) ||
+            !address_from_sockaddr(i->ifa_netmask, &mask))
             continue;
-        for (size_t b = 0; b < sizeof mask.bytes; b++) {
-            bits += (unsigned)__builtin_popcount(mask.bytes[b]);
+        for (size_t b = 0; b < sizeof mask.bytes; b++)
             own.bytes[b] &= mask.bytes[b];
-        }
-        found = inet_ntop(own.family, own.bytes, text, sizeof text) != NULL;
-        snprintf(buf, size, "%s/%u", text, bits);
+        found = true;
+        snprintf(buf, size, "%s/%u", ADDRESS_TEXT(&own), address_mask_bits(&mask));
     }
     freeifaddrs(list);
     return found;

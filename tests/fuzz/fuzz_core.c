@@ -312,6 +312,7 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         e->type = LEASE_EVENT_FITNESS;
         e->fitness.fit = what & 16;
         e->fitness.cannot_start = !e->fitness.fit && (what & 32);
+        e->fitness.address_lost = e->fitness.cannot_start && (what & 64);
         break;
     case 14: e->type = what >= 0xe0 ? LEASE_EVENT_SHUTDOWN : LEASE_EVENT_TICK; break;
     case 15:

@@ -1,256 +1,259 @@
-"""hooks/floating-ip in network namespaces: two hosts that may have the address, and one neighbour."""
+"""R19: the option floating_ip. The kernel's own lists show where an address is."""
 
+import contextlib
+import ctypes
+import json
 import os
+import pathlib
+import re
 import signal
-import subprocess
+import time
 
 import pytest
 
+import write_stall
+from freezer import freeze
 from lab import sh
-from sidecars import HOOK_DIR, ROOT, wait_for
+from lease_row import wait_marked, wait_renewals
+from member_steps import published_priority, reload, write_script
+from service_network import BOTH, V4, V6, ServiceNetwork, ip, lifetimes, present
+from sidecars import LIBEXEC, Raw, wait_for
+from stall_steps import TTL, assert_undisturbed, start_members
 
-HOOK = HOOK_DIR / "floating-ip"
-RUNNING, STOPPED = 0, 3
-
-
-class Host:
-    def __init__(self, net, name, address, directory):
-        self.ns = f"{net.prefix}{name}"
-        self.dir = directory / name
-        self.dir.mkdir()
-        self.conf = self.dir / "floating-ip.conf"
-        sh("ip", "netns", "add", self.ns)
-        net.namespaces.append(self.ns)
-        sh("ip", "link", "add", f"{self.ns}v", "type", "veth", "peer", "name", "eth0", "netns", self.ns)
-        sh("ip", "link", "set", f"{self.ns}v", "netns", net.switch)
-        sh(
-            "nsenter",
-            f"--net=/run/netns/{net.switch}",
-            "ip",
-            "link",
-            "set",
-            f"{self.ns}v",
-            "master",
-            "br0",
-            "up",
-        )
-        for text in ("link set lo up", "link set eth0 up", f"addr add {address}/24 dev eth0"):
-            self.ip(*text.split())
-        self.mac = self.ip("-o", "link", "show", "eth0").split("link/ether ")[1].split()[0]
-
-    def inside(self, *command):
-        return ["nsenter", f"--net=/run/netns/{self.ns}", *command]
-
-    def ip(self, *text):
-        return sh(*self.inside("ip", *text))
-
-    def configure(self, address="10.9.8.100/24", interface="eth0"):
-        self.conf.write_text(f'ADDRESS="{address}"\nINTERFACE="{interface}"\n')
-
-    def hook(self, kind, path="/usr/sbin:/usr/bin:/sbin:/bin"):
-        environment = {
-            "PATH": path,
-            "GALERA_LEASE_HOOK": kind,
-            "GALERA_LEASE_RUNDIR": str(self.dir),
-            "GALERA_LEASE_STATEDIR": str(self.dir),
-        }
-        return subprocess.run(
-            self.inside(str(HOOK)),
-            env=environment,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=20,
-        )
-
-    def has_address(self, address="10.9.8.100"):
-        return f" {address}/" in self.ip("-o", "-4", "addr", "show")
-
-
-class Net:
-    def __init__(self, directory):
-        self.prefix = f"glf{os.getpid()}"
-        self.switch = f"{self.prefix}s"
-        self.namespaces = [self.switch]
-        sh("ip", "netns", "add", self.switch)
-        sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "add", "br0", "type", "bridge")
-        sh("nsenter", f"--net=/run/netns/{self.switch}", "ip", "link", "set", "br0", "up")
-        self.a, self.b, self.neighbour = (
-            Host(self, n, f"10.9.8.{i}", directory) for i, n in enumerate("abn", 1)
-        )
-        for host in (self.a, self.b):
-            host.configure()
-        self.arp_log = directory / "arp.log"
-        self.watcher = subprocess.Popen(
-            self.neighbour.inside("/usr/bin/python3", str(ROOT / "tests/lib/arpwatch.py")),
-            stdout=open(self.arp_log, "wb"),
-        )
-        wait_for("the ARP watcher", lambda: self.arp_log.read_text().startswith("ready"), 5)
-
-    def announced(self, host, address="10.9.8.100"):
-        return {
-            line.split()[0]
-            for line in self.arp_log.read_text().splitlines()[1:]
-            if line.split()[1:] == [address, host.mac]
-        }
-
-    def cached_mac(self, address="10.9.8.100"):
-        """The MAC in the neighbour's cache. Reading it sends no request."""
-        return next(
-            (w for w in self.neighbour.ip("neigh", "show", address).split() if w.count(":") == 5), None
-        )
-
-    def end(self):
-        self.watcher.send_signal(signal.SIGTERM)
-        self.watcher.wait(5)
-        for namespace in self.namespaces:
-            sh("ip", "netns", "del", namespace, check=False)
+OPTION = Raw(f'("{V4}/24", "{V6}/64")')
+PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH, WAIT_FOR_THREADS = 0x4206, 0x4207, 17, 0x40000000
 
 
 @pytest.fixture
-def net(tmp_path):
-    net = Net(tmp_path)
-    yield net
-    net.end()
+def network(group):
+    network = ServiceNetwork(group.lab.nodes)
+    yield network
+    group.end()
+    network.remove()
 
 
-def test_neighbour_learns_moved_address(net):
-    assert net.a.hook("check").returncode == STOPPED
-    assert net.a.hook("promote").returncode == 0
-    assert net.a.has_address() and net.a.hook("check").returncode == RUNNING
-    assert net.b.hook("check").returncode == STOPPED  # the hook checks only its own host
-    assert net.announced(net.a) == {"request", "reply"}
-    sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
-    assert net.cached_mac() == net.a.mac
-    # Host a is cut off and keeps its address. Only the announcement informs the neighbour.
-    net.a.ip("link", "set", "eth0", "down")
-    assert net.b.hook("promote").returncode == 0
-    assert net.cached_mac() == net.b.mac
-    assert net.announced(net.b) == {"request", "reply"}
-    sh(*net.neighbour.inside("ping", "-c", "1", "-W", "2", "10.9.8.100"))
+@pytest.fixture
+def pair(group, network):
+    """Before each start and after each stop, a script logs how many floating IPs each host has."""
+    first, second = (group.add(index, floating_ip=OPTION) for index in (1, 2))
+    counts = " ".join(f"$({' '.join(m.node.inside())} ip -o address | grep -c '7[.:]*100/')" for m in group.members)
+    script = write_script(group.dir / "count", f'echo "$GALERA_LEASE_HOOK {counts}" >>{group.dir}/counts\n')
+    for member in group.members:
+        member.options["extra_hooks"] = script
+    start_members(group)
+    wait_electable(second)
+    (group.dir / "counts").write_text("")
+    return first, second
 
 
-@pytest.mark.parametrize("kind", ["demote", "fence"])
-def test_hooks_are_idempotent(net, kind):
-    assert net.a.hook(kind).returncode == 0  # removing an absent address succeeds
-    assert net.a.hook("promote").returncode == 0
-    assert net.a.hook("promote").returncode == 0  # as after a restart in place
-    assert net.a.hook(kind).returncode == 0
-    assert not net.a.has_address() and net.a.has_address("10.9.8.1")
-    assert net.a.hook("check").returncode == STOPPED
-    assert net.a.hook(kind).returncode == 0
+def counts(group):
+    return (group.dir / "counts").read_text().splitlines()
 
 
-def test_old_address_is_removed_after_config_edit(net):
-    assert net.a.hook("promote").returncode == 0
-    net.a.configure("10.9.8.101")
-    assert net.a.hook("check").returncode == RUNNING  # the old address is still there
-    refused = net.a.hook("promote")
-    assert (
-        refused.returncode == 1
-        and "not as configured" in refused.stdout
-        and not net.a.has_address("10.9.8.101")
-    )
-    assert net.a.hook("demote").returncode == 0
-    assert not net.a.has_address() and net.a.hook("check").returncode == STOPPED
-    assert net.a.hook("promote").returncode == 0
-    assert net.a.has_address("10.9.8.101") and "10.9.8.101/32" in net.a.ip("-o", "addr", "show")
+def wait_electable(member):
+    wait_for(f"{member.name} as a candidate", lambda: published_priority(member)[0], 10)
 
 
-def test_address_on_another_interface_is_found(net):
-    net.a.ip("addr", "add", "10.9.8.100/32", "dev", "lo")
-    assert net.a.hook("check").returncode == RUNNING
-    assert net.a.hook("fence").returncode == 0
-    assert not net.a.has_address()
+def wait_unfit(member, words):
+    wait_for(words, lambda: words in published_priority(member)[1], 10)
+    assert published_priority(member)[0] == 0
 
 
-def test_hooks_fail_when_ip_fails(net, tmp_path):
-    assert net.a.hook("promote").returncode == 0
-    tools = tmp_path / "tools"
-    tools.mkdir()
-    (tools / "ip").write_text("#!/bin/sh\nexit 1\n")
-    (tools / "ip").chmod(0o755)
-    broken_path = f"{tools}:/usr/bin:/bin"
-    for kind in ("check", "demote", "fence", "promote"):
-        done = net.a.hook(kind, path=broken_path)
-        assert done.returncode == 1 and "cannot tell" in done.stdout, kind
-    assert net.a.has_address()
+def assert_stays(member, seconds):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert present(member) == BOTH
+        time.sleep(0.05)
 
 
-def test_stored_address_is_used_without_config(net):
-    """Before a promote, the address is unknown. After it, the hook uses the address that promote stored."""
-    net.a.conf.unlink()
-    for kind in ("check", "demote", "fence", "promote"):
-        done = net.a.hook(kind)
-        assert done.returncode == 1 and "cannot be read" in done.stdout, kind
-    net.a.configure()
-    assert net.a.hook("promote").returncode == 0
-    net.a.conf.unlink()
-    assert net.a.hook("check").returncode == RUNNING
-    done = net.a.hook("demote")
-    assert done.returncode == 0 and "cannot be read" in done.stdout and not net.a.has_address()
-    assert net.a.hook("check").returncode == STOPPED
-    assert net.a.hook("promote").returncode == 1 and not net.a.has_address()
+def hold(member):
+    assert member.cli("hold", "--for", "10m", "--reason", "test").returncode == 0
+    wait_for("the lifetime of the hold", lambda: min(lifetimes(member).values()) > 400, 5)
 
 
-def test_leading_zero_is_refused(net):
-    """ip reads 070 as octal (56), which gives an unintended address."""
-    net.a.configure("10.9.8.070")
-    done = net.a.hook("promote")
-    assert done.returncode == 1 and "may not begin with 0" in done.stdout
-    assert "10.9.8.56" not in net.a.ip("-o", "addr", "show")
+@contextlib.contextmanager
+def frozen_keeper(member):
+    """As if that one thread waited for the kernel's network lock."""
+    threads = pathlib.Path(f"/proc/{member.process.pid}/task").iterdir()
+    (thread,) = (int(path.name) for path in threads if (path / "comm").read_text() == "floating-ip\n")
+    ptrace = ctypes.CDLL(None).ptrace
+    assert ptrace(PTRACE_SEIZE, thread, 0, 0) == 0
+    sleeping = pathlib.Path(f"/proc/{thread}/wchan")  # then it holds no lock
+    wait_for("its pause", lambda: "futex" in sleeping.read_text(), 5)
+    assert ptrace(PTRACE_INTERRUPT, thread, 0, 0) == 0
+    os.waitpid(thread, WAIT_FOR_THREADS)
+    try:
+        yield
+    finally:
+        ptrace(PTRACE_DETACH, thread, 0, 0)
 
 
-@pytest.mark.parametrize(
-    "address, interface, text",
-    [
-        ("", "eth0", "not an IPv4 address"),
-        ("fd00::1", "eth0", "not an IPv4 address"),
-        ("10.9.8.100/24/1", "eth0", "not an IPv4 address"),
-        ("10.9.8", "eth0", "not an IPv4 address"),
-        ("10.9.8.100", "", "not a valid interface"),
-        ("10.9.8.100", "-all", "not a valid interface"),
-        ("10.9.8.300", "eth0", "10.9.8.300"),
-        ("10.9.8.100", "eth7", "cannot be added to eth7"),
-    ],
-)
-def test_invalid_config_adds_no_address(net, address, interface, text):
-    net.a.configure(address, interface)
-    done = net.a.hook("promote")
-    assert done.returncode == 1 and text in done.stdout
-    assert not net.a.has_address()
+def test_addresses_surround_the_controller_and_are_announced(pair, group, network):
+    first, second = pair
+    network.mislead_client()
+    assert first.cli("switchover", "--to", "m2").returncode == 0
+    assert counts(group) == ["demote 2 0", "promote 0 2"]
+    wait_for("the announcements", lambda: network.client_points_to(second.node), 1)
+    for client in ("10.9.7.250", "fd00:9:7::250"):
+        assert json.loads(ip(second.node, f"-j route get {client}"))[0]["prefsrc"] not in BOTH
+    wait_for("the status", lambda: f"{V6} is on svc0" in second.cli("status").stdout, 5)
+    assert f"OK    address {V4}: goes to svc0" in first.cli("check", inside=True).stdout
 
 
-def test_address_moves_with_leader(running_group, tmp_path):
-    """On the real cluster, with hook directories: the address moves with the controller."""
-    address = f"10.77.{running_group.lab.net}.200"
-    running_group.end()
-    for m in running_group.members:
-        for kind in ("promote", "demote", "fence", "check"):
-            directory = m.dir / f"{kind}.d"
-            directory.mkdir()
-            (directory / "10-floating-ip").symlink_to(HOOK)
-            (directory / "20-process").symlink_to(HOOK_DIR / "process")
-            m.hook[kind] = str(directory)
-        (m.state / "floating-ip.conf").write_text(f'ADDRESS="{address}/24"\nINTERFACE="eth0"\n')
-        m.start()
+def test_fence_removes_them(pair):
+    first, _ = pair
+    hold(first)
+    first.kill()
+    wait_for("their removal", lambda: not present(first), 5)
 
-    def members_with_address():
-        return [
-            m
-            for m in running_group.members
-            if f" {address}/" in sh(*m.node.inside(), "ip", "-o", "-4", "addr", "show")
-        ]
 
-    first = running_group.wait_leader(20)
-    assert members_with_address() == [first]
-    first.kill()  # its guardian fences
-    wait_for("the address gone", lambda: members_with_address() == [], 10)
-    second = running_group.wait_leader(20, other_than=first)
-    assert members_with_address() == [second]
-    second.terminate()
-    wait_for(
-        "the third",
-        lambda: len(members_with_address()) == 1 and members_with_address()[0] not in (first, second),
-        20,
-    )
+@pytest.mark.deep
+def test_they_expire_before_the_next_start(pair, group):
+    """The whole host is frozen, but for its kernel."""
+    first, second = pair
+    guardian, controller = first.guardian(), first.starts()[0][0]
+    first.signal(signal.SIGSTOP)
+    freeze(guardian)
+    os.kill(controller, signal.SIGKILL)
+    frozen = time.monotonic()
+    try:
+        wait_for("their expiry", lambda: not present(first), 2 * TTL)
+        assert time.monotonic() - frozen < TTL
+        group.wait_leader(2 * TTL, other_than=first)
+        assert counts(group) == ["promote 0 2"]
+    finally:
+        first.signal(signal.SIGCONT)
+        os.kill(guardian, signal.SIGCONT)
+    wait_for("a follower", lambda: first.role() == "follower", 10)
+    assert (present(first), present(second)) == (set(), BOTH)
+    assert first.log_text().count("present=yes") == 2
+
+
+@pytest.mark.deep
+def test_hold_ends_only_after_their_lifetime_is_shortened(pair, group):
+    first, _ = pair
+    row_ttl = "SELECT ttl_ms DIV 1000 FROM galera_lease.lease WHERE name = %s"
+    hold(first)
+    with frozen_keeper(first):
+        assert first.cli("unhold", "--no-wait").returncode == 0
+        wait_for("the request", lambda: not first.status()["hold_left_ms"], 5)
+        time.sleep(0.8)  # more than one renew
+        assert first.node.causal(row_ttl, (group.lease,))[0][0] > max(lifetimes(first).values())
+    wait_for("the ordinary ttl", lambda: first.node.causal(row_ttl, (group.lease,))[0][0] == TTL, 5)
+    assert max(lifetimes(first).values()) < TTL
+
+
+@pytest.mark.deep
+def test_release_and_start_wait_for_the_kernel(pair, group):
+    first, second = pair
+    with frozen_keeper(second):
+        with frozen_keeper(first):
+            assert first.cli("switchover", "--to", "m2", "--no-wait").returncode == 0
+            wait_for("the fence", lambda: "fence 0 0" in counts(group), 5)
+            time.sleep(1)
+            assert second.role() == "follower"
+        wait_for("the election", lambda: second.role() == "promoting", 5)
+        time.sleep(0.5)
+        assert second.starts() == []
+    assert group.wait_leader(5, other_than=first) is second and counts(group)[-1] == "promote 0 2"
+
+
+@pytest.mark.deep
+def test_they_last_through_a_write_stall(group, network):
+    leader = start_members(group, floating_ip=OPTION)
+    wait_marked(group)
+    with write_stall.Ddl(group.lab, TTL + 2) as stall:
+        assert_stays(leader, stall.left_s())
+    assert_undisturbed(group)
+
+
+@pytest.mark.deep
+def test_leader_restores_them_or_hands_over(pair, group, network):
+    first, second = pair
+    network.mislead_client()
+    ip(first.node, f"address delete {V4}/24 dev svc0")
+    ip(first.node, f"address delete {V6}/64 dev svc0")
+    wait_for("their return", lambda: present(first) == BOTH and network.client_points_to(first.node), 5)
+    network.set_cable(second.node, False)
+    wait_unfit(second, "needs the link svc0, which is down")
+    network.set_cable(first.node, False)
+    wait_for("the loss", lambda: "cannot be restored" in first.log_text(), 5)
+    wait_renewals(group, 8)
+    assert_undisturbed(group)  # no other member can lead
+    network.set_cable(second.node, True)
+    assert group.wait_leader(10, other_than=first) is second
+    assert counts(group) == ["demote 0 0", "promote 0 2"]
+    assert "had lost a floating IP" in second.cli("history").stdout
+
+
+@pytest.mark.full
+def test_flapping_link_moves_nothing(pair, group, network):
+    first, _ = pair
+    for _ in range(3):
+        network.set_cable(first.node, False)
+        wait_for("the loss", lambda: not present(first), 5)
+        network.set_cable(first.node, True)
+        wait_for("their return", lambda: present(first) == BOTH, 5)
+    assert_undisturbed(group)
+
+
+@pytest.mark.deep
+def test_member_that_cannot_have_them_says_why(pair, group):
+    _, second = pair
+    for entry, words in (
+        ("10.9.6.100/24", "no address of its own in the network of the floating IP 10.9.6.100/24"),
+        (f"{V4}/24 dev eth7", "needs the interface eth7"),
+    ):
+        reload(second, floating_ip=entry)
+        wait_unfit(second, words)
+        assert words in second.cli("run", "--check-config", inside=True).stderr
+        assert re.search(f"FAIL  address: .*{words}", second.cli("check", inside=True).stdout)
+    ip(second.node, f"address add {V4}/24 dev svc0")
+    reload(second, floating_ip=OPTION)
+    wait_unfit(second, "is on svc0, but galera-lease did not add it")
+    assert second.terminate() == 0 and lifetimes(second)[V4] > 1e9
+    ip(second.node, f"address delete {V4}/24 dev svc0")
+    for right in ("net_admin", "net_raw"):
+        second.prefix = ["setpriv", f"--bounding-set=-{right}"]
+        wait_unfit(second.start(), "may not add and announce")
+        assert second.terminate() == 0
+
+
+@pytest.mark.deep
+def test_reload_adds_only_free_addresses(group, network):
+    leader = group.add(1, address="fd00:9:7::/64")
+    start_members(group)
+    for entry in (f"{V4}/24", f"{V6}/64"):
+        network.client_ip(f"address add {entry} dev br0 {'nodad' * (':' in entry)}")
+        reload(leader, floating_ip=entry)
+        wait_for("the conflict", lambda: f"answers for the floating IP {entry[:-3]}" in leader.cli("status").stdout, 5)
+        assert not present(leader)
+        network.client_ip(f"address delete {entry} dev br0")
+    for option, wanted in ((OPTION, BOTH), (f"{V4} dev svc0", {V4}), ("", set())):
+        reload(leader, floating_ip=option)
+        wait_for(f"only {wanted}", lambda: present(leader) == wanted, 5)
+    assert "option=address" not in leader.log_text()
+    assert_undisturbed(group)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("then", ["resume", "option removed", "orphan"])
+def test_sidecar_and_guardian_are_killed(pair, group, then):
+    first, _ = pair
+    hold(first)
+    guardian = first.guardian()
+    freeze(guardian)
+    first.kill()
+    os.kill(guardian, signal.SIGKILL)
+    if then == "orphan":
+        orphan = (LIBEXEC / "galera-lease-guardian", "--orphan", group.lease, first.run, first.state)
+        sh("flock", str(first.state / "lock"), "true")
+        sh(*first.node.inside(), *map(str, orphan))
+        assert not present(first)
+    elif then == "resume":
+        assert_stays(first.start(), 2)
+        assert_undisturbed(group)
+    else:
+        del first.options["floating_ip"]
+        first.start()
+        wait_for("their removal", lambda: first.role() == "leader" and not present(first), 5)

@@ -26,6 +26,7 @@ unit_tests = {
   'double_buffer': {'deps': [handlers_dep]},
   'drift': {'deps': [monitor_dep, util_dep]},
   'feed': {'deps': [device_dep]},
+  'floating_ip': {'deps': [net_dep]},
   'format': {'deps': [util_dep]},
   'freshness': {'deps': [db_dep]},
   'fsio': {'deps': [util_dep]},

@@ -203,6 +203,7 @@ static void random_event(struct trace_event *t)
     case LEASE_EVENT_FITNESS:
         e->fitness.fit = random_below(2);
         e->fitness.cannot_start = random_below(2);
+        e->fitness.address_lost = random_below(2);
         break;
     case LEASE_EVENT_FILES:
         e->files.id = (uint32_t)random_number();

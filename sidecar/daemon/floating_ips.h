@@ -1,0 +1,37 @@
+#pragma once
+/* Ties the floating IPs to the start and the stop of the controller (R19). ip_keeper.h does the work. */
+#include "daemon/ip_keeper.h"
+#include "http/view.h"
+
+struct node;
+
+struct floating_ips {
+    struct ip_keeper *keeper; /* NULL: none was needed so far */
+    int fd;                   /* readable when the keeper has a new report */
+    struct ip_keeper_order order;
+    struct ip_keeper_report report;
+    uint64_t lease_end_ns;  /* by the last write that was sent; CLOCK_BOOTTIME */
+    uint64_t lost_since_ns; /* the first renewal that was confirmed while an address was lost; 0: none */
+    bool lost_for_good;
+};
+
+int floating_ips_init(struct node *node); /* 0 or -errno */
+void floating_ips_reload(struct node *node);
+void floating_ips_update(struct node *node); /* after each step */
+void floating_ips_take_report(struct node *node);
+
+/* Both give their order if that is new. Call them again after each report. */
+enum floating_ips_result { FLOATING_IPS_DONE, FLOATING_IPS_PENDING, FLOATING_IPS_FAILED };
+enum floating_ips_result floating_ips_add(struct node *node);
+bool floating_ips_remove(struct node *node); /* true: none is on this host, and none can come */
+
+/* Is it still unknown whether this host could add them? */
+bool floating_ips_unchecked(const struct floating_ips *floating_ips);
+
+/* False: a write with @ttl_ms would let the lease end before the kernel removes an address. Do not send it.
+ */
+bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms);
+
+void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);
+void floating_ips_count_renewal(struct floating_ips *floating_ips);
+void floating_ips_status(const struct floating_ips *floating_ips, struct view_floating_ips *ret);

@@ -1,0 +1,411 @@
+#include "daemon/ip_keeper.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "controller/unit.h"
+#include "net/neighbour.h"
+#include "net/owned.h"
+#include "util/cleanup.h"
+#include "util/log.h"
+#include "util/macro.h"
+#include "util/thread.h"
+
+#define PASS_NS          NS_PER_S
+#define QUICK_PASS_NS    (200 * NS_PER_MS)
+#define SHORT_LIFETIME_S 3               /* needs quick passes */
+#define REPEAT_NS        (10 * NS_PER_S) /* the longest pause between announcements, renewals and probes */
+#define PROBE_NS         (300 * NS_PER_MS)
+#define CLOCK_NOISE_NS   (20 * NS_PER_MS)
+#define UNKNOWN          UINT64_MAX
+
+/* An address that belongs to the lease (net/owned.h). The times are on CLOCK_BOOTTIME. */
+struct owned_ip {
+    struct address address;
+    uint64_t renewed_ns, expires_ns; /* 0: not by this sidecar */
+    uint64_t gone_by_ns;             /* 0: it is gone */
+    uint64_t announce_at_ns, announce_pause_ns;
+};
+
+struct conflict {
+    uint64_t until_ns; /* of the next probe */
+    char mac[NEIGHBOUR_MAC_TEXT_SIZE];
+};
+
+struct ip_keeper {
+    const char *lease, *run_dir;
+    const struct page *page;
+    int report_fd;
+    struct thread thread;
+
+    /* under the thread's lock */
+    struct ip_keeper_order next_order;
+    struct ip_keeper_report last_report;
+    uint64_t gone_by_ns;
+    bool woken;
+
+    /* the thread's own */
+    struct ip_keeper_order order;
+    struct ip_keeper_report report;
+    struct page_clock clock;
+    struct owned_ip owned[OWNED_MAX + FLOATING_IPS_MAX];
+    size_t owned_count;
+    struct conflict conflicts[FLOATING_IPS_MAX];
+    int announce_fd;
+    uint64_t pause_ns; /* until the next pass */
+};
+
+/* ---------------------------------------------------------------- what is ours */
+
+static struct owned_ip *find_owned(struct ip_keeper *k, const struct address *address)
+{
+    for (size_t i = 0; i < k->owned_count; i++)
+        if (address_equal(&k->owned[i].address, address))
+            return &k->owned[i];
+    return NULL;
+}
+
+/* NULL: too many addresses could not be removed. */
+static struct owned_ip *find_or_add_owned(struct ip_keeper *k, const struct address *address)
+{
+    if (!find_owned(k, address) && k->owned_count < ARRAY_SIZE(k->owned))
+        k->owned[k->owned_count++] = (struct owned_ip){.address = *address, .gone_by_ns = UNKNOWN};
+    return find_owned(k, address);
+}
+
+/* An earlier sidecar or enable may have made a record. */
+static int read_records(struct ip_keeper *k)
+{
+    struct address list[OWNED_MAX];
+    int count = owned_list(k->run_dir, list);
+
+    for (int i = 0; i < count; i++)
+        find_or_add_owned(k, &list[i]);
+    return count < 0 ? count : 0;
+}
+
+/* Returns false. */
+static bool fail(struct ip_keeper *k, const struct address *address, const char *what, int error)
+{
+    start_problem_set(&k->report.problem,
+                      "the floating IP %s cannot be %s: %s\nsee ip address show, and the kernel log",
+                      ADDRESS_TEXT(address), what, strerror(-error));
+    return false;
+}
+
+static bool remove_from_host(struct ip_keeper *k, struct owned_ip *o)
+{
+    int r = interfaces_remove_address(&o->address);
+
+    if (r < 0)
+        return fail(k, &o->address, "removed", r);
+    if (o->gone_by_ns != 0)
+        log_info("floating-ip", "The floating IP is no longer on this host", NULL,
+                 "lease=%s address=%s present=no", k->lease, ADDRESS_TEXT(&o->address));
+    *o = (struct owned_ip){.address = o->address};
+    return true;
+}
+
+static void remove_unwanted(struct ip_keeper *k)
+{
+    for (size_t i = k->owned_count; i-- > 0;) {
+        struct owned_ip *o = &k->owned[i];
+        bool wanted = k->order.task != IP_KEEPER_REMOVE && floating_ip_find(&k->order.ips, &o->address);
+
+        if (wanted || !remove_from_host(k, o))
+            continue;
+        owned_forget(k->run_dir, &o->address);
+        *o = k->owned[--k->owned_count];
+    }
+}
+
+/* ---------------------------------------------------------------- the lifetime */
+
+/* 0 unless the controller may run. */
+static uint64_t lease_left_ns(struct ip_keeper *k)
+{
+    struct page_view view = page_read(k->page, &k->clock);
+
+    return view.state == PAGE_STATE_ARMED ? view.left_ns : 0;
+}
+
+static bool outlasts_lease(struct ip_keeper *k, const struct owned_ip *o)
+{
+    uint64_t left_ns = lease_left_ns(k);
+
+    return clocks_until_ns(o->gone_by_ns) > left_ns + CLOCK_NOISE_NS;
+}
+
+/* Each renewal wakes all programs that watch addresses. So it waits until it gains a quarter. */
+static bool renewal_is_due(struct ip_keeper *k, const struct owned_ip *o)
+{
+    uint64_t lifetime_ns = floating_ip_lifetime_s(lease_left_ns(k)) * NS_PER_S;
+
+    return clocks_until_ns(o->expires_ns) <= lifetime_ns / 4 * 3 || outlasts_lease(k, o) ||
+           clocks_until_ns(o->renewed_ns + REPEAT_NS) == 0;
+}
+
+/* The loop must know of a lifetime before the kernel does: it may just be shortening the lease. */
+static uint32_t reserve_lifetime_s(struct ip_keeper *k)
+{
+    thread_lock(&k->thread);
+    uint32_t lifetime_s = floating_ip_lifetime_s(lease_left_ns(k));
+
+    k->gone_by_ns = max_u64(k->gone_by_ns, clocks_boot_ns() + floating_ip_gone_after_ns(lifetime_s));
+    thread_unlock(&k->thread);
+    return lifetime_s;
+}
+
+/* Returns 0 if the lease has too little time left, 1 or -errno. */
+static int set_lifetime(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place)
+{
+    uint32_t lifetime_s = reserve_lifetime_s(k);
+    int r = lifetime_s > 0 ? interfaces_set_address(place, lifetime_s) : 0;
+
+    if (r < 0 || lifetime_s == 0)
+        return r;
+    o->renewed_ns = clocks_boot_ns();
+    o->expires_ns = o->renewed_ns + lifetime_s * NS_PER_S;
+    o->gone_by_ns = o->renewed_ns + floating_ip_gone_after_ns(lifetime_s);
+    return 1;
+}
+
+/* This thread may be frozen between its read of the page and the kernel's change. So it reads again. */
+static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place)
+{
+    int r = owned_add(k->run_dir, &o->address);
+
+    if (r < 0 && o->renewed_ns == 0)
+        return fail(k, &o->address, "recorded in run_dir", r);
+    do
+        r = set_lifetime(k, o, place);
+    while (r > 0 && outlasts_lease(k, o));
+    if (outlasts_lease(k, o))
+        remove_from_host(k, o);
+    return r < 0 ? fail(k, &o->address, "added", r) : o->gone_by_ns != 0;
+}
+
+/* ---------------------------------------------------------------- one pass */
+
+/* A packet may be lost, and a switch port may not forward yet. So it repeats, with growing pauses. */
+static void announce_if_due(struct ip_keeper *k, struct owned_ip *o, const struct interface *interface)
+{
+    if (clocks_until_ns(o->announce_at_ns) == 0 && lease_left_ns(k) > 0) {
+        int r = neighbour_announce(k->announce_fd, interface, &o->address);
+
+        if (r < 0 && o->announce_pause_ns == 0)
+            log_warning(
+                "floating-ip", "The floating IP cannot be announced, retrying. Clients may find it late",
+                NULL, "lease=%s address=%s error=\"%s\"", k->lease, ADDRESS_TEXT(&o->address), strerror(-r));
+        o->announce_pause_ns = min_u64(max_u64(2 * o->announce_pause_ns, QUICK_PASS_NS), REPEAT_NS);
+        o->announce_at_ns = clocks_boot_ns() + o->announce_pause_ns;
+    }
+    k->pause_ns = min_u64(k->pause_ns, clocks_until_ns(o->announce_at_ns));
+}
+
+/* @found: where this host has the address; NULL: nowhere. True: it is at @place now. */
+static bool keep_in_place(struct ip_keeper *k, struct owned_ip *o, const struct interface_address *place,
+                          const struct interface_address *found)
+{
+    bool misplaced = found && (found->interface != place->interface || found->bits != place->bits);
+
+    if (misplaced && !remove_from_host(k, o))
+        return false;
+    if (!found && clocks_until_ns(o->expires_ns) > CLOCK_NOISE_NS)
+        log_warning("floating-ip", "Something else has removed the floating IP. It is restored",
+                    "If that repeats, tell the network manager to keep foreign addresses",
+                    "lease=%s address=%s present=no", k->lease, ADDRESS_TEXT(&o->address));
+    if (!found)
+        *o = (struct owned_ip){.address = o->address};
+    bool is_new = o->renewed_ns == 0;
+
+    if (renewal_is_due(k, o) && !renew(k, o, place))
+        return false;
+    announce_if_due(k, o, place->interface);
+    if (is_new)
+        log_info("floating-ip", "The floating IP is on this host", NULL,
+                 "lease=%s address=%s present=yes interface=%s", k->lease, ADDRESS_TEXT(&o->address),
+                 place->interface->name);
+    return true;
+}
+
+static bool is_used_elsewhere(struct ip_keeper *k, struct conflict *c, const struct interface_address *place)
+{
+    if (clocks_until_ns(c->until_ns) == 0) {
+        if (neighbour_probe(place->interface, &place->address, PROBE_NS, "", c->mac) <= 0)
+            return false;
+        c->until_ns = clocks_boot_ns() + REPEAT_NS;
+    }
+    return floating_ip_explain_conflict(&place->address, c->mac, &k->report.problem);
+}
+
+/* Handles the order's address @i. True: it is on this host, and ours. */
+static bool update_address(struct ip_keeper *k, size_t i, const struct interfaces *host, bool *probed)
+{
+    const struct floating_ip *ip = &k->order.ips.list[i];
+    const struct interface_address *found = interfaces_find_address(host, &ip->address);
+    const struct interface_address place = {
+        floating_ip_choose_interface(ip, &k->order.ips, host, &k->report.problem), ip->address, ip->bits};
+    struct owned_ip *o = find_owned(k, &ip->address);
+
+    if (!place.interface)
+        return o && found && !remove_from_host(k, o);
+    strcpy(k->report.addresses[i].interface, place.interface->name);
+    if (found && !o) {
+        floating_ip_explain_foreign(found, &k->report.problem);
+        return false;
+    }
+    if (k->order.task == IP_KEEPER_REMOVE || (k->order.task == IP_KEEPER_KEEP && !found) ||
+        lease_left_ns(k) == 0)
+        return found != NULL;
+    if (!o && k->order.task == IP_KEEPER_LEAD) {
+        if (*probed) /* one probe in a pass, or the other addresses could expire */
+            return false;
+        *probed = clocks_until_ns(k->conflicts[i].until_ns) == 0;
+        if (is_used_elsewhere(k, &k->conflicts[i], &place))
+            return false;
+    }
+    o = find_or_add_owned(k, &ip->address);
+    return o ? keep_in_place(k, o, &place, found) : fail(k, &ip->address, "added", -ENOSPC);
+}
+
+static bool has_rights(struct ip_keeper *k)
+{
+    if (k->announce_fd < 0)
+        k->announce_fd = interfaces_may_change() ? neighbour_open() : -EPERM;
+    if (k->announce_fd < 0)
+        start_problem_set(&k->report.problem,
+                          "the sidecar may not add and announce a floating IP: %s\n"
+                          "it needs CAP_NET_ADMIN and CAP_NET_RAW: run galera-lease enable, then restart it",
+                          strerror(-k->announce_fd));
+    return k->announce_fd >= 0;
+}
+
+static void run_pass(struct ip_keeper *k)
+{
+    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+    struct ip_keeper_report *report = &k->report;
+    bool all_present = true, probed = false;
+
+    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/verb_disable.c */
+        k->owned_count = 0;
+        report->done = true;
+        return;
+    }
+    int r = read_records(k);
+
+    remove_unwanted(k);
+    if (r == 0)
+        r = interfaces_read(&host);
+    if (r < 0)
+        start_problem_set(&report->problem,
+                          "this host's addresses cannot be read: %s\n"
+                          "check the sidecar's limits on memory and open files",
+                          strerror(-r));
+    for (size_t i = 0; i < k->order.ips.count; i++) {
+        struct ip_keeper_address *a = &report->addresses[report->count++];
+
+        a->address = k->order.ips.list[i].address;
+        a->present = r == 0 && has_rights(k) && update_address(k, i, &host, &probed);
+        all_present = all_present && a->present;
+        report->lost = report->lost || (!a->present && find_owned(k, &a->address));
+    }
+    report->done = k->order.task == IP_KEEPER_REMOVE ? r == 0 && k->owned_count == 0 : all_present;
+    if (k->owned_count > 0 && (!report->done || floating_ip_lifetime_s(lease_left_ns(k)) <= SHORT_LIFETIME_S))
+        k->pause_ns = min_u64(k->pause_ns, QUICK_PASS_NS);
+}
+
+/* With the lock held. */
+static void publish(struct ip_keeper *k)
+{
+    k->gone_by_ns = 0;
+    for (size_t i = 0; i < k->owned_count; i++)
+        k->gone_by_ns = max_u64(k->gone_by_ns, k->owned[i].gone_by_ns);
+    // NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): both began as zeros
+    if (memcmp(&k->last_report, &k->report, sizeof k->report) == 0)
+        return;
+    memcpy(&k->last_report, &k->report, sizeof k->report);
+    eventfd_write(k->report_fd, 1);
+}
+
+static void keeper_thread(void *userdata)
+{
+    struct ip_keeper *k = userdata;
+
+    pthread_setname_np(pthread_self(), "floating-ip");
+    thread_lock(&k->thread);
+    while (k->next_order.id == 0)
+        thread_wait_for_wake(&k->thread);
+    for (;;) {
+        if (k->order.id != k->next_order.id)
+            memset(k->conflicts, 0, sizeof k->conflicts);
+        k->order = k->next_order;
+        k->woken = false;
+        thread_unlock(&k->thread);
+        memset(&k->report, 0, sizeof k->report);
+        k->report.order_id = k->order.id;
+        k->pause_ns = PASS_NS;
+        run_pass(k);
+        thread_lock(&k->thread);
+        publish(k);
+        if (!k->woken)
+            thread_wait_at_most(&k->thread, k->pause_ns);
+    }
+}
+
+/* ---------------------------------------------------------------- for the loop */
+
+int ip_keeper_new(const char *lease, const char *run_dir, const struct page *page, int report_fd,
+                  struct ip_keeper **ret)
+{
+    struct ip_keeper *k = malloc(sizeof *k); /* never freed: its thread may wait in the kernel */
+
+    if (!k)
+        return -ENOMEM;
+    *k = (struct ip_keeper){.lease = lease,
+                            .run_dir = run_dir,
+                            .page = page,
+                            .report_fd = report_fd,
+                            .gone_by_ns = UNKNOWN,
+                            .announce_fd = -1};
+    int r = thread_start(&k->thread, keeper_thread, k, THREAD_DEFAULT_STACK);
+
+    if (r < 0)
+        free(k);
+    else
+        *ret = k;
+    return r;
+}
+
+void ip_keeper_wake(struct ip_keeper *k)
+{
+    thread_lock(&k->thread);
+    k->woken = true;
+    thread_wake(&k->thread);
+    thread_unlock(&k->thread);
+}
+
+void ip_keeper_set_order(struct ip_keeper *k, const struct ip_keeper_order *order)
+{
+    thread_lock(&k->thread);
+    k->next_order = *order;
+    thread_unlock(&k->thread);
+    ip_keeper_wake(k);
+}
+
+void ip_keeper_get_report(struct ip_keeper *k, struct ip_keeper_report *ret)
+{
+    thread_lock(&k->thread);
+    *ret = k->last_report;
+    thread_unlock(&k->thread);
+}
+
+uint64_t ip_keeper_gone_by_ns(struct ip_keeper *k)
+{
+    thread_lock(&k->thread);
+    uint64_t gone_by_ns = k->gone_by_ns;
+
+    thread_unlock(&k->thread);
+    return gone_by_ns;
+}

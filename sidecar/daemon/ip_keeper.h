@@ -1,0 +1,48 @@
+#pragma once
+/*
+ * The thread that adds, renews, announces and removes the floating IPs (R19). It takes the deadline from the
+ * guardian's page, so an address never gets more time than the controller has.
+ */
+#include "guardian/page.h"
+#include "net/floating_ip.h"
+
+enum ip_keeper_task {
+    IP_KEEPER_KEEP,   /* only renew what an earlier sidecar has left: a resume or an adoption may follow */
+    IP_KEEPER_START,  /* add all addresses at once, for a start */
+    IP_KEEPER_LEAD,   /* the same, but first ask whether another machine has a new one */
+    IP_KEEPER_REMOVE, /* this host must have none */
+};
+
+struct ip_keeper_order {
+    uint32_t id;
+    enum ip_keeper_task task;
+    struct floating_ip_list ips;
+};
+
+struct ip_keeper_report {
+    uint32_t order_id;
+    bool done; /* all addresses are added and announced, or all are removed */
+    bool lost; /* it cannot restore an address that it had */
+    struct start_problem problem;
+    struct ip_keeper_address {
+        struct address address;
+        char interface[IF_NAMESIZE]; /* empty: none fits */
+        bool present;
+    } addresses[FLOATING_IPS_MAX];
+    size_t count;
+};
+
+struct ip_keeper;
+
+/* It writes to the eventfd @report_fd when its report has changed. The pointers must last. 0 or -errno. */
+int ip_keeper_new(const char *lease, const char *run_dir, const struct page *page, int report_fd,
+                  struct ip_keeper **ret);
+
+void ip_keeper_set_order(struct ip_keeper *keeper, const struct ip_keeper_order *order);
+void ip_keeper_get_report(struct ip_keeper *keeper, struct ip_keeper_report *ret);
+
+/* Call it when the page has an earlier deadline. */
+void ip_keeper_wake(struct ip_keeper *keeper);
+
+/* By then the kernel has removed all addresses, unless the page gets a later deadline. CLOCK_BOOTTIME. */
+uint64_t ip_keeper_gone_by_ns(struct ip_keeper *keeper);

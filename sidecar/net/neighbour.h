@@ -1,0 +1,18 @@
+#pragma once
+/* Talks to the other machines on an Ethernet link: ARP (RFC 5227), and neighbour discovery (RFC 4861). */
+#include "net/interfaces.h"
+
+#define NEIGHBOUR_MAC_TEXT_SIZE 18
+
+/* A socket for announcements, or -errno. Keep it: the kernel needs milliseconds to close one. */
+int neighbour_open(void);
+
+/* Says that @address is on @interface now. 0 or -errno. */
+int neighbour_announce(int fd, const struct interface *interface, const struct address *address);
+
+/*
+ * Asks who has @address, without changing any neighbour's cache. Answers from @ignored_mac do not count.
+ * Returns 1 with the hardware address of a machine that has it, 0 after @wait_ns, or -errno.
+ */
+int neighbour_probe(const struct interface *interface, const struct address *address, uint64_t wait_ns,
+                    const char *ignored_mac, char ret_mac[NEIGHBOUR_MAC_TEXT_SIZE]);
