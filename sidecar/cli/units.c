@@ -74,7 +74,7 @@ static int refuse_problems(const struct shape_problems *problems, bool accept_ri
     bool refused = false, acceptable = true;
 
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
-        if (p->is_acceptable_risk && accept_risk)
+        if (p->is_advice || (p->is_acceptable_risk && accept_risk))
             continue;
         output_error("%s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
         refused = true;
@@ -121,7 +121,9 @@ int units_check_configured(const struct config *c, struct units *units, bool qui
                             "set controller_accept_risk = true on every host");
     else
         for (size_t i = 0; i < problems.count; i++)
-            units->legacy_risk_accepted |= !problems.list[i].is_acceptable_risk || !c->controller_accept_risk;
+            units->legacy_risk_accepted |=
+                !problems.list[i].is_advice &&
+                (!problems.list[i].is_acceptable_risk || !c->controller_accept_risk);
     if (r == CLI_OK && !quiet)
         warn_about_problems(&problems);
     return r;

@@ -86,7 +86,9 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
     const struct doctor_host *h = &facts->host;
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
-        if (p->is_acceptable_risk && facts->config->controller_accept_risk)
+        if (p->is_advice)
+            findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "it %s", p->reason);
+        else if (p->is_acceptable_risk && facts->config->controller_accept_risk)
             findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
         else
             findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,

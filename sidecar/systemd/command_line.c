@@ -31,6 +31,8 @@ static const struct pattern delegators[] = {
     {0},
 };
 
+static const struct pattern container_names[] = {{"podman", "--name", "--replace"}, {0}};
+
 static const struct pattern login_programs[] = {
     {"su"}, {"runuser", "- -l --login"}, {"sudo", "-i --login"}, {0}};
 
@@ -56,9 +58,12 @@ static bool pattern_matches(const struct pattern *p, const char *program, const 
     if (strcmp(basename(program), p->program) != 0 ||
         (p->forbidden_argument && wordlist_has(arguments, p->forbidden_argument)))
         return false;
-    WORDLIST_FOREACH (argument, arguments)
+    WORDLIST_FOREACH (argument, arguments) {
+        if (argument.word[0] == '-')
+            *strchrnul(argument.word, '=') = '\0';
         if (!p->required_arguments || wordlist_has(p->required_arguments, argument.word))
             return true;
+    }
     return false;
 }
 
@@ -107,6 +112,11 @@ static const char *search_text_and_scripts(const char *commands, const struct pa
 const char *command_line_find_delegator(const char *commands)
 {
     return search_text_and_scripts(commands, delegators);
+}
+
+bool command_line_reuses_container_name(const char *commands)
+{
+    return search_text_and_scripts(commands, container_names) != NULL;
 }
 
 bool command_line_opens_session(const char *commands, bool in_scripts)

@@ -6,5 +6,8 @@
  */
 const char *command_line_find_delegator(const char *commands);
 
+/* Does it give podman a name for a new container, without --replace? */
+bool command_line_reuses_container_name(const char *commands);
+
 /* Does it run su, or another program that opens a login session? */
 bool command_line_opens_session(const char *commands, bool in_scripts);

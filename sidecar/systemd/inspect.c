@@ -65,6 +65,7 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
         f->delegator = command_line_find_delegator(u->exec_start);
         if (!f->delegator)
             f->delegator = command_line_find_delegator(u->exec_start_post);
+        f->reuses_container_name = command_line_reuses_container_name(u->exec_start);
         f->overridden_setting =
             drop_in_find_override(s->set, u, f->overriding_path, sizeof f->overriding_path);
     }

@@ -16,7 +16,7 @@
 #define SYSTEM_TARGETS                                                                                       \
     "network*.target nss-*.target time-*.target *-fs.target sysinit.target basic.target multi-user.target"
 
-enum severity { REFUSED, RISK };
+enum severity { REFUSED, RISK, ADVICE };
 
 struct member {
     const struct shape *shape;
@@ -35,7 +35,7 @@ __attribute__((format(printf, 3, 4))) static void add_problem(const struct membe
 
     if (m->problems->count < SHAPE_PROBLEMS_MAX)
         m->problems->count++;
-    else if (severity == RISK)
+    else if (severity == ADVICE || (severity == RISK && !m->problems->list[SHAPE_PROBLEMS_MAX - 1].is_advice))
         return;
     struct shape_problem *p = &m->problems->list[m->problems->count - 1];
 
@@ -45,6 +45,7 @@ __attribute__((format(printf, 3, 4))) static void add_problem(const struct membe
     size_t length = strcspn(text, "\n");
 
     p->is_acceptable_risk = severity == RISK;
+    p->is_advice = severity == ADVICE;
     snprintf(p->unit, sizeof p->unit, "%s", m->unit->id);
     snprintf(p->reason, sizeof p->reason, "%.*s", (int)length, text);
     snprintf(p->remedy, sizeof p->remedy, "%s", text[length] ? text + length + 1 : "");
@@ -175,6 +176,12 @@ static void check_processes(const struct member *m)
 {
     const struct unit_info *u = m->unit;
 
+    if (m->facts->reuses_container_name)
+        add_problem(
+            m, ADVICE,
+            "names its container. A fence kills podman before it frees that name, so the next start on "
+            "this host can fail\n"
+            "add --replace to podman run");
     if (m->facts->delegator)
         add_problem(
             m, RISK,

@@ -11,6 +11,7 @@ struct shape_facts {
     bool main_outside_cgroup;       /* its main process is in another cgroup */
     bool holds_database;            /* the database server runs in its cgroup */
     bool opens_session;             /* command_line.h */
+    bool reuses_container_name;     /* command_line.h */
     const char *delegator;          /* command_line.h */
     const char *overridden_setting; /* drop_in_find_override() */
     char overriding_path[256];
@@ -28,6 +29,7 @@ struct shape {
 
 struct shape_problem {
     bool is_acceptable_risk; /* with controller_accept_risk */
+    bool is_advice;          /* it is no reason to refuse */
     char unit[UNIT_NAME_SIZE];
     char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
     char remedy[SHAPE_TEXT_SIZE];

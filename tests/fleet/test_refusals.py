@@ -216,3 +216,11 @@ def test_check_finds_later_edits(install):
             assert word in lease.findings(machine, "FAIL")
         lease.write_files(dict.fromkeys(files, "# undone\n"))
         assert lease.findings(lease.first, "FAIL") == ""
+
+
+def test_container_name_without_replace_gives_a_warning(install):
+    run = "ExecStart=/usr/bin/podman run --cgroups=split --name=app"
+    lease = install(service("named-box", f"{run} app"))
+    assert "add --replace" in lease.enable("--dry-run").stderr
+    lease.write_files(service("named-box", f"{run} --replace app").files)
+    assert "--replace" not in lease.enable("--dry-run").stderr
