@@ -338,6 +338,9 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 	The synced files could not be applied before a start, so another member may try. Or they could not
 	be stored in a handover, so the controller starts again on the same host.
 
+*address*
+	The leader had lost a floating IP and could not restore it, so it handed over.
+
 *free*
 	The lease had no holder.
 

@@ -73,10 +73,10 @@ and with synced files by another 20 s.
 	has to wait. Before any change, *init* writes and removes a row to test replication. If the server's
 	_binlog-do-db_ or _binlog-ignore-db_ prevents replication, *init* exits and names the option.
 
-*enable* [*--timeout* _30s_] [*--i-stopped-it*] [*--socket* _PATH_] [*--user* _NAME_]
+*enable* [*--timeout* _30s_] [*--json*] [*--i-stopped-it*] [*--socket* _PATH_] [*--user* _NAME_]
 \[*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_]
 \[*--exclude-unit* _UNIT_] [*--accept-risk*] [*--sync* _PATH_] [*--sync-exclude* _PATTERN_]
-\[*--extra-hooks* _PATH_]
+\[*--floating-ip* _ADDRESS_] [*--extra-hooks* _PATH_]
 \[*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*]
 \[*--dry-run*]
 	Runs this host's sidecar as a service, now and after each boot. It reads the state, makes a plan, and
@@ -87,16 +87,20 @@ and with synced files by another 20 s.
 	If the sidecar runs with an older configuration, *enable* reloads it. It names the options that need
 	a restart.
 
+	With *--json* all other output goes to standard error. _plan_ lists the steps, up to one that fails.
+	_changed_ is true if there is one, also with _dry_run_. _exit_ is the exit code, _role_ that of the
+	sidecar or null, and _needs_restart_ lists options. _lease_ is null without a configuration.
+
 	On the first host, name the controller: its systemd unit, or the command that runs it in the
 	foreground. *enable* then finds the database server. It writes the configuration, with a password and
 	a ttl that fits the cluster. Then it runs *init*, and accepts the options of *init* for that. An
 	interrupted setup starts again from the beginning. On each other host, copy /etc/galera-lease first.
 	If the controller does not run on the first host, *enable* warns that it will start it.
 
-	*enable* adds *--sync* and *--sync-exclude* to an existing configuration. It refuses any other option
-	that differs from it. The options of *init* make it run *init*, if they ask for a change. It copies
-	only the certificates of the CA file, to ca.pem. If that file has other certificates, the copy is
-	NAME-ca.pem.
+	*enable* adds *--sync*, *--sync-exclude*, *--floating-ip* and *--extra-hooks* to an existing
+	configuration. It refuses any other option that differs from it. The options of *init* make it run
+	*init*, if they ask for a change. It copies only the certificates of the CA file, to ca.pem. If that
+	file has other certificates, the copy is NAME-ca.pem.
 
 	*--sync* makes files move with the lease. Give it on the first host, or on the leader of a running
 	lease: the controller keeps running. *enable* creates the key if nothing is stored yet, upgrades an
@@ -122,16 +126,16 @@ and with synced files by another 20 s.
 	After an installation into a prefix that systemd does not search, *enable* links galera-lease@.service
 	into /usr/local/lib/systemd/system. That prefix must be on the root file system.
 
-*disable* [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--dry-run*]
+*disable* [*--json*] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_] [*--dry-run*]
 	Undoes *enable*, by a plan like that of *enable*. The controller moves to another member. On this host
 	a drop-in then blocks its units, whatever starts them, also after a boot or a purge. *enable* replaces
 	that drop-in. *disable* prints the one file whose removal lifts the block. It does not change whether
-	the units are enabled.
+	the units are enabled. The JSON is that of *enable*.
 
 	If no other member can lead, this member is the last one. It retires the lease, and its units run on
 	without it, also after a boot. The database rejects all claims from then on, so a host that returns
 	cannot start a second controller. A controller that is a command, or that hooks start, is stopped in
-	any case.
+	any case. Units keep their floating IPs until the next boot.
 
 	A member counts if it may lead and its heartbeat changes. A silent one is watched for about a ttl.
 	So is a free lease, because the database may have lost its holder.
@@ -144,7 +148,7 @@ and with synced files by another 20 s.
 	The last member turns file sync off. It refuses if its files are half-applied, and warns if another
 	host has stored newer ones.
 
-*list* [*--timeout* _10s_] [*--json*] [*--long*] [*--watch*] [*--interval* _TIME_]
+*list* [*--all*] [*--timeout* _10s_] [*--json*] [*--long*] [*--watch*] [*--interval* _TIME_]
 	Lists the members: *l* leads, *f* follows, *-* is not seen, *?* is changing or unknown. Then shows any
 	hold and open alarms. Exits with 3 if no leader is seen. If the cause is that writes do not reach the
 	cluster, it says so (_obstacle_ in JSON). *--watch* repeats the list until Ctrl-C, even while the
@@ -188,7 +192,7 @@ and with synced files by another 20 s.
 
 	*STATUS FIELDS* below describes the JSON.
 
-*check* [*--timeout* _10s_] [*--json*] [*--hooks*]
+*check* [*--all*] [*--timeout* _10s_] [*--json*] [*--hooks*]
 	Diagnoses the installation. It connects to every endpoint as the sidecar would, and inspects this
 	host. Each item is good (OK), needs attention (WARN), does not work (FAIL), or could not be checked
 	(SKIP). It gives the cause and the remedy. A NOTE names a limit of an ordinary set-up, such as a
@@ -336,6 +340,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 *--lease* _NAME_
 	Short for *--config* /etc/galera-lease/NAME.conf.
 
+*--all*
+	Each lease in /etc/galera-lease, with the worst exit code. *check* begins with one line for all. The
+	JSON is a list of the usual objects, each with _lease_ and _exit_.
+
 *--timeout* _TIME_
 	Give up after this time, at most an hour. A request that was already sent may still take effect.
 
@@ -374,6 +382,11 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	A file or directory that moves with the lease, and a shell pattern for what does not. Both can be
 	repeated, and are added to _sync_ and _sync_exclude_. If an included file sets that option, *enable*
 	refuses, and prints the line to write.
+
+*--floating-ip* _ADDRESS_
+	An address that moves with the lease, like 10.0.0.100/24. It can be repeated, and is added to
+	_floating_ip_. *enable* refuses an address that another machine than the leader answers for, or that
+	does not fit this host. It takes over one that this host has already, unless another member leads.
 
 *--extra-hooks* _PATH_
 	Your script, or a directory of them, to run before each start and after each stop. It is stored as
@@ -613,10 +626,12 @@ rows, from the database.
    was here); _problem_ and _remedy_; _unstored_ms_ (null: no change waits); _missed_flush_ (a planned stop
    left files unstored). The newest _snapshot_ with _stored_at_ (Unix time), _files_, _bytes_ and _torn_; the
    _proven_ one. _done_bytes_ and _total_bytes_ of long work. _last_push_ is internal.
+|  *floating_ip*
+:  only with that option: _addresses_, each with _address_, _interface_ and _present_; _problem_ and _remedy_
 |  *failback*
-:  only with *failback_after*. _state_: idle (it has nothing to ask for), waiting, paused (by a hold or another
-   request) or overruled (an operator chose the leader). _in_ms_: the rest of the wait, or null. _failures_:
-   how often that wait was doubled
+:  only with *failback_after*. _state_: idle (it has nothing to ask for), waiting, paused (by a hold or
+   another request) or overruled (an operator chose the leader). _in_ms_: the rest of the wait, or null.
+   _failures_: how often that wait was doubled
 |  *watchdog*
 :  only with that option: _device_, _armed_, _fault_ and _advice_
 |  *adoption*
@@ -695,7 +710,8 @@ Upgrade of galera-lease
 
 Downgrade
 	Versions before 0.3.0 cannot lead while the lease syncs files. Run *files off* first, and remove the
-	options that begin with _sync_.
+	options that begin with _sync_. They also refuse _floating_ip_, _extra_hooks_, _prefer_,
+	_failback_after_ and _health_pin_.
 
 	Earlier versions cannot take over from a leader that has marked the lease for write stalls. Set
 	_stall_timeout = 0_ on all hosts and reload. Earlier versions do not know that option, so remove it on
@@ -821,7 +837,8 @@ galera-lease switchover --config cmon.conf --to node2 --reason "new kernel on no
 	Do not touch the internal files: owner, incarnation, adopt, promoting, fenced, controller.0 (and
 	further numbers), controller.exit, controller.env, process.\*, unit.\* (such as unit.record,
 	unit.cgroup and unit.remains), backoff.\*, only-galera-lease-starts-it, started-by-galera-lease,
-	sightings, options, sync.\*, restart-as-follower, floating-ip.added and event-scheduler.started.
+	sightings, options, sync.\*, restart-as-follower, floating-ips, floating-ip.added and
+	event-scheduler.started.
 
 	A full file system does not affect the lease, but status.json becomes stale. The log (event=status),
 	*status* (exit code 1) and *check* report that.

@@ -61,6 +61,11 @@ The files named by *password_file* and the *tls_* options are read at each conne
 	The address of this host's controller, like "10.0.0.1"; shown in the list. A network, like
 	"10.0.0.0/24", means this host's address in that network. One file can then serve all hosts.
 
+*floating_ip* (default (); reload)
+	Addresses that move with the lease, like "10.0.0.100/24" or ("10.0.0.100/24 dev eth1",
+	"fd00::100/64"); 16 at most. Without "dev", each host uses the interface that has its own address in
+	that network. *ttl* must be at least 3 s longer than *renew*. docs/placement.md has the details.
+
 *priority* (default 100; reload)
 	Higher is preferred, up to 1000; 0 never leads. After a leader's failure a member with a lower
 	priority can win, because the members read the lease at different times.
@@ -68,12 +73,13 @@ The files named by *password_file* and the *tls_* options are read at each conne
 *prefer* (default (); reload)
 	Members that lead before all others, in this order, like ("node2", "node1"); 64 at most. Use the same
 	list on all hosts. The first has the priority 2000, the next 1999, and so on. A listed member with
-	*priority* 0 still never leads. Neither option moves a running controller, unless you set the next one.
+	*priority* 0 still never leads. Neither option moves a running controller, unless you set the next
+	one.
 
-*failback_after* (default "0"; reload)
+*failback_after* (default "0s"; reload)
 	A follower with a higher priority than the leader's asks for a switchover to itself, once it has been
-	ready for this time; at most 24h. 0: never. Only the best follower asks, and only its own value counts.
-	docs/placement.md says when it waits.
+	ready for this time; at most 24h. 0: never. Only the best follower asks, and only its own value
+	counts. docs/placement.md says when it waits.
 
 *controller_version* (default ""; reload)
 	The controller's version, shown in the list.
@@ -262,6 +268,8 @@ shown in braces. Names that end in \_total are counters.
 :  1: this leader would keep leading through a stall; no sample on followers, or if that is turned off
 |  *pulse_unreadable*
 :  1: this member cannot read the pulse, so it cannot take over from a dead leader
+|  *floating_ip_present*
+:  {address}: 1 if this host has that floating IP
 |  *sync_state*
 :  {state}: 1 for this host's state of file sync (*STATUS FIELDS* in *galera-lease*(1)); none: it lacks the
    option. The sync metrics exist only if this host or the lease syncs files.
@@ -534,7 +542,8 @@ ttl. *galera-lease run --print-config* shows the values and the calculation for 
 node a ttl of 4s works (evs.inactive_check_period takes effect with the next start of a node):
 
 ```
-wsrep_provider_options = "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
+wsrep_provider_options =
+"evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;evs.inactive_timeout=PT3S;evs.install_timeout=PT3S;evs.join_retrans_period=PT0.3S"
 ```
 
 A newly started sidecar may find a previously used lease free on a newly started node. It then watches the
@@ -726,8 +735,10 @@ LANG=C.UTF-8 and these variables:
    there is no such process. Not set: the sidecar has not searched, so the hook must
 |  GALERA_LEASE_UNIT, GALERA_LEASE_UNITS
 :  if *controller_unit* is given: its first unit, and all of them, separated by spaces
-|  GALERA_LEASE_COMMAND, _ADDRESS
-:  promote only: *controller_command* and this host's *address*, if they are given
+|  GALERA_LEASE_COMMAND
+:  promote only: *controller_command*, if it is given
+|  GALERA_LEASE_ADDRESS
+:  promote only: this host's *address*, if it is given
 |  GALERA_LEASE_EVENT, _FROM, _ALARM
 :  notify only: "role" or the alarm, the role before, 1 for an alarm
 

@@ -57,6 +57,7 @@ static const struct flag {
     {FLAG_CONFIG, "config", "FILE", STORE_CONFIG, FIELD(config_path), "configuration of the lease"},
     {FLAG_LEASE, "lease", "NAME", STORE_LEASE, FIELD(config_path),
      "short for --config /etc/galera-lease/NAME.conf"},
+    {FLAG_ALL, "all", NULL, STORE_TRUE, FIELD(all), "each lease in /etc/galera-lease"},
     {FLAG_TIMEOUT, "timeout", "TIME", STORE_TIME, FIELD(timeout_ns), "give up after this long, like 10s",
      &timeout_range},
     {FLAG_JSON, "json", NULL, STORE_TRUE, FIELD(json), "print JSON, for programs"},

@@ -44,6 +44,7 @@ enum cli_flag {
     FLAG_FORCE = 1ULL << 38,
     FLAG_EXTRA_HOOKS = 1ULL << 39,
     FLAG_FLOATING_IP = 1ULL << 40,
+    FLAG_ALL = 1ULL << 41,
 };
 
 struct cli_verb {

@@ -29,7 +29,7 @@ struct cli_options {
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch;
-    bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force;
+    bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all;
     bool bulk;          /* connect for file sync: see struct blocking_config */
     enum action action; /* of the verb */
 };

@@ -19,6 +19,12 @@ static void *field_of(const struct enable_config *e, const char *name)
 /* @text: NULL if that edit has failed. */
 static void record_edit(struct enable_config *e, const char *name, char *text)
 {
+    struct config_origin *origin = &e->config->origins[option_find(name) - option_rows];
+
+    if (origin->line == 0) { /* it is no default any more */
+        strcpy(origin->file, e->config->file);
+        origin->line = 1;
+    }
     wordlist_add(e->added, sizeof e->added, name);
     free(e->text);
     e->text = text;
@@ -83,7 +89,7 @@ static int refuse_edit(const struct enable_config *e, const struct config_errors
         const struct option_row *o = option_find(name.word);
         const struct config_origin *origin = &c->origins[o - option_rows];
 
-        fprintf(stderr, "      do: in %s, write: ", origin->line != 0 ? origin->file : c->file);
+        fprintf(stderr, "      do: in %s, write: ", origin->file);
         if (option_is_text_list(o))
             config_edit_print_list(stderr, o->name, field_of(e, o->name));
         else

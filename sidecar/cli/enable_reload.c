@@ -94,12 +94,16 @@ void enable_reload_plan(struct plan *plan, struct enable_reload *r)
         plan_call(plan, reload_sidecar, r, "systemctl reload %s", r->service->name);
 }
 
-void enable_reload_print_note(const struct enable_reload *r)
+void enable_reload_print_note(const struct enable_reload *r, const char *added)
 {
     struct config_changes changes;
 
-    if (r->service->running && config_running_compare(r->config, &changes) && changes.need_restart[0])
+    if (!r->service->running)
+        return;
+    const char *waiting = config_running_compare(r->config, &changes) ? changes.need_restart : added;
+
+    if (waiting[0])
         printf("Note: the sidecar keeps the old value of %s until it is restarted\n"
                "      do: systemctl restart %s. On the leader that moves the controller\n",
-               changes.need_restart, r->service->name);
+               waiting, r->service->name);
 }

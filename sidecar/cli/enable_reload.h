@@ -17,5 +17,5 @@ void enable_reload_plan_mark(struct plan *plan, struct enable_reload *reload);
 /* Comes after all files. */
 void enable_reload_plan(struct plan *plan, struct enable_reload *reload);
 
-/* Names the options that wait for a restart of the sidecar, if there are any. */
-void enable_reload_print_note(const struct enable_reload *reload);
+/* Names the options that wait for a restart. A sidecar of another build has not read those just @added. */
+void enable_reload_print_note(const struct enable_reload *reload, const char *added);

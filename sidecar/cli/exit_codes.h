@@ -19,3 +19,10 @@ enum check_exit {
     CHECK_FAIL = 2,
     CHECK_UNKNOWN = 3, /* wrong command line, or no right to read the configuration */
 };
+
+static inline const char *check_exit_name(int code)
+{
+    static const char *const names[] = {"OK", "WARN", "FAIL"};
+
+    return code < CHECK_UNKNOWN ? names[code] : "UNKNOWN";
+}

@@ -70,12 +70,15 @@ static bool holds_lease(const struct floating_ip_setup *s)
     return s->service->running && s->lease->held && !membership_other_holds(s->lease, s->config);
 }
 
-/* A sidecar without the right could never remove the address. */
+/* A sidecar of an earlier version, or without the right, could never remove the address. */
 static bool may_take_over(const struct floating_ip_setup *s)
 {
+    struct config_changes changes;
+
     if (!s->service->running)
         return !membership_other_holds(s->lease, s->config);
-    return holds_lease(s) && !service_lacks_network_rights(s->config);
+    return holds_lease(s) && config_running_compare(s->config, &changes) &&
+           !service_lacks_network_rights(s->config);
 }
 
 static bool sidecar_has_them(const struct floating_ip_setup *s)
@@ -83,7 +86,7 @@ static bool sidecar_has_them(const struct floating_ip_setup *s)
     struct config_changes changes;
 
     return s->service->running && config_running_compare(s->config, &changes) &&
-           !wordlist_has(changes.need_reload, "floating_ip");
+           !strstr(changes.need_reload, "floating_ip");
 }
 
 int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bool is_new)

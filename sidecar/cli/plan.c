@@ -215,6 +215,8 @@ int plan_run(const struct plan *plan, bool dry_run)
     for (size_t i = 0; r == CLI_OK && i < plan->count; i++) {
         if (plan->steps[i].line)
             puts(plan->steps[i].line);
+        if (plan->steps[i].line && plan->lines)
+            json_array_append_new(plan->lines, json_string(plan->steps[i].line));
         fflush(stdout); /* before the output of the step */
         if (!dry_run)
             r = run_step(&plan->steps[i]);

@@ -3,6 +3,7 @@
  * The changes that enable or disable will make, in their order. A verb reads the state, adds a step for each
  * difference, and then runs the plan. Nothing changes before that. A dry run prints the same lines.
  */
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -16,7 +17,8 @@ typedef int (*plan_fn)(void *context);
 struct plan {
     struct plan_step *steps;
     size_t count;
-    bool refused; /* a step could not be planned, and stderr says why */
+    bool refused;  /* a step could not be planned, and stderr says why */
+    json_t *lines; /* if it is set, this array gets each line that plan_run() prints */
 };
 
 void plan_deinit(struct plan *plan);

@@ -32,13 +32,6 @@ static int exit_code(const struct findings *f, bool unreadable_password)
     return unreadable_password ? CHECK_UNKNOWN : CHECK_OK;
 }
 
-static const char *result_name(int code)
-{
-    static const char *const names[] = {"OK", "WARN", "FAIL", "UNKNOWN"};
-
-    return names[code];
-}
-
 /* ---- output ---- */
 
 /* Programs may compare the JSON's summary, so it keeps its first wording. */
@@ -63,7 +56,7 @@ static void print_text(const char *lease, const struct findings *f, int code)
     /* Monitoring systems read the text after '|' as performance data. */
     for (char *bar = text; (bar = strchr(bar, '|'));)
         *bar = '/';
-    printf("LEASE %s - %s: %s\n", result_name(code), lease, text);
+    printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, text);
     for (size_t i = 0; i < f->count; i++) {
         const struct finding *finding = &f->list[i];
 
@@ -91,8 +84,9 @@ static int print_json(const char *lease, const struct findings *f, int code)
                               json_pack("{s:s, s:s, s:s, s:s, s:s}", "level", json_level(f->list[i].level),
                                         "topic", f->list[i].topic, "where", f->list[i].where, "text",
                                         f->list[i].text, "fix", f->list[i].fix));
-    return output_json(stdout, json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result",
-                                         result_name(code), "exit", code, "summary", text, "findings", list));
+    return output_json(stdout,
+                       json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
+                                 "exit", code, "summary", text, "findings", list));
 }
 
 static int print_result(const struct cli_options *o, const char *lease, const struct findings *f,

@@ -9,6 +9,7 @@
 #include "cli/departure.h"
 #include "cli/files.h"
 #include "cli/floating_ip_setup.h"
+#include "cli/plan_json.h"
 #include "cli/service.h"
 #include "cli/units.h"
 #include "controller/unit.h"
@@ -343,11 +344,12 @@ static int check_admin_login(const struct cli_options *o, const struct config *c
     return r;
 }
 
-int verb_disable(const struct cli_options *o)
+static int disable(const struct cli_options *o, json_t *lines, const struct config **ret_config)
 {
     static struct disable d;
     bool changed = false;
 
+    *ret_config = &d.config;
     d = (struct disable){.options = o};
     int r = service_load_config(o, false, &d.config);
 
@@ -355,7 +357,7 @@ int verb_disable(const struct cli_options *o)
         r = check_admin_login(o, &d.config);
     /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
     while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
-        _cleanup_(plan_deinit) struct plan plan = {0};
+        _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
 
         if (d.departure == DEPARTURE_LAST_MEMBER && (r = check_files_of_last_member(&d)) != CLI_OK)
             break;
@@ -378,4 +380,9 @@ int verb_disable(const struct cli_options *o)
     units_deinit(&d.units);
     membership_rows_deinit(&d.silent_members);
     return r;
+}
+
+int verb_disable(const struct cli_options *o)
+{
+    return plan_json_run_verb(o, disable);
 }

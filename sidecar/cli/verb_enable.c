@@ -11,6 +11,7 @@
 #include "cli/enable_sync.h"
 #include "cli/floating_ip_setup.h"
 #include "cli/membership.h"
+#include "cli/plan_json.h"
 #include "cli/service.h"
 #include "cli/setup.h"
 #include "cli/stray_command.h"
@@ -362,9 +363,9 @@ static void print_next_steps(const struct enable *e)
         printf("Each host also needs the key: scp -p %s HOST:%s\n", key, key);
 }
 
-static int plan_and_run(struct enable *e)
+static int plan_and_run(struct enable *e, json_t *lines)
 {
-    _cleanup_(plan_deinit) struct plan plan = {0};
+    _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
     const struct cli_options *o = &e->options;
     int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
                              : service_load_config(o, true, &e->config);
@@ -387,15 +388,16 @@ static int plan_and_run(struct enable *e)
         print_next_steps(e);
     if (r == CLI_OK) {
         enable_sync_print_note(&e->sync);
-        enable_reload_print_note(&e->reload);
+        enable_reload_print_note(&e->reload, e->edit.added);
     }
     return r;
 }
 
-int verb_enable(const struct cli_options *given)
+static int enable(const struct cli_options *given, json_t *lines, const struct config **ret_config)
 {
     static struct enable e;
 
+    *ret_config = &e.config;
     if (service_require_root(given) != CLI_OK)
         return CLI_FAILED;
     e = (struct enable){
@@ -407,7 +409,7 @@ int verb_enable(const struct cli_options *given)
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = choose_config(&e);
 
-    if (r == CLI_OK && (r = plan_and_run(&e)) != CLI_OK)
+    if (r == CLI_OK && (r = plan_and_run(&e, lines)) != CLI_OK)
         warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
     blocking_close(e.first_host.db);
     free(e.edit.text);
@@ -415,4 +417,9 @@ int verb_enable(const struct cli_options *given)
     units_deinit(&e.requested_units);
     units_deinit(&e.units);
     return r;
+}
+
+int verb_enable(const struct cli_options *o)
+{
+    return plan_json_run_verb(o, enable);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/all_leases.h"
 #include "cli/arguments.h"
 #include "core/lease.h"
 #include "util/build_version.h"
@@ -23,10 +24,10 @@ static int verb_version(const struct cli_options *o)
 }
 
 static const struct cli_verb verbs[] = {
-    {"list", QUERY_FLAGS | FLAG_LONG | FLAG_WATCH | FLAG_INTERVAL, 10, verb_list,
+    {"list", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_WATCH | FLAG_INTERVAL, 10, verb_list,
      "the members of the lease, and who leads"},
     {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
-    {"check", QUERY_FLAGS | FLAG_HOOKS, 10, verb_check,
+    {"check", QUERY_FLAGS | FLAG_ALL | FLAG_HOOKS, 10, verb_check,
      "find current and future problems, and show how to fix them",
      .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
      .usage_exit_code = CHECK_UNKNOWN},
@@ -67,9 +68,9 @@ static const struct cli_verb verbs[] = {
     {"enable",
      CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
          FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
-         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS,
+         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_JSON,
      30, verb_enable, "run the sidecar of this host as a service, also after a boot"},
-    {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN, 10, verb_disable,
+    {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
      "undo enable: the controller moves to another member"},
     {"run", CONFIG_FLAGS | FLAG_TRACE | FLAG_CHECK_CONFIG | FLAG_PRINT_CONFIG | FLAG_JSON, 0, verb_run,
      "run the sidecar until SIGTERM; --check-config: check its files"},
@@ -250,6 +251,8 @@ int cli_main(int argc, char *argv[])
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
         return v->usage_exit_code ? v->usage_exit_code : r;
+    if (o.all)
+        return flush_output(all_leases_run(v, &o));
     if (o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command)
         session_find_config(&o);
     return flush_output(v->run(&o));

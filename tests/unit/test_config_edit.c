@@ -22,6 +22,8 @@ static void test_entries_are_appended(void **state)
     static const char *const cases[][2] = {
         {"", "sync = (\"/new\");\n"},
         {"a = 1; # no line end", "a = 1; # no line end\nsync = (\"/new\");\n"},
+        {"sync = \"/a\";", "sync = (\"/a\", \"/new\");"},
+        {"sync = \"\";", "sync = (\"/new\");"},
         {"sync = ();\n", "sync = (\"/new\");\n"},
         {"sync : [ \"/a\" ] ; b = 2;", "sync : [ \"/a\", \"/new\" ] ; b = 2;"},
         {"sync = (\r\n \"/a)\" # one )\r\n);\r\n", "sync = (\r\n \"/a)\", \"/new\" # one )\r\n);\r\n"},
@@ -38,7 +40,7 @@ static void test_entries_are_appended(void **state)
 
         assert_string_equal(text, cases[i][1]);
     }
-    assert_null(config_edit_append("sync = \"/a\";", "sync", &added));
+    assert_null(config_edit_append("sync = 1;", "sync", &added));
 }
 
 static void test_edited_file_loads_with_its_includes(void **state)
