@@ -40,6 +40,7 @@ need_new_tools = ['dashboard_texts', 'mutant_refresh']
 slowest = ['command_line', 'config_files', 'hook_conf', 'start']
 
 foreach name : need_new_tools + slowest + [
+  'ansible_filters',
   'boot',
   'certificate_expiry',
   'completion',

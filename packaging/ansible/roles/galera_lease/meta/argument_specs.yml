@@ -1,0 +1,44 @@
+---
+argument_specs:
+  main:
+    short_description: Install, enable, configure and upgrade galera-lease on all hosts of one lease
+    options:
+      galera_lease_name:
+        description: The name of the lease.
+        type: str
+        required: true
+      galera_lease_package:
+        description: The Debian package, on the control node. If it is empty, the role installs nothing.
+        type: str
+      galera_lease_units:
+        description: The controller's systemd units. Only the first setup uses them.
+        type: list
+        elements: str
+      galera_lease_command:
+        description: Or the command that runs the controller in the foreground.
+        type: str
+      galera_lease_sync:
+        description: Paths that move with the lease. The role adds paths, and never removes one.
+        type: list
+        elements: str
+      galera_lease_sync_exclude:
+        description: Patterns for what does not move.
+        type: list
+        elements: str
+      galera_lease_settings:
+        description: Options of galera-lease.conf(5). One that you take out gets its earlier value back.
+        type: dict
+      galera_lease_first_host:
+        description: The host whose controller and files count at the first setup.
+        type: str
+      galera_lease_enable_flags:
+        description: More flags for the first enable, such as --no-tls.
+        type: list
+        elements: str
+      galera_lease_init_flags:
+        description: Flags for the first enable and for init, such as --user and --password-file.
+        type: list
+        elements: str
+      galera_lease_allow_handover:
+        description: If false, the play fails when the leader needs a restart.
+        type: bool

@@ -1,0 +1,61 @@
+---
+- name: Create the lease, or add synced paths
+  ansible.builtin.command:
+    argv: "{{ galera_lease_enable + ([] if galera_lease_first.configured else galera_lease_first_flags) }}"
+  register: galera_lease_added
+  when: galera_lease_creates or (galera_lease_host.configured and galera_lease_sync | length > 0)
+  check_mode: false
+  changed_when: galera_lease_added.rc == 0 and (galera_lease_added.stdout | from_json).changed
+  throttle: 1
+  vars:
+    galera_lease_creates: >-
+      {{ inventory_hostname == galera_lease_first.name and not galera_lease_first.configured }}
+    galera_lease_first_flags: >-
+      {{ ['--unit'] | product(galera_lease_units) | flatten
+         + (['--command', galera_lease_command] if galera_lease_command else [])
+         + galera_lease_enable_flags + galera_lease_init_flags }}
+
+- name: Read the configuration
+  ansible.builtin.slurp:
+    src: "{{ galera_lease_config }}"
+  register: galera_lease_text
+  when: galera_lease_host.configured or not ansible_check_mode
+  no_log: true
+
+- name: Apply the settings
+  when: galera_lease_text is not skipped
+  block:
+    - name: Write the settings  # noqa: risky-file-permissions (the file exists, and keeps its mode)
+      ansible.builtin.copy:
+        content: "{{ galera_lease_text.content | b64decode | galera_lease_apply(galera_lease_settings) }}"
+        dest: "{{ galera_lease_config }}"
+        validate: galera-lease run --print-config --config %s
+
+    - name: Start or reload the sidecar
+      ansible.builtin.command:
+        argv: "{{ galera_lease_enable }}"
+      register: galera_lease_run
+      check_mode: false
+      changed_when: galera_lease_run.rc == 0 and (galera_lease_run.stdout | from_json).changed
+      failed_when: false
+      throttle: 1
+
+    - name: Put the earlier settings back  # noqa: risky-file-permissions (it keeps its mode)
+      ansible.builtin.copy:
+        content: "{{ galera_lease_text.content | b64decode }}"
+        dest: "{{ galera_lease_config }}"
+      when: galera_lease_run.rc != 0
+
+    - name: Stop if enable has failed
+      ansible.builtin.fail:
+        msg: "{{ galera_lease_run.stderr }}"
+      when: galera_lease_run.rc != 0
+
+    - name: Note the options that need a restart
+      ansible.builtin.set_fact:
+        galera_lease_host: "{{ galera_lease_host | combine(galera_lease_news) }}"
+      vars:
+        galera_lease_news:
+          configured: true
+          needs_restart: "{{ (galera_lease_run.stdout | from_json).needs_restart }}"
+          leads: "{{ (galera_lease_run.stdout | from_json).role in ['promoting', 'leader'] }}"

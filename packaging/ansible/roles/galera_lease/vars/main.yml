@@ -1,0 +1,8 @@
+---
+galera_lease_config: /etc/galera-lease/{{ galera_lease_name }}.conf
+galera_lease_hosts: "{{ ansible_play_hosts | map('extract', hostvars, 'galera_lease_host') | list }}"
+galera_lease_enable: >-
+  {{ ['galera-lease', 'enable', '--json', '--lease', galera_lease_name]
+     + (['--dry-run'] if ansible_check_mode else [])
+     + ['--sync'] | product(galera_lease_sync) | flatten
+     + ['--sync-exclude'] | product(galera_lease_sync_exclude) | flatten }}
