@@ -10,7 +10,7 @@ import textwrap
 import activity
 import cmon_stand_in as stand_in
 import product
-from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
+from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts, controller_pid
 from machines import ADDRESS
 from steps import wait_for, write
 
@@ -34,6 +34,7 @@ def read_doc_blocks():
     blocks = code_blocks(DOC_TEXT)
     names = (
         "stop_new_host",
+        "root_keys",
         "ping",
         "first_host",
         "other_host",
@@ -119,16 +120,16 @@ class Site(Hosts):
         wait_for("a leader and two followers", ready, 60)
         return self.leader(), *self.followers()
 
-    def wait_web_interface(self, client, leader, version=None):
+    def wait_web_interface(self, client, leader, version=None, at=f"{ADDRESS}100"):
         def reaches_leader():
-            words = get(client, "https://127.0.0.1:8443/").stdout.split()
+            words = get(client, f"https://{at}/").stdout.split()
             return (
                 words[:1] == [leader.name]
                 and version in (None, words[1])
                 and [f"cmon_{n}.cnf" for n in words[2:]] == clusters(leader)
             )
 
-        wait_for(f"{leader.name} behind HAProxy", reaches_leader, 30)
+        wait_for(f"{leader.name} at {at}", reaches_leader, 30)
 
     def clear_activity(self):
         super().clear_activity()
@@ -166,12 +167,11 @@ class Site(Hosts):
         first = self.machines[0]
         self.install_cmon(package)
         assert run_block(first, "ping") == "200\n"
+        self.on_all(lambda m: m is first or run_block(m, "root_keys", FIRST_HOST=first.address))
+        pid = controller_pid(first)
         run_block(first, "first_host")
-        self.wait_leader()
+        assert self.wait_leader() is first and controller_pid(first) == pid
         self.on_all(lambda m: m is first or run_block(m, "other_host", FIRST_HOST=first.address))
-        for machine in self.machines:
-            shutil.copy(self.fleet.base / HAPROXY, machine.root / HAPROXY)
-        self.on_all(lambda m: run_block(m, "haproxy"))
         self.stop_ssh()
 
     def stop_ssh(self):

@@ -12,12 +12,13 @@ import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "lib")]
-pytest.register_assert_rewrite("cmon_hosts", "cmon_site", "drills", "synced_lease")
+pytest.register_assert_rewrite("cmon_hosts", "cmon_site", "drills", "floating_lease", "synced_lease")
 
 import drills
 import product
 from certificates import Authority
 from cmon_hosts import DROP_SCHEMA, REMOVE_CONFIG, UNIT, Hosts
+from floating_lease import FloatingLease
 from leases import Lease
 from machines import SYNCED_SERVICES, Fleet
 from steps import write
@@ -219,7 +220,8 @@ def install(fleet):
     leases = []
 
     def add(shape):
-        leases.append((SyncedLease if shape.synced else Lease)(fleet, shape))
+        kind = SyncedLease if shape.synced else FloatingLease if shape.floating_ips else Lease
+        leases.append(kind(fleet, shape))
         return leases[-1].install()
 
     yield add

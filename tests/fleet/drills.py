@@ -10,6 +10,7 @@ from steps import wait_for
 
 CONFIG = "etc/galera-lease/cmon.conf"
 ENDPOINTS = re.compile(r"(?m)^endpoints = [^;]*;")
+LOCAL_ENDPOINT = 'endpoints = ("unix:/run/mysqld/mysqld.sock");'
 CLUSTER_SIZE = """mariadb -Ne 'SHOW STATUS LIKE "wsrep_cluster_size"'"""
 
 
@@ -28,7 +29,7 @@ def using(hosts, endpoints, service="galera-lease@cmon"):
         yield hosts
         return
     before = {m: ENDPOINTS.search((m.root / CONFIG).read_text())[0] for m in hosts.machines}
-    _set_endpoints(hosts, dict.fromkeys(before, 'endpoints = ("unix:/run/mysqld/mysqld.sock");'), service)
+    _set_endpoints(hosts, dict.fromkeys(before, LOCAL_ENDPOINT), service)
     hosts.wait_settled()
     hosts.assert_exclusive()
     wait_for("its controller", lambda: activity.spans(hosts.machines), 30)

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-ADDRESS = "10.78.0."
+ADDRESS, ADDRESS_V6 = "10.78.0.", "fd00:78::"
 RELEASE = os.environ.get("GALERA_LEASE_FLEET_RELEASE", "bookworm")
 # The machines reach no mirror, so they need the package's libraries beforehand.
 LIBRARIES = {
@@ -80,6 +80,7 @@ def cgroup_root():
 class Machine:
     def __init__(self, fleet, number):
         self.fleet, self.name, self.address = fleet, f"h{number}", f"{ADDRESS}{number}"
+        self.address_v6 = f"{ADDRESS_V6}{number}"
         self.label = f"{fleet.prefix}{self.name}"
         self.dir = fleet.dir / self.name
         self.root = self.dir / "root"
@@ -122,6 +123,7 @@ class Machine:
         command("ip", "-n", self.label, "link", "set", "lo", "up")
         command("ip", "-n", self.label, "addr", "add", self.address + "/24", "dev", "host0")
         command("ip", "-n", self.label, "link", "set", "host0", "up")
+        command("ip", "-n", self.label, "addr", "add", self.address_v6 + "/64", "dev", "host0", "nodad")
 
     def remove(self):
         if self.nspawn:  # else it may have no link, and that error would hide why

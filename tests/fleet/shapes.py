@@ -3,6 +3,8 @@
 import dataclasses
 import pathlib
 
+from machines import ADDRESS, ADDRESS_V6
+
 WORK = "/usr/local/sbin/work"
 FOREVER = 3600  # as a grace period: the work ignores SIGTERM
 AT_BOOT = "[Install]\nWantedBy=multi-user.target\n"
@@ -24,6 +26,7 @@ class Shape:
     stop_timeout: int = 2  # short, because much of the work ignores SIGTERM
     disabled_on_second: bool = False  # the second host has the unit disabled, so it lacks the alias
     synced: tuple = ()  # the paths that move with the lease
+    floating_ips: tuple = ()  # an IPv4 and an IPv6 address
 
 
 def with_child(name):
@@ -149,6 +152,20 @@ def container(name):
     )
 
 
+def with_floating_ips(name, number):
+    """HAProxy answers with its host and epoch. The work shows when it started."""
+    v4, v6 = f"{ADDRESS}{number}", f"{ADDRESS_V6}{number}"
+    answer = '"${HOST} 0${GALERA_LEASE_EPOCH}"'
+    files = {
+        f"{name}.service": f"{AT_BOOT}[Service]\nEnvironment=HOST=%H\n"
+        f"ExecStart=/bin/sh -c '{WORK} {name}.main & exec haproxy -db -n 50 -f /etc/{name}.cfg'\n",
+        f"/etc/{name}.cfg": "frontend work\nmode http\ntimeout client 1s\nbind :::8098 v4v6\n"
+        f"http-request return status 200 content-type text/plain string {answer}\n",
+    }
+    options = f"--unit {name} --floating-ip {v4}/24 --floating-ip {v6}/64"
+    return Shape(name, [f"{name}.service"], files, options=options, floating_ips=(v4, v6))
+
+
 BUS_FILES = {
     "/etc/dbus-1/system.d/vendor.conf": (
         '<busconfig><policy user="root"><allow own="test.Vendor"/></policy></busconfig>\n'
@@ -220,6 +237,7 @@ SHAPES = {
         with_workers("workers"),
         timer("timer"),
         container("container"),
+        with_floating_ips("address", 101),
         cron("cron"),
         Shape(
             "supervisor",

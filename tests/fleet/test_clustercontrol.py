@@ -10,11 +10,13 @@ import pytest
 from cmon_hosts import controller_pid
 from cmon_site import (
     DOC_TEXT,
+    HAPROXY,
     add_cluster,
     assert_has_files_of,
     backups,
     clusters,
     get,
+    read_doc_blocks,
     run_block,
     text_of,
     wait_healthy,
@@ -105,6 +107,22 @@ def test_documented_setup_fails_over(site):
 def test_documented_setup_fails_over_in_time(drill_site, endpoints):
     drill_site.wait_ready()
     drills.cut_leader_off(drill_site, endpoints)
+
+
+def test_three_hosts_need_eight_commands():
+    blocks = read_doc_blocks()
+    typed = blocks["first_host"] + 2 * blocks["other_host"] + blocks["list"]
+    assert len(re.split(r"\n|&&|;", typed.replace("\\\n", "").strip())) <= 8
+
+
+@pytest.mark.full
+def test_haproxy_follows_the_leader(site):
+    leader, successor, proxy = site.wait_ready()
+    shutil.copy(site.fleet.base / HAPROXY, proxy.root / HAPROXY)
+    run_block(proxy, "haproxy")
+    site.wait_web_interface(proxy, leader, at="127.0.0.1:8443")
+    switch_over(leader, successor)
+    site.wait_web_interface(proxy, successor, at="127.0.0.1:8443")
 
 
 @pytest.mark.full

@@ -10,17 +10,21 @@ import time
 
 import pytest
 from cmon_hosts import Hosts
+from floating_lease import FloatingLease
 from leases import SECOND, Lease, kill, now
 from shapes import SHAPES
 
-IN_CI = ("forking", "startpre", "workers", "timer", "container", "cron", "monit", "beanstalkd", "haproxy")
+IN_CI = "forking startpre workers timer container address cron monit beanstalkd haproxy".split()
 CHECK_INTERVAL_S = 5
 
 
 class Table:
     def __init__(self, fleet, cells):
         self.hosts, self.cells, self.results = Hosts(fleet), cells, {}
-        self.leases = {name: Lease(fleet, SHAPES[name]) for _, name in cells}
+        self.leases = {
+            name: (FloatingLease if SHAPES[name].floating_ips else Lease)(fleet, SHAPES[name])
+            for _, name in cells
+        }
         self.first, self.second = fleet.machines[:2]
 
     def run_once(self, key, action):

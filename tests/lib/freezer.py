@@ -2,6 +2,8 @@
 
 import contextlib
 import ctypes
+import contextlib
+import ctypes
 import os
 import pathlib
 import signal
@@ -47,3 +49,24 @@ def frozen(thread):
         yield
     finally:
         ptrace(DETACH, thread)
+
+
+@contextlib.contextmanager
+def frozen_thread(thread, before_call=None):
+    """Stops one thread, at once or before a system call whose arguments BEFORE_CALL accepts."""
+    seize, interrupt, next_call, detach, any_thread = 0x4206, 0x4207, 24, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+
+    def stop(request):
+        assert ptrace(request, thread, None, None) == 0
+        os.waitpid(thread, any_thread)
+        with open(f"/proc/{thread}/syscall") as call:
+            return [int(word, 16) for word in call.read().split()[1:]]
+
+    assert ptrace(seize, thread, None, None) == 0
+    try:
+        stop(interrupt)
+        assert not before_call or any(before_call(stop(next_call)) for _ in range(2000)), "no such call"
+        yield
+    finally:
+        ptrace(detach, thread, None, None)

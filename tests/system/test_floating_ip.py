@@ -1,7 +1,6 @@
 """R19: the option floating_ip. The kernel's own lists show where an address is."""
 
 import contextlib
-import ctypes
 import json
 import os
 import pathlib
@@ -12,7 +11,7 @@ import time
 import pytest
 
 import write_stall
-from freezer import freeze
+from freezer import freeze, frozen_thread
 from lab import sh
 from lease_row import wait_marked, wait_renewals
 from member_steps import published_priority, reload, write_script
@@ -21,7 +20,7 @@ from sidecars import LIBEXEC, Raw, wait_for
 from stall_steps import TTL, assert_undisturbed, start_members
 
 OPTION = Raw(f'("{V4}/24", "{V6}/64")')
-PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH, WAIT_FOR_THREADS = 0x4206, 0x4207, 17, 0x40000000
+LIST_BYTES, RENEWAL_BYTES = 20, 60  # the sizes of two netlink requests
 
 
 @pytest.fixture
@@ -36,7 +35,9 @@ def network(group):
 def pair(group, network):
     """Before each start and after each stop, a script logs how many floating IPs each host has."""
     first, second = (group.add(index, floating_ip=OPTION) for index in (1, 2))
-    counts = " ".join(f"$({' '.join(m.node.inside())} ip -o address | grep -c '7[.:]*100/')" for m in group.members)
+    counts = " ".join(
+        f"$({' '.join(m.node.inside())} ip -o address | grep -c '7[.:]*100/')" for m in group.members
+    )
     script = write_script(group.dir / "count", f'echo "$GALERA_LEASE_HOOK {counts}" >>{group.dir}/counts\n')
     for member in group.members:
         member.options["extra_hooks"] = script
@@ -71,21 +72,11 @@ def hold(member):
     wait_for("the lifetime of the hold", lambda: min(lifetimes(member).values()) > 400, 5)
 
 
-@contextlib.contextmanager
-def frozen_keeper(member):
-    """As if that one thread waited for the kernel's network lock."""
+def frozen_keeper(member, at_request_of=LIST_BYTES):
+    """As if that one thread waited for the kernel's network lock. It holds no lock of its own there."""
     threads = pathlib.Path(f"/proc/{member.process.pid}/task").iterdir()
     (thread,) = (int(path.name) for path in threads if (path / "comm").read_text() == "floating-ip\n")
-    ptrace = ctypes.CDLL(None).ptrace
-    assert ptrace(PTRACE_SEIZE, thread, 0, 0) == 0
-    sleeping = pathlib.Path(f"/proc/{thread}/wchan")  # then it holds no lock
-    wait_for("its pause", lambda: "futex" in sleeping.read_text(), 5)
-    assert ptrace(PTRACE_INTERRUPT, thread, 0, 0) == 0
-    os.waitpid(thread, WAIT_FOR_THREADS)
-    try:
-        yield
-    finally:
-        ptrace(PTRACE_DETACH, thread, 0, 0)
+    return frozen_thread(thread, lambda arguments: arguments[2] == at_request_of)
 
 
 def test_addresses_surround_the_controller_and_are_announced(pair, group, network):
@@ -159,6 +150,19 @@ def test_release_and_start_wait_for_the_kernel(pair, group):
 
 
 @pytest.mark.deep
+def test_renewal_that_reaches_the_kernel_after_the_fence_is_undone(pair, group):
+    first, _ = pair
+    first.ignore_stalls = True
+    with contextlib.ExitStack() as loop:
+        with frozen_keeper(first, RENEWAL_BYTES):
+            loop.enter_context(frozen_thread(first.process.pid))  # so that it gives no new order
+            os.kill(first.guardian(), signal.SIGTERM)
+            wait_for("the fence", lambda: "fence 0 0" in counts(group), 5)
+        time.sleep(0.3)
+        wait_for("its removal", lambda: not present(first), 1)
+
+
+@pytest.mark.deep
 def test_they_last_through_a_write_stall(group, network):
     leader = start_members(group, floating_ip=OPTION)
     wait_marked(group)
@@ -226,7 +230,11 @@ def test_reload_adds_only_free_addresses(group, network):
     for entry in (f"{V4}/24", f"{V6}/64"):
         network.client_ip(f"address add {entry} dev br0 {'nodad' * (':' in entry)}")
         reload(leader, floating_ip=entry)
-        wait_for("the conflict", lambda: f"answers for the floating IP {entry[:-3]}" in leader.cli("status").stdout, 5)
+        wait_for(
+            "the conflict",
+            lambda: f"answers for the floating IP {entry[:-3]}" in leader.cli("status").stdout,
+            5,
+        )
         assert not present(leader)
         network.client_ip(f"address delete {entry} dev br0")
     for option, wanted in ((OPTION, BOTH), (f"{V4} dev svc0", {V4}), ("", set())):
