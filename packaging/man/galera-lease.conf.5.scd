@@ -43,6 +43,8 @@ restart of the sidecar; the log, *galera-lease status* and *galera-lease check* 
   that. They also wait for a restart if *user*, *password_file* or *standalone* has changed.
 - Changed *health_* options get *start_timeout* for their first healthy answer.
 - An unchanged webhook keeps its queue and its _number_. A changed or removed one tries each notice once more.
+- A leader keeps its *floating_ip* if a new entry does not fit its host, and its *extra_hooks* unless it is
+  being fenced.
 - The HTTP process restarts if *http_listen* or its certificate options change.
 
 The files named by *password_file* and the *tls_* options are read at each connect, without a reload.

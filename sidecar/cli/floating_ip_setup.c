@@ -27,42 +27,81 @@ static void warn(const struct start_problem *problem, const char *consequence)
 
 /* ---------------------------------------------------------------- enable */
 
+/* A member may have published a name, or nothing. */
+static bool is_published(const struct membership_rows *members, const struct address *wanted)
+{
+    struct address address;
+
+    for (size_t i = 0; i < members->count; i++)
+        if (address_parse(members->list[i].address, &address) && address_equal(&address, wanted))
+            return true;
+    return false;
+}
+
 /* False: the holder has published no address that answers on @interface. */
-static bool find_holder_mac(const struct floating_ip_setup *s, struct blocking *db,
+static bool find_holder_mac(const struct floating_ip_setup *s, const struct membership_rows *members,
                             const struct interface *interface, char ret[NEIGHBOUR_MAC_TEXT_SIZE])
 {
-    _cleanup_(freep) struct rows_member *members = NULL;
     struct address address;
-    size_t count = 0;
 
-    if (session_read_members(db, false, s->config->name, &members, &count) != CLI_OK)
-        return false;
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(members[i].member.name, s->lease->holder) == 0 &&
-            address_parse(members[i].address, &address))
+    for (size_t i = 0; i < members->count; i++)
+        if (strcmp(members->list[i].member.name, s->lease->holder) == 0 &&
+            address_parse(members->list[i].address, &address))
             return neighbour_probe(interface, &address, PROBE_NS, "", ret) > 0;
     return false;
 }
 
+/* The leader may have the address already. All members may have published it, but not the leader alone. */
 static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *db,
-                            const struct interface *interface, const struct address *address)
+                            const struct interface *interface, const struct address *address, bool is_new)
 {
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
     char holder_mac[NEIGHBOUR_MAC_TEXT_SIZE] = "", mac[NEIGHBOUR_MAC_TEXT_SIZE];
-    bool holder_unknown =
-        membership_other_holds(s->lease, s->config) && !find_holder_mac(s, db, interface, holder_mac);
+    bool holder_may_answer =
+        membership_other_holds(s->lease, s->config) &&
+        session_read_members(db, false, s->config->name, &members.list, &members.count) == CLI_OK &&
+        (!is_published(&members, address) || strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
+    bool holder_unknown = holder_may_answer && !find_holder_mac(s, &members, interface, holder_mac);
     int r = neighbour_probe(interface, address, PROBE_NS, holder_mac, mac);
-    struct start_problem problem;
+    struct start_problem problem = {0};
 
+    if (r > 0 && !holder_unknown) {
+        floating_ip_explain_conflict(address, mac, &problem);
+        return refuse(&problem);
+    }
+    if (r == 0 && is_new && holder_mac[0])
+        r = neighbour_probe(interface, address, PROBE_NS, "", mac);
     if (r < 0)
         output_error("warning: cannot ask whether another machine has %s: %s", ADDRESS_TEXT(address),
                      strerror(-r));
-    if (r > 0 && holder_unknown)
-        output_error("warning: %s answers for %s. Make sure that this is the leader, %s", mac,
-                     ADDRESS_TEXT(address), s->lease->holder);
-    if (r <= 0 || holder_unknown)
-        return CLI_OK;
-    floating_ip_explain_conflict(address, mac, &problem);
-    return refuse(&problem);
+    if (r > 0)
+        output_error(
+            "warning: %s answers for %s. Make sure that galera-lease status on the leader, %s, shows that "
+            "address. Otherwise two hosts have it after a handover",
+            mac, ADDRESS_TEXT(address), s->lease->holder);
+    return CLI_OK;
+}
+
+static int refuse_if_of_other_lease(const struct config *c, const struct floating_ip_list *ips)
+{
+    static struct config other;
+    static struct config_errors errors;
+    _cleanup_(globfree) glob_t found = {0};
+
+    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (config_load(found.gl_pathv[i], NULL, &other, &errors) != 0 || strcmp(other.name, c->name) == 0)
+            continue;
+        const struct floating_ip_list taken = config_floating_ips(&other.floating_ip);
+
+        for (const struct floating_ip *ip = taken.list; ip < taken.list + taken.count; ip++)
+            if (floating_ip_find(ips, &ip->address))
+                return output_fail(
+                    CLI_USAGE,
+                    "%s has the floating IP %s already: each lease needs its own. Nothing was changed",
+                    other.file, ADDRESS_TEXT(&ip->address));
+    }
+    return CLI_OK;
 }
 
 static bool holds_lease(const struct floating_ip_setup *s)
@@ -86,17 +125,21 @@ static bool sidecar_has_them(const struct floating_ip_setup *s)
     struct config_changes changes;
 
     return s->service->running && config_running_compare(s->config, &changes) &&
-           !strstr(changes.need_reload, "floating_ip");
+           !strstr(changes.need_reload, "floating_ip") && !strstr(changes.need_restart, "floating_ip");
 }
 
 int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bool is_new)
 {
     const struct floating_ip_list ips = config_floating_ips(&s->config->floating_ip);
     _cleanup_(interfaces_deinit) struct interfaces host = {0};
-    int r = ips.count > 0 ? interfaces_read(&host) : 0;
+
+    if (ips.count == 0)
+        return CLI_OK;
+    int r = interfaces_read(&host);
 
     if (r < 0)
         return output_fail(CLI_FAILED, "this host's addresses cannot be read: %s", strerror(-r));
+    r = refuse_if_of_other_lease(s->config, &ips);
     for (const struct floating_ip *ip = ips.list; r == CLI_OK && ip < ips.list + ips.count; ip++) {
         struct start_problem problem = {0};
         const struct interface *interface = floating_ip_choose_interface(ip, &ips, &host, &problem);
@@ -114,12 +157,14 @@ int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bo
             s->taken_over.list[s->taken_over.count++] = *ip;
         else if (foreign && interface)
             floating_ip_explain_foreign(found, &problem);
-        if (problem.reason[0] && (is_new || (holds_lease(s) && !sidecar_has_them(s))))
+        bool would_stay = foreign && !membership_other_holds(s->lease, s->config); /* at a handover */
+
+        if (problem.reason[0] && (is_new || would_stay || (holds_lease(s) && !sidecar_has_them(s))))
             r = refuse(&problem);
         else if (problem.reason[0])
             warn(&problem, "This member cannot be elected");
         else if (!sidecar_has_them(s))
-            r = refuse_if_in_use(s, db, interface, &ip->address);
+            r = refuse_if_in_use(s, db, interface, &ip->address, is_new);
     }
     return r;
 }

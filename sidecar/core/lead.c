@@ -155,7 +155,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     if (l->shutting_down)
         lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
-    if (l->address_lost && peers_other_can_lead(l)) /* R19: alone, it does more good without its address */
+    if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0) /* R19 */
         lead_begin_handover(l, LEASE_REASON_ADDRESS);
     if (advance_handover(l)) {
         leave_demote(l, out, l->handover.reason);

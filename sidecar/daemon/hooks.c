@@ -104,7 +104,9 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
 /* Detached units keep what these hooks have set up. */
 static const char *extra_hooks(const struct node *n)
 {
-    return n->config->extra_hooks[0] && !unit_is_detached(n->config->run_dir) ? n->config->extra_hooks : NULL;
+    return !hook_is_empty(n->config->extra_hooks) && !unit_is_detached(n->config->run_dir)
+               ? n->config->extra_hooks
+               : NULL;
 }
 
 /* Would the core take this result for a confirmed stop? A leader only learns that its controller has died. */

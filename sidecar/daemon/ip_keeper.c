@@ -250,7 +250,7 @@ static bool update_address(struct ip_keeper *k, size_t i, const struct interface
     struct owned_ip *o = find_owned(k, &ip->address);
 
     if (!place.interface)
-        return o && found && !remove_from_host(k, o);
+        return o && !remove_from_host(k, o) && found;
     strcpy(k->report.addresses[i].interface, place.interface->name);
     if (found && !o) {
         floating_ip_explain_foreign(found, &k->report.problem);

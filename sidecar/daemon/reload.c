@@ -40,6 +40,7 @@ struct reload {
     /* owned by the thread while it reads */
     struct config loaded;
     struct config_errors errors;
+    struct start_problem address_problem; /* of its floating IPs */
 
     struct view_reload status;
 };
@@ -65,6 +66,8 @@ static void *read_file(void *userdata)
     backoff_end_all_pauses(r->config->run_dir); /* a reload never changes run_dir */
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
     prepare_for(r, &r->loaded);
+    r->address_problem = (struct start_problem){0};
+    config_find_floating_ip_problem(&r->loaded, &r->address_problem);
     eventfd_write(r->fd, 1);
     return NULL;
 }
@@ -122,9 +125,11 @@ static bool warn_needs_restart(struct reload *r, size_t i, const char *why)
     if (origin->line == 0 && r->config->origins[i].line == 0)
         return false;
     log_warning("reload", "The option cannot change while the sidecar runs, and keeps its value",
-                "Restart the sidecar to apply it", "lease=%s option=%s file=%s line=%u%s%s", r->config->name,
-                option_rows[i].name, origin->line ? origin->file : r->loaded.file, origin->line,
-                why[0] ? " why=" : "", why[0] ? LOG_QUOTE(why) : "");
+                why == r->address_problem.reason ? r->address_problem.remedy
+                                                 : "Restart the sidecar to apply it",
+                "lease=%s option=%s file=%s line=%u%s%s", r->config->name, option_rows[i].name,
+                origin->line ? origin->file : r->loaded.file, origin->line, why[0] ? " why=" : "",
+                why[0] ? LOG_QUOTE(why) : "");
     return true;
 }
 
@@ -148,6 +153,11 @@ static const char *why_fixed(const struct reload *r, const struct option_row *o)
         return "";
     if (strcmp(o->name, "extra_hooks") == 0 && getenv(SANDBOX_VARIABLE))
         return "it does not fit the sandbox: run galera-lease enable first";
+    if (strcmp(o->name, "extra_hooks") == 0 && r->config->extra_hooks[0] && !n->lease.controller.stopped &&
+        n->lease.stop.phase != LEASE_STOP_FENCE)
+        return "the old hooks must first undo what they have set up";
+    if (o->type == OPTION_ADDRESSES && n->lease.holding && r->address_problem.reason[0])
+        return r->address_problem.reason;
     if (o->type == OPTION_ADDRESSES && !config_ttl_fits_floating_ip(r->config))
         return "the sidecar still runs with a ttl that is too short for it";
     if (wordlist_has(ENDPOINT_OPTIONS, o->name))

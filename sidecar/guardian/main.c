@@ -190,7 +190,7 @@ static bool run_extra_hooks(struct guardian *g, const char *reason, unsigned att
     const char *path = g->page->extra_hooks[atomic_load(&g->page->extra_hooks_index) % 2];
     uint64_t budget_ns = min_u64(attempt, PAGE_BUDGET_FACTOR_MAX) * (c->kill_budget_ns + c->check_budget_ns);
 
-    if (!path[0] || unit_is_detached(c->run_dir))
+    if (hook_is_empty(path) || unit_is_detached(c->run_dir))
         return true;
     atomic_fetch_add(&g->page->fence_attempts, 1);
     enum hook_outcome outcome = run_hook(g, HOOK_FENCE, path, budget_ns, reason);
@@ -254,11 +254,12 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
         atomic_fetch_add(&g->page->fence_attempts, 1);
 
         enum hook_outcome check_outcome = fence_once(g, reason, attempt, &fence_outcome);
-        bool undone = run_extra_hooks(g, reason, attempt) && floating_ips_are_gone(g, attempt);
+        bool undone = check_outcome == HOOK_STOPPED && run_extra_hooks(g, reason, attempt) &&
+                      floating_ips_are_gone(g, attempt);
 
         if (attempt == 1)
             log_fence(g, epoch, reason);
-        if (check_outcome == HOOK_STOPPED && undone)
+        if (undone)
             break;
         /* Never give up. While the page says fencing, nothing starts here and the lease is not released. */
         if (check_outcome != HOOK_STOPPED && is_logged(attempt))

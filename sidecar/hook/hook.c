@@ -107,6 +107,17 @@ static int list_dir(struct hook_run *run, const char *dir)
     return r;
 }
 
+bool hook_is_empty(const char *path)
+{
+    struct dirent **files = NULL;
+    int count = path[0] ? scandir(path, &files, not_hidden, NULL) : 0;
+
+    for (int i = 0; i < count; i++)
+        free(files[i]);
+    free(files);
+    return count == 0;
+}
+
 static int add_parts(struct hook_run *run, const char *path)
 {
     unsigned first = run->part_count;

@@ -165,3 +165,6 @@ enum hook_outcome hook_run_blocking_into(struct hook_run *run, const struct hook
                                          void *userdata);
 enum hook_outcome hook_run_blocking(const struct hook_spec *spec, const struct hook_facts *facts,
                                     hook_line_fn line_fn, void *userdata);
+
+/* Is @path "", or a directory without a hook? */
+bool hook_is_empty(const char *path);

@@ -132,6 +132,15 @@ const struct interface *floating_ip_choose_interface(const struct floating_ip *i
     return NULL;
 }
 
+static bool has_other_address(const struct interface *interface, const struct floating_ip_list *all,
+                              const struct interfaces *host)
+{
+    for (const struct interface_address *a = host->addresses; a < host->addresses + host->address_count; a++)
+        if (a->interface == interface && !is_reserved(&a->address) && !floating_ip_find(all, &a->address))
+            return true;
+    return false;
+}
+
 /* With a primary IPv4 address the kernel may also remove the later ones of its network. */
 bool floating_ip_is_main_address(const struct interface_address *found, const struct floating_ip_list *all,
                                  const struct interfaces *host)
@@ -139,7 +148,10 @@ bool floating_ip_is_main_address(const struct interface_address *found, const st
     const struct floating_ip ip = {found->address, found->bits};
     const struct interface_address *own = find_own_address(&ip, all, host, found->interface);
 
-    return !own || (ip.address.family == AF_INET && has_prefix(&ip) && own > found);
+    if (!own) /* a routed address has no network */
+        return has_prefix(&ip) || !floating_ip_find(all, &ip.address)->interface[0] ||
+               !has_other_address(found->interface, all, host);
+    return ip.address.family == AF_INET && has_prefix(&ip) && own > found;
 }
 
 bool floating_ip_explain_foreign(const struct interface_address *found, struct start_problem *ret)

@@ -32,7 +32,7 @@ const struct interface *floating_ip_choose_interface(const struct floating_ip *i
                                                      const struct interfaces *host,
                                                      struct start_problem *ret);
 
-/* Is @found the address by which this host is in its network? That one must never float. */
+/* Is @found, one of @all, the address by which this host is in its network? That one must never float. */
 bool floating_ip_is_main_address(const struct interface_address *found, const struct floating_ip_list *all,
                                  const struct interfaces *host);
 

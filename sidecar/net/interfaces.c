@@ -165,15 +165,16 @@ int interfaces_remove_address(const struct address *address)
     unsigned absent = 0;
 
     for (unsigned i = 0; i < REMOVE_TRIES && absent < 2; i++) {
-        _cleanup_(interfaces_deinit) struct interfaces host = {0};
+        struct interfaces host;
         int r = interfaces_read(&host);
         const struct interface_address *found = interfaces_find_address(&host, address);
 
         if (found)
             r = delete_address(found);
+        absent += !found;
+        interfaces_deinit(&host);
         if (r < 0 && r != -EADDRNOTAVAIL && r != -ENODEV)
             return r;
-        absent += !found;
     }
     return absent == 2 ? 0 : -EBUSY;
 }

@@ -77,6 +77,8 @@ def test_enable_refuses_an_address_that_cannot_work(hosts):
             assert done.returncode != 0 and words in done.stderr and not changed, done.stderr
     finally:
         third.run(f"ip address delete {FLOATING}/24 dev host0")
+    warned = follower.run(f"galera-lease enable --dry-run --floating-ip {leader.address_v6}/64").stderr
+    assert f"status on the leader, {leader.name}, shows that address" in warned
 
 
 def test_last_member_keeps_the_addresses(install):
@@ -84,6 +86,8 @@ def test_last_member_keeps_the_addresses(install):
     first, addresses = lease.first, lease.shape.floating_ips
     first.run(f"ip address add {addresses[0]}/32 dev host0")  # as keepalived does
     assert f"already has: {addresses[0]}\n" in lease.adopt()
+    refused = first.run(f"galera-lease enable --lease cmon --floating-ip {addresses[0]}", check=False)
+    assert refused.returncode == 2 and "each lease needs its own" in refused.stderr
     lease.run(lease.second, "disable")
     assert f"{addresses[1]} stays on this host until its next boot" in lease.run(first, "disable").stdout
     assert [lifetime(first, address) for address in addresses] == [FOREVER] * 2

@@ -48,6 +48,13 @@ def test_settings_replace_the_files_own_until_they_are_taken_out(tmp_path, own):
     assert apply_settings(text, {}).split() == f"{BASE}{own} history_days = 3;".split()
 
 
+def test_first_enable_gets_the_address_and_the_hooks():
+    settings = {"floating_ip": ["10.0.0.9/24"], "extra_hooks": "/x", "ttl": "12s"}
+    assert FILTERS["make_flags"](settings) == ["--floating-ip=10.0.0.9/24", "--extra-hooks=/x"]
+    written = BASE + 'extra_hooks = "/x";\nfloating_ip = ("10.0.0.9/24");\n'
+    assert apply_settings(apply_settings(written, settings, is_new=True), {}) == BASE
+
+
 def hosts(**states):
     flags = ("configured", "active", "leads")
     return [{"name": name} | {flag: flag in state for flag in flags} for name, state in states.items()]

@@ -2,14 +2,12 @@
 
 import contextlib
 import ctypes
-import contextlib
-import ctypes
 import os
 import pathlib
 import signal
 import time
 
-SEIZE, INTERRUPT, DETACH = 0x4206, 0x4207, 17
+SEIZE, INTERRUPT, DETACH, SYSCALL = 0x4206, 0x4207, 17, 24
 WALL = 0x40000000
 libc = ctypes.CDLL(None, use_errno=True)
 libc.ptrace.argtypes = [ctypes.c_long, ctypes.c_long, ctypes.c_void_p, ctypes.c_void_p]
@@ -39,34 +37,22 @@ def _state(task):
         return "X"
 
 
+def _step_to_call(thread):
+    """Returns the arguments of the next system call that the thread enters or leaves."""
+    ptrace(SYSCALL, thread)
+    os.waitpid(thread, WALL)
+    return [int(word, 16) for word in pathlib.Path(f"/proc/{thread}/syscall").read_text().split()[1:]]
+
+
 @contextlib.contextmanager
-def frozen(thread):
-    """THREAD is a thread id; the main thread's id is the pid. Enter and leave from the same thread."""
+def frozen(thread, at_call=None):
+    """THREAD is a thread id; the main thread's id is the pid. Enter and leave from the same thread. With
+    AT_CALL, it runs until a system call whose arguments that function accepts."""
     ptrace(SEIZE, thread)
     ptrace(INTERRUPT, thread)
     os.waitpid(thread, WALL)
     try:
+        assert not at_call or any(at_call(_step_to_call(thread)) for _ in range(2000)), "no such call"
         yield
     finally:
         ptrace(DETACH, thread)
-
-
-@contextlib.contextmanager
-def frozen_thread(thread, before_call=None):
-    """Stops one thread, at once or before a system call whose arguments BEFORE_CALL accepts."""
-    seize, interrupt, next_call, detach, any_thread = 0x4206, 0x4207, 24, 17, 0x40000000
-    ptrace = ctypes.CDLL(None).ptrace
-
-    def stop(request):
-        assert ptrace(request, thread, None, None) == 0
-        os.waitpid(thread, any_thread)
-        with open(f"/proc/{thread}/syscall") as call:
-            return [int(word, 16) for word in call.read().split()[1:]]
-
-    assert ptrace(seize, thread, None, None) == 0
-    try:
-        stop(interrupt)
-        assert not before_call or any(before_call(stop(next_call)) for _ in range(2000)), "no such call"
-        yield
-    finally:
-        ptrace(detach, thread, None, None)

@@ -1,5 +1,6 @@
 """R9: the operator's own scripts run before each start, and after each stop or fence."""
 
+import re
 import signal
 
 import pytest
@@ -90,12 +91,43 @@ def test_reload_adds_and_removes_the_scripts(group):
         reload(member, extra_hooks=write_scripts(member))
     wait_renewals(group)
     assert not (group.dir / "calls").exists() and len(first.starts()) == 1
+    reload(first, extra_hooks="")
+    assert first.status()["reload"]["waits_for_restart"] == ["extra_hooks"]
     for hook in ("demote", "fence"):
         (first.dir / f"a.{hook}").touch()
     first.signal(signal.SIGTERM)
     wait_for("a failed fence", lambda: "An extra hook has failed" in first.log_text(), 5)
-    first.options["extra_hooks"] = ""
-    first.write_config()
     first.signal(signal.SIGHUP)
     assert group.wait_leader(10, other_than=first) is second
     assert calls(group)[-2:] == ["m2 a promote 0", "m2 b promote 0"]
+
+
+@pytest.mark.deep
+def test_emptied_directory_blocks_no_handover(pair, group):
+    first, second = pair
+    for script in group.dir.glob("m?/extra/*"):
+        script.unlink()
+    assert first.cli("switchover", "--to", "m2", "--timeout", "10s").returncode == 0
+    assert group.wait_leader(5) is second
+    second.kill()
+    wait_for(
+        "the end of the fence", lambda: re.search("(?s)event=fence .*event=stopped", second.log_text()), 5
+    )
+
+
+@pytest.mark.deep
+def test_scripts_do_not_run_while_the_check_says_running(group):
+    member = group.add(1)
+    member.options["extra_hooks"] = write_scripts(member)
+    stuck = member.dir / "stuck"
+    member.hook["check"] = write_script(
+        member.dir / "check", f"[ -e {stuck} ] || exec {member.hook['check']}\n"
+    )
+    start_members(group)
+    stuck.touch()
+    member.kill()
+    wait_for("a failed fence", lambda: "event=fence-unconfirmed" in member.log_text(), 5)
+    before = calls(group)
+    stuck.unlink()
+    assert before[-1] == "m1 b promote 0"
+    wait_for("the scripts", lambda: calls(group)[-1] == "m1 a fence 0", 5)

@@ -11,7 +11,7 @@ import time
 import pytest
 
 import write_stall
-from freezer import freeze, frozen_thread
+from freezer import freeze, frozen
 from lab import sh
 from lease_row import wait_marked, wait_renewals
 from member_steps import published_priority, reload, write_script
@@ -76,7 +76,7 @@ def frozen_keeper(member, at_request_of=LIST_BYTES):
     """As if that one thread waited for the kernel's network lock. It holds no lock of its own there."""
     threads = pathlib.Path(f"/proc/{member.process.pid}/task").iterdir()
     (thread,) = (int(path.name) for path in threads if (path / "comm").read_text() == "floating-ip\n")
-    return frozen_thread(thread, lambda arguments: arguments[2] == at_request_of)
+    return frozen(thread, lambda arguments: arguments[2] == at_request_of)
 
 
 def test_addresses_surround_the_controller_and_are_announced(pair, group, network):
@@ -155,7 +155,7 @@ def test_renewal_that_reaches_the_kernel_after_the_fence_is_undone(pair, group):
     first.ignore_stalls = True
     with contextlib.ExitStack() as loop:
         with frozen_keeper(first, RENEWAL_BYTES):
-            loop.enter_context(frozen_thread(first.process.pid))  # so that it gives no new order
+            loop.enter_context(frozen(first.process.pid))  # so that it gives no new order
             os.kill(first.guardian(), signal.SIGTERM)
             wait_for("the fence", lambda: "fence 0 0" in counts(group), 5)
         time.sleep(0.3)
@@ -190,6 +190,18 @@ def test_leader_restores_them_or_hands_over(pair, group, network):
     assert "had lost a floating IP" in second.cli("history").stdout
 
 
+@pytest.mark.deep
+def test_loss_in_a_hold_is_handed_over_when_that_ends(pair, group):
+    first, second = pair
+    hold(first)
+    with frozen_keeper(first):
+        ip(first.node, "address flush dev svc0")
+    wait_renewals(group, 6)
+    assert_undisturbed(group)
+    assert first.cli("unhold").returncode == 0
+    assert group.wait_leader(5, other_than=first) is second and "reason=deadline" not in first.log_text()
+
+
 @pytest.mark.full
 def test_flapping_link_moves_nothing(pair, group, network):
     first, _ = pair
@@ -203,7 +215,9 @@ def test_flapping_link_moves_nothing(pair, group, network):
 
 @pytest.mark.deep
 def test_member_that_cannot_have_them_says_why(pair, group):
-    _, second = pair
+    first, second = pair
+    reload(first, floating_ip=f"{V4}/16")
+    assert present(first) == BOTH and "which is a /24" in first.log_text()
     for entry, words in (
         ("10.9.6.100/24", "no address of its own in the network of the floating IP 10.9.6.100/24"),
         (f"{V4}/24 dev eth7", "needs the interface eth7"),
@@ -265,3 +279,27 @@ def test_sidecar_and_guardian_are_killed(pair, group, then):
         del first.options["floating_ip"]
         first.start()
         wait_for("their removal", lambda: first.role() == "leader" and not present(first), 5)
+
+
+@pytest.mark.parametrize(
+    "options, words",
+    [
+        ({"floating_ip": V4, "ttl": "3s"}, "needs a ttl that is at least 3s longer than renew"),
+        ({"floating_ip": [f"{V4}/24", V4]}, "has the address of another entry"),
+    ],
+)
+def test_configuration_is_refused(group, options, words):
+    member = group.add(1, **options)
+    member.write_config()
+    done = member.cli("run", "--check-config")
+    assert done.returncode == 2 and words in done.stderr
+
+
+@pytest.mark.full
+def test_shortest_ttl_has_no_gap(group, network):
+    member = group.add(1, floating_ip=OPTION, ttl="4s", http_listen="127.0.0.1:8008")
+    member.derived_times = True
+    assert_stays(start_members(group), 6)
+    fetch = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:8008/metrics').read().decode())"
+    metrics = sh(*member.node.inside(), "env", "-i", "/usr/bin/python3", "-c", fetch)
+    assert f'floating_ip_present{{lease="{group.lease}",address="{V4}"}} 1' in metrics

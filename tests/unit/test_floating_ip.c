@@ -108,7 +108,8 @@ static void test_main_address_of_the_host_is_recognised(void **state)
 {
     (void)state;
     assert_true(is_main("10.0.0.1") && is_main("10.0.5.1") && is_main("fd01::1"));
-    assert_false(is_main("10.0.5.9") || is_main("10.0.5.8") || is_main("fd00::9"));
+    assert_false(is_main("10.0.5.9") || is_main("10.0.5.8") || is_main("fd00::9") ||
+                 is_main("fd01::1 dev eth1"));
 }
 
 /* Linux removes an address up to 0.5 s late, and a timer may take an eighth longer. */

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 BEGIN, END, REPLACED = "# BEGIN settings of Ansible\n", "# END settings of Ansible\n", "# before Ansible: "
+FLAGS = {"floating_ip": "--floating-ip", "extra_hooks": "--extra-hooks"}  # the very first start needs them
 TOKEN = re.compile(r""""(?:\\.|[^"\\])*"|(?:#|//)[^\n]*|/\*.*?\*/|[\w.+-]+|\S""", re.S)
 
 
@@ -66,10 +67,22 @@ def comment_out(text: str, names: Mapping[str, Any]) -> str:
     return text
 
 
-def apply_settings(text: str, settings: Mapping[str, Any]) -> str:
+def make_flags(settings: Mapping[str, Any]) -> list[str]:
+    given = {flag: settings.get(name) or [] for name, flag in FLAGS.items()}
+    return [
+        f"{flag}={one}"
+        for flag, value in given.items()
+        for one in ([value] if isinstance(value, str) else value)
+    ]
+
+
+def apply_settings(text: str, settings: Mapping[str, Any], is_new: bool = False) -> str:
     """Puts SETTINGS into a block. The file's own values for them are comments for as long as that lasts."""
     if "sync" in settings or "sync_exclude" in settings:
         raise ValueError("name synced paths in galera_lease_sync and galera_lease_sync_exclude")
+    if is_new:  # these lines come from make_flags(), so they are not the file's own
+        for name in FLAGS.keys() & settings.keys():
+            text = re.sub(rf"(?m)^{name} = .*\n", "", text)
     head, begin, rest = text.replace(REPLACED, "").partition(BEGIN)
     _, end, tail = rest.partition(END)
     if begin and not end:
@@ -87,4 +100,5 @@ class FilterModule:
             "galera_lease_apply": apply_settings,
             "galera_lease_choose_first": choose_first,
             "galera_lease_files": list_files,
+            "galera_lease_flags": make_flags,
         }

@@ -8,11 +8,10 @@
   changed_when: galera_lease_added.rc == 0 and (galera_lease_added.stdout | from_json).changed
   throttle: 1
   vars:
-    galera_lease_creates: >-
-      {{ inventory_hostname == galera_lease_first.name and not galera_lease_first.configured }}
     galera_lease_first_flags: >-
       {{ ['--unit'] | product(galera_lease_units) | flatten
          + (['--command', galera_lease_command] if galera_lease_command else [])
+         + galera_lease_settings | galera_lease_flags
          + galera_lease_enable_flags + galera_lease_init_flags }}
 
 - name: Read the configuration
@@ -27,7 +26,9 @@
   block:
     - name: Write the settings  # noqa: risky-file-permissions (the file exists, and keeps its mode)
       ansible.builtin.copy:
-        content: "{{ galera_lease_text.content | b64decode | galera_lease_apply(galera_lease_settings) }}"
+        content: >-
+          {{ galera_lease_text.content | b64decode
+             | galera_lease_apply(galera_lease_settings, galera_lease_creates | bool) }}
         dest: "{{ galera_lease_config }}"
         validate: galera-lease run --print-config --config %s
 

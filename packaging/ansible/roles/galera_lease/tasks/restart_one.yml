@@ -8,6 +8,11 @@
         msg: The leader's sidecar needs a restart. Run galera-lease switchover, and then this play again.
       when: galera_lease_turn.leads and not galera_lease_allow_handover
 
+    - name: Stop before a handover that the new hooks would not cover
+      ansible.builtin.fail:
+        msg: extra_hooks has changed. Run galera-lease stop, this play again, and galera-lease start.
+      when: galera_lease_turn.leads and 'extra_hooks' in galera_lease_turn.needs_restart | default([])
+
     - name: Hand over
       when: galera_lease_turn.leads and galera_lease_hosts | selectattr('configured') | list | length > 1
       block:

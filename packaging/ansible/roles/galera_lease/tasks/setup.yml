@@ -28,7 +28,7 @@
         - inventory_hostname != galera_lease_first.name
         - not (ansible_check_mode and (galera_lease_copies is changed or galera_lease_paths_are_new))
       vars:
-        galera_lease_paths_are_new: "{{ hostvars[galera_lease_first.name].galera_lease_added is changed }}"
+        galera_lease_paths_are_new: "{{ hostvars[galera_lease_first.name].galera_lease_added.changed }}"
 
 - name: Restart the sidecars whose new options need that
   ansible.builtin.include_tasks: restart.yml

@@ -6,3 +6,5 @@ galera_lease_enable: >-
      + (['--dry-run'] if ansible_check_mode else [])
      + ['--sync'] | product(galera_lease_sync) | flatten
      + ['--sync-exclude'] | product(galera_lease_sync_exclude) | flatten }}
+galera_lease_creates: >-
+  {{ inventory_hostname == galera_lease_first.name and not galera_lease_first.configured }}
