@@ -159,8 +159,8 @@ def test_new_backup_beside_a_hook_is_reported(sidecar):
         f'level=warning event=reload mistake="FILE:4: notify: {hooks}/10-hook~ is named like a backup of '
         "10-hook, "
         'so it does not run: delete it or move it out of the directory"',
-        "level=info event=reload option=priority from=100 to=7",
         "level=warning event=reload option=notify file=FILE line=4",
+        "level=info event=reload option=priority from=100 to=7",
         "level=info event=reload file=FILE taken=1 waiting=1",
     ]
 
