@@ -2,8 +2,7 @@
 /* --json of enable and disable. Their ordinary output, and that of their children, goes to stderr. */
 #include "cli/cli.h"
 
-/* @lines is for struct plan. @ret_config: where the verb has loaded its configuration; its name may stay
- * empty. */
+/* @lines is for struct plan. @ret_config has no name if the verb could not load it. */
 typedef int (*plan_verb_fn)(const struct cli_options *options, json_t *lines,
                             const struct config **ret_config);
 

@@ -28,8 +28,7 @@ bool floating_ips_remove(struct node *node); /* true: none is on this host, and 
 /* Is it still unknown whether this host could add them? */
 bool floating_ips_unchecked(const struct floating_ips *floating_ips);
 
-/* False: a write with @ttl_ms would let the lease end before the kernel removes an address. Do not send it.
- */
+/* False: with @ttl_ms the lease could end before the kernel removes an address. */
 bool floating_ips_admit_write(struct floating_ips *floating_ips, uint32_t ttl_ms);
 
 void floating_ips_follow_earlier_deadline(struct floating_ips *floating_ips);

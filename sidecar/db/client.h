@@ -185,8 +185,7 @@ int client_new(const struct client_config *config, client_callback callback, voi
 
 #define CLIENT_ENDPOINT_GONE SIZE_MAX
 
-/* The index in @config of the client's endpoint @index; CLIENT_ENDPOINT_GONE: none, or with other TLS files.
- */
+/* The index in @config of the endpoint @index; CLIENT_ENDPOINT_GONE: none, or with other TLS files. */
 size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config);
 
 /*
