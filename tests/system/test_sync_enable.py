@@ -45,7 +45,7 @@ def test_first_paths_are_planned_or_refused(group):
     m.key.unlink()
     sync = ("--sync", f"{group.root}/etc/")
     code, output = plan(m, *sync, "--sync-exclude", "*.log")
-    steps = [f"write {m.key}", SEED, "add the options", "mounts.conf", "systemctl enable"]
+    steps = [f"write {m.key}", SEED, ".conf: sync", "mounts.conf", "systemctl enable"]
     assert code == 0 and sorted(steps, key=output.index) == steps, output
     assert not m.key.exists() and not (m.state / "files").exists()
 
@@ -85,7 +85,7 @@ def test_second_host_needs_the_key_and_adds_no_path(group):
     start_synced(first)
     sync = ("--sync", group.root / "etc")
     code, output = plan(second, *sync)
-    assert code == 0 and "add the options" in output and SEED not in output, output
+    assert code == 0 and ".conf: sync" in output and SEED not in output, output
     assert_refused(second, ["--sync", group.root / "more"], 1, "m1 holds the lease")
     second.key.write_text("f" * 64)
     assert_refused(second, sync, 1, "another key")
