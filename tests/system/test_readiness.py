@@ -25,7 +25,8 @@ def failover_warnings(member):
         " ".join(w["text"] for w in warnings if w["code"] == "no-failover")
         for warnings in (listed, read_dashboard(member)["warnings"])
     ]
-    return [*found, " ".join(re.findall("WARN  members: (no other.*)", member.cli("check").stdout))]
+    checked = member.cli("check", inside=True).stdout  # outside, it waits 5 s while the back-off runs out
+    return [*found, " ".join(re.findall("WARN  members: (no other.*)", checked))]
 
 
 def published_takeover_s(member):
