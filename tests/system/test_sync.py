@@ -242,7 +242,7 @@ def test_reload_begins_and_extends_sync_without_a_restart(group):
         mark_as_seed(first)
         reload(first, sync=sync_option(group, paths))
         wait_for("the snapshot", lambda files=files: head(first).get("files") == files, 10)
-        wait_for("the end of that seed", lambda: not (first.state / "files/seed").exists(), 5)
+        wait_for("the end of that seed", lambda: "new" not in (first.state / "files/seed").read_text(), 5)
     assert len(first.starts()) == 1
     start_follower(second)
     wait_ready(second)
