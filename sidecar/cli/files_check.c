@@ -2,6 +2,7 @@
 #include "cli/files.h"
 #include "cli/service.h"
 #include "config/sandbox.h"
+#include "db/node_sql.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 
@@ -46,7 +47,7 @@ static int check_other_leases(const struct config *c)
 static int check_data_directory(const struct config *c, struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    int r = session_query(db, "cannot query the database", &t, "SELECT @@global.datadir");
+    int r = session_query(db, "cannot query the database", &t, NODE_DATA_DIRECTORY_SQL);
     const char *directory = table_text(t, 0, 0);
     const char *path = r == CLI_OK && fsio_exists(directory) ? files_find_overlap(c, directory) : NULL;
 

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "cli/verb_files.h"
+#include "db/files_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -55,8 +56,8 @@ static int read_last_event(struct restore *t)
     _cleanup_(table_freep) struct table *rows = NULL;
 
     blocking_set_timeout(f->store.db, f->options->timeout_ns);
-    int r = session_query(f->store.db, "cannot read the history", &rows,
-                          "SELECT MAX(id) FROM galera_lease.event WHERE lease = '%s'", f->config->name);
+    int r =
+        session_query(f->store.db, "cannot read the history", &rows, FILES_LAST_EVENT_SQL, f->config->name);
 
     table_u64(rows, 0, 0, &t->last_event);
     return r;
@@ -109,11 +110,8 @@ static void read_event(struct restore *t)
 {
     const struct files *f = &t->job->files;
     _cleanup_(table_freep) struct table *rows = blocking_query_or_null(
-        f->store.db,
-        "SELECT what = '%s' AS ok, member, reason FROM galera_lease.event WHERE lease = '%s' AND id > "
-        "%" PRIu64 " AND epoch > %" PRIu64 " AND what IN ('%s', '%s') ORDER BY ok DESC, id DESC LIMIT 1",
-        sync_note_name(SYNC_NOTE_RESTORED), f->config->name, t->last_event, t->epoch,
-        sync_note_name(SYNC_NOTE_RESTORED), sync_note_name(SYNC_NOTE_FAILED));
+        f->store.db, FILES_RESTORE_EVENT_SQL, sync_note_name(SYNC_NOTE_RESTORED), f->config->name,
+        t->last_event, t->epoch, sync_note_name(SYNC_NOTE_RESTORED), sync_note_name(SYNC_NOTE_FAILED));
 
     t->restored = table_equals(rows, 0, 0, "1");
     utf8_copy(t->member, sizeof t->member, table_text(rows, 0, 1));

@@ -4,6 +4,7 @@
 
 #include "cli/listing.h"
 #include "cli/verb_files.h"
+#include "db/files_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -25,34 +26,29 @@ static json_t *text_json(const char *text)
 /* ------------------------------------------------------------------ the views */
 
 struct column {
-    const char *key, *sql;
+    const char *key;
     enum { COLUMN_TEXT, COLUMN_NUMBER, COLUMN_BOOLEAN } type;
 };
 
-#define AGE_SQL(column) "GREATEST(0, TIMESTAMPDIFF(SECOND, " column ", UTC_TIMESTAMP(3)))"
-
-static const struct column head_columns[] = {{"sync", "sync"},
-                                             {"snapshot", "snapshot", COLUMN_NUMBER},
-                                             {"owner", "owner"},
-                                             {"restore_asked", "restore_asked", COLUMN_BOOLEAN},
-                                             {"table_bytes", "table_bytes", COLUMN_NUMBER},
+static const struct column head_columns[] = {{"sync"},
+                                             {"snapshot", COLUMN_NUMBER},
+                                             {"owner"},
+                                             {"restore_asked", COLUMN_BOOLEAN},
+                                             {"table_bytes", COLUMN_NUMBER},
                                              {0}};
-static const struct column snapshot_columns[] = {{"snapshot", "snapshot", COLUMN_NUMBER},
-                                                 {"epoch", "epoch", COLUMN_NUMBER},
-                                                 {"member", "member"},
-                                                 {"stored_at", "stored_at"},
-                                                 {"age_s", AGE_SQL("stored_at"), COLUMN_NUMBER},
-                                                 {"files", "files", COLUMN_NUMBER},
-                                                 {"bytes", "bytes", COLUMN_NUMBER},
-                                                 {"torn", "torn", COLUMN_BOOLEAN},
-                                                 {"head", "head", COLUMN_BOOLEAN},
-                                                 {"proven", "proven", COLUMN_BOOLEAN},
+static const struct column snapshot_columns[] = {{"snapshot", COLUMN_NUMBER},
+                                                 {"epoch", COLUMN_NUMBER},
+                                                 {"member"},
+                                                 {"stored_at"},
+                                                 {"age_s", COLUMN_NUMBER},
+                                                 {"files", COLUMN_NUMBER},
+                                                 {"bytes", COLUMN_NUMBER},
+                                                 {"torn", COLUMN_BOOLEAN},
+                                                 {"head", COLUMN_BOOLEAN},
+                                                 {"proven", COLUMN_BOOLEAN},
                                                  {0}};
-static const struct column member_columns[] = {{"member", "member"},
-                                               {"unstored_s", AGE_SQL("unstored_at"), COLUMN_NUMBER},
-                                               {"problem", "problem"},
-                                               {"remedy", "remedy"},
-                                               {0}};
+static const struct column member_columns[] = {
+    {"member"}, {"unstored_s", COLUMN_NUMBER}, {"problem"}, {"remedy"}, {0}};
 
 /* A row beyond the table gives nulls. */
 static json_t *row_json(const struct table *t, size_t row, const struct column *columns)
@@ -73,14 +69,10 @@ static json_t *row_json(const struct table *t, size_t row, const struct column *
 }
 
 /* Appends an object for each row to @list. */
-static int read_rows(struct blocking *db, const struct column *columns, const char *from, json_t *list)
+static int read_rows(struct blocking *db, const struct column *columns, const char *sql, json_t *list)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    char names[512] = "";
-
-    for (const struct column *c = columns; c->key; c++)
-        strbuf_append_or_cut(names, sizeof names, "%s%s", c > columns ? ", " : "", c->sql);
-    int r = session_query(db, "cannot read the files", &t, "SELECT %s FROM galera_lease.%s", names, from);
+    int r = session_query(db, "cannot read the files", &t, "%s", sql);
 
     for (size_t i = 0; r == CLI_OK && i < t->rows; i++)
         json_array_append_new(list, row_json(t, i, columns));
@@ -97,19 +89,11 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
     if (r == CLI_OK)
         r = files_require_schema(db);
     if (r == CLI_OK)
-        r = read_rows(db, head_columns, FORMAT(256, "files WHERE lease = '%s'", lease), heads);
+        r = read_rows(db, head_columns, FORMAT(512, FILES_SHOW_HEAD_SQL, lease), heads);
     if (r == CLI_OK)
-        r = read_rows(db, snapshot_columns,
-                      FORMAT(256, "file_snapshots WHERE lease = '%s' ORDER BY snapshot DESC", lease),
-                      snapshots);
+        r = read_rows(db, snapshot_columns, FORMAT(512, FILES_SHOW_SNAPSHOTS_SQL, lease), snapshots);
     if (r == CLI_OK)
-        r = read_rows(
-            db, member_columns,
-            FORMAT(512,
-                   "file_member WHERE lease = '%s' AND (problem <> '' OR unstored_at IS NOT NULL) AND "
-                   "member IN (SELECT name FROM galera_lease.member WHERE lease = '%s') ORDER BY member",
-                   lease, lease),
-            members);
+        r = read_rows(db, member_columns, FORMAT(1024, FILES_SHOW_MEMBERS_SQL, lease, lease), members);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));
     json_object_update(report, json_array_get(heads, 0));
     json_object_set(report, "snapshots", snapshots);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/utf8.h"
@@ -13,10 +14,6 @@
 #define COMMIT_LIMIT_NS    (2 * LEASE_NS_PER_S)
 #define CONFLICT_TRIES     5
 #define ASSUMED_ALIVE_TEXT "The members count as alive"
-
-#define READ_LEASE_SQL(columns)                                                                              \
-    "SELECT state <> 'free' OR nonce <> UNHEX(REPEAT('0', 32)), holder" columns                              \
-    " FROM galera_lease.lease WHERE name = '%s'"
 
 static bool column_is_true(const struct table *t, size_t column)
 {
@@ -29,13 +26,12 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
     struct blocking_error error = {0};
     char sql[512];
 
-    snprintf(sql, sizeof sql, READ_LEASE_SQL(", stopped_at IS NOT NULL, retired_at IS NOT NULL, retired_by"),
-             c->name);
+    snprintf(sql, sizeof sql, HOLDER_AND_STOP_SQL, c->name);
     int r = blocking_query(db, true, sql, &t, &error);
     bool can_retire = r == BLOCKING_OK;
 
     if (r == BLOCKING_FAILED && error.error == ER_BAD_FIELD_ERROR) {
-        snprintf(sql, sizeof sql, READ_LEASE_SQL(""), c->name);
+        snprintf(sql, sizeof sql, HOLDER_SQL(""), c->name);
         r = blocking_query(db, true, sql, &t, &error);
     }
     if (r == BLOCKING_FAILED && error.error == ER_NO_SUCH_TABLE)
@@ -221,7 +217,7 @@ int membership_retire(const struct cli_options *o, const struct config *c, bool 
 
     if (r != CLI_OK)
         return r;
-    snprintf(sql, sizeof sql, "CALL galera_lease.retire('%s', '%s')", c->name, c->member);
+    snprintf(sql, sizeof sql, RETIRE_SQL, c->name, c->member);
     r = blocking_call(db, sql, &retired, &error);
     *ret_retired = r == BLOCKING_OK && retired;
     /* Galera also answers OK to a write that it does not replicate (R3). */
@@ -240,9 +236,9 @@ int membership_revive(const struct cli_options *o, const struct config *c, bool 
     if (r != CLI_OK)
         return r;
     if (for_all)
-        snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', NULL)", c->name);
+        snprintf(sql, sizeof sql, REVIVE_FOR_ALL_SQL, c->name);
     else
-        snprintf(sql, sizeof sql, "CALL galera_lease.revive('%s', '%s')", c->name, c->member);
+        snprintf(sql, sizeof sql, REVIVE_FOR_MEMBER_SQL, c->name, c->member);
     do /* a renewal through another node may conflict */
         r = blocking_exec(db, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);

@@ -5,19 +5,15 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "db/verb_sql.h"
 #include "util/cleanup.h"
-
-#define READ_DAMAGED_SQL                                                                                     \
-    "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \
-    "AND m.role IN ('leader', 'promoting') ORDER BY m.seen_at DESC LIMIT 1), l.holder) "                     \
-    "FROM galera_lease.lease l JOIN galera_lease.damaged_leases d ON d.lease = l.name WHERE l.name = '%s'"
 
 static int query_damaged_row(struct blocking *db, const char *lease, struct table **ret,
                              struct blocking_error *ret_error)
 {
-    char sql[sizeof READ_DAMAGED_SQL + LEASE_NAME_MAX];
+    char sql[sizeof DAMAGED_LEASE_SQL + LEASE_NAME_MAX];
 
-    snprintf(sql, sizeof sql, READ_DAMAGED_SQL, lease);
+    snprintf(sql, sizeof sql, DAMAGED_LEASE_SQL, lease);
     return blocking_query(db, false, sql, ret, ret_error);
 }
 

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 
+#include "db/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
@@ -18,20 +19,6 @@
 #define CONFLICT_TRIES 5
 #define RAISE_LIMIT_NS (10 * LEASE_NS_PER_S)
 
-/*
- * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, and a clock can be wrong: an idle lease then gets a needless step and an alarm. A retired lease
- * gets none, because its controller runs, and the guard would refuse it from then on.
- */
-#define READ_SQL                                                                                             \
-    "SELECT e.epoch, l.counter, l.state <> 'free', "                                                         \
-    "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
-    "CONVERT_TZ((SELECT create_time FROM information_schema.tables WHERE table_schema = 'galera_lease' "     \
-    "AND table_name = 'epoch'), @@time_zone, '+00:00')) IS TRUE, "                                           \
-    "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
-    "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
-    "FROM galera_lease.lease l JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
-
 struct restored_row {
     bool found;
     uint64_t counter, held, looks_restored, age_s, lease_age_s, epoch_table;
@@ -41,9 +28,9 @@ static int read_row(struct blocking *db, const char *lease, bool told, struct re
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
-    char sql[sizeof READ_SQL + LEASE_NAME_MAX];
+    char sql[sizeof RESTORED_LEASE_SQL + LEASE_NAME_MAX];
 
-    snprintf(sql, sizeof sql, READ_SQL, lease);
+    snprintf(sql, sizeof sql, RESTORED_LEASE_SQL, lease);
     int r = blocking_query(db, false, sql, &t, &error);
 
     if (r == BLOCKING_FAILED && !told && error.error == ER_TABLEACCESS_DENIED_ERROR)
@@ -65,9 +52,7 @@ static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
     char sql[256];
     int r, tries = 0;
 
-    snprintf(sql, sizeof sql,
-             "UPDATE galera_lease.epoch SET epoch = %" PRIu64 " WHERE name = '%s' AND epoch < %" PRIu64,
-             epoch, lease, epoch);
+    snprintf(sql, sizeof sql, RAISE_EPOCH_SQL, epoch, lease, epoch);
     do
         r = blocking_exec(db, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CONFLICT_TRIES);

@@ -8,6 +8,8 @@
 #include "cli/admin.h"
 #include "cli/setup.h"
 #include "db/cluster.h"
+#include "db/node_sql.h"
+#include "db/verb_sql.h"
 #include "schema/login.h"
 #include "doctor/check.h"
 #include "util/address.h"
@@ -68,7 +70,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     struct blocking_error error;
     struct setup_logins logins = {0};
 
-    snprintf(sql, sizeof sql, "SELECT Host FROM mysql.global_priv WHERE User = '%s'", user);
+    snprintf(sql, sizeof sql, ACCOUNT_HOSTS_SQL, user);
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return logins; /* init reports the error */
     logins.total = t->rows;
@@ -103,9 +105,7 @@ int setup_refuse_second_host(struct blocking *db)
 {
     char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
 
-    query_text(
-        db, "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1",
-        0, address, sizeof address);
+    query_text(db, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
     return output_fail(CLI_FAILED,
                        "another host of this cluster has been enabled, and has the sidecars' password. Copy "
                        "its configuration and enable this host with it:\n"
@@ -174,18 +174,17 @@ static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, 
         snprintf(buf, size, "%s", o->tls_ca);
         return CLI_OK;
     }
-    return query_text(db, "SELECT COALESCE(@@global.ssl_ca, '')", 0, buf, size);
+    return query_text(db, NODE_CA_FILE_SQL, 0, buf, size);
 }
 
 static int find_endpoints(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
                           size_t size)
 {
     char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
-    int r =
-        query_text(db, "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'", 1, addresses, sizeof addresses);
+    int r = query_text(db, NODE_ADDRESSES_SQL, 1, addresses, sizeof addresses);
 
     if (r == CLI_OK)
-        r = query_text(db, "SELECT @@global.port", 0, port, sizeof port);
+        r = query_text(db, NODE_PORT_SQL, 0, port, sizeof port);
     if (r == CLI_OK)
         r = find_ca(o, db, ca, size);
     if (r != CLI_OK)
@@ -218,12 +217,10 @@ static int find_ttl(struct blocking *db, struct setup *s)
     static const struct config defaults;
     char options[2 * TABLE_CELL_MAX];
     uint64_t stall_ns = 0;
-    int r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000)", 0, options,
-                       TABLE_CELL_MAX);
+    int r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 0, options, TABLE_CELL_MAX);
 
     if (r == CLI_OK)
-        r = query_text(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)", 0,
-                       options + strlen(options), TABLE_CELL_MAX);
+        r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
 
     s->ttl_s = doctor_node_death_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
     s->ttl_s = s->ttl_s == 0 ? TTL_DEFAULT_S : max_u64(s->ttl_s, TTL_MIN_S);

@@ -6,7 +6,7 @@
 
 #include "cli/membership.h"
 #include "cli/service.h"
-#include "db/statement.h"
+#include "db/files_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -145,8 +145,7 @@ static int push(struct files_job *job)
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = session_query(f->store.db, "cannot read the files", &t,
-                          "SELECT owner FROM galera_lease.files WHERE lease = '%s' AND sync = 'on'", c->name);
+        r = session_query(f->store.db, "cannot read the files", &t, FILES_OWNER_SQL, c->name);
     if (r != CLI_OK)
         return r;
     if (t->rows == 0)
@@ -264,8 +263,7 @@ static int require_sync(const struct files *f, struct blocking *db)
 
     if (r != CLI_OK || f->config->sync.count > 0)
         return r;
-    r = session_query(db, "cannot read the files", &t, "SELECT 1 FROM galera_lease.files WHERE lease = '%s'",
-                      f->config->name);
+    r = session_query(db, "cannot read the files", &t, FILES_EVER_SYNCED_SQL, f->config->name);
     if (r != CLI_OK || t->rows > 0)
         return r;
     return output_fail(CLI_NO_LEADER,
@@ -279,8 +277,6 @@ static int turn_off(struct files_job *job)
     const struct config *c = job->files.config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
-    struct strbuf s;
-    char sql[1024];
     uint64_t changed = 0;
 
     if (!o->reason || !o->reason[0])
@@ -293,13 +289,7 @@ static int turn_off(struct files_job *job)
         r = require_sync(&job->files, db);
     if (r != CLI_OK)
         return r;
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "CALL galera_lease.files_off('%s', ", c->name);
-    statement_add_quoted(&s, o->reason, ROWS_TEXT_MAX);
-    strbuf_add(&s, ")");
-    do /* renewals write the same row */
-        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &changed, &error);
-    while (r == BLOCKING_FAILED && blocking_is_conflict(&error));
+    r = blocking_call_on_lease(db, "files_off", c->name, o->reason, &changed, &error);
     if (r != BLOCKING_OK && error.outcome == LEASE_RESULT_UNKNOWN)
         return output_fail(CLI_TIMEOUT, "%s: %s: it is unknown whether that took effect: repeat it",
                            error.endpoint, error.text);

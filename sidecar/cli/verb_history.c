@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "db/reason.h"
+#include "db/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/strbuf.h"
@@ -34,21 +35,14 @@ static int read_history(struct blocking *db, const char *lease, uint64_t since_n
     _cleanup_(table_freep) struct table *t = NULL;
     char oldest[32], condition[64] = "";
     /* The time of the oldest event that can be shown limits the work of the view. No row: all events fit. */
-    int r = session_query(
-        db, "cannot read the history", &t,
-        "SELECT at FROM galera_lease.event WHERE lease = '%s' ORDER BY at DESC LIMIT 1 OFFSET %d", lease,
-        SHOWN_ROWS_MAX);
+    int r = session_query(db, "cannot read the history", &t, NTH_EVENT_TIME_SQL, lease, SHOWN_ROWS_MAX);
 
     if (r != CLI_OK)
         return r;
     if (utf8_copy(oldest, sizeof oldest, table_text(t, 0, 0)) > 0)
-        snprintf(condition, sizeof condition, " AND at >= '%s'", oldest);
-    return session_query(
-        db, "cannot read the history", ret,
-        "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history "
-        "WHERE lease = '%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64 " SECOND%s "
-        "ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number",
-        lease, since_ns / LEASE_NS_PER_S, condition, SHOWN_ROWS_MAX + 1);
+        snprintf(condition, sizeof condition, HISTORY_FROM_SQL, oldest);
+    return session_query(db, "cannot read the history", ret, HISTORY_SQL, lease, since_ns / LEASE_NS_PER_S,
+                         condition, SHOWN_ROWS_MAX + 1);
 }
 
 /* Database text is untrusted: no control character may reach the terminal. */

@@ -8,6 +8,7 @@
 #include "cli/service.h"
 #include "cli/snapshot.h"
 #include "db/bar.h"
+#include "db/verb_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -17,21 +18,13 @@
 static int read_notices(const struct snapshot *s, const char *lease, struct table **ret_hold,
                         struct table **ret_alarms, struct table **ret_bar)
 {
-    int r = session_query(s->db, "cannot read the hold", ret_hold,
-                          "SELECT hold_until, hold_reason FROM galera_lease.leader "
-                          "WHERE lease = '%s' AND hold_until IS NOT NULL",
-                          lease);
+    int r = session_query(s->db, "cannot read the hold", ret_hold, HOLD_SQL, lease);
 
     if (r == CLI_OK)
-        r = session_query(s->db, "cannot read the alarms", ret_alarms,
-                          "SELECT at, member, what, reason, epoch FROM galera_lease.event "
-                          "WHERE lease = '%s' AND alarm = 1 AND acked_at IS NULL ORDER BY at LIMIT %d",
-                          lease, LISTING_ALARMS_MAX + 1);
+        r = session_query(s->db, "cannot read the alarms", ret_alarms, OPEN_ALARMS_SQL, lease,
+                          LISTING_ALARMS_MAX + 1);
     if (r == CLI_OK && bar_is_set(&s->row))
-        r = session_query(s->db, "cannot read who stopped or retired the lease", ret_bar,
-                          "SELECT stopped_at, stopped_by, stop_reason, retired_at FROM galera_lease.stops "
-                          "WHERE lease = '%s'",
-                          lease);
+        r = session_query(s->db, "cannot read who stopped or retired the lease", ret_bar, STOP_SQL, lease);
     return r;
 }
 

@@ -7,7 +7,8 @@
 #include "cli/cli.h"
 #include "cli/snapshot.h"
 #include "db/bar.h"
-#include "db/statement.h"
+#include "db/files_sql.h"
+#include "db/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
@@ -50,24 +51,13 @@ static int report_refusal(const struct bar_job *job, int r, const struct blockin
 static int call_procedure(struct bar_job *job, const char *reason)
 {
     struct blocking_error error = {0};
-    struct strbuf s;
-    char sql[1024];
     uint64_t changed = 0;
     int r = session_open_and_read_lease(job->options, job->config, true, false, &job->latest.db,
                                         &job->latest.row);
 
     if (r != CLI_OK)
         return r;
-    strbuf_init(&s, sql, sizeof sql);
-    strbuf_add(&s, "CALL galera_lease.%s('%s'", job->verb, job->config->name);
-    if (reason) {
-        strbuf_add(&s, ", ");
-        statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
-    }
-    strbuf_add(&s, ")");
-    do /* renewals write the same row */
-        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(job->latest.db, sql, &changed, &error);
-    while (r == BLOCKING_FAILED && blocking_is_conflict(&error));
+    r = blocking_call_on_lease(job->latest.db, job->verb, job->config->name, reason, &changed, &error);
     job->bar_changed = changed != 0;
     return r == BLOCKING_OK ? CLI_OK : report_refusal(job, r, &error);
 }
@@ -198,13 +188,8 @@ static int check_stopped(const struct bar_job *job, bool holder_alive)
 static bool outcome_says_unstored(const struct bar_job *job, char ret_text[ROWS_TEXT_MAX + 1])
 {
     for (uint64_t until_ns = clocks_boot_ns() + OUTCOME_LAG_NS;; poll(NULL, 0, POLL_MS)) {
-        _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-            job->latest.db,
-            "SELECT r.outcome FROM galera_lease.request r JOIN galera_lease.lease l ON l.name = r.lease "
-            "WHERE l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND r.why LIKE "
-            "'" ACTION_STOP_PREFIX "%%' "
-            "ORDER BY r.id DESC LIMIT 1",
-            job->config->name);
+        _cleanup_(table_freep) struct table *t =
+            blocking_query_or_null(job->latest.db, STOP_OUTCOME_SQL, job->config->name);
 
         if (utf8_copy(ret_text, ROWS_TEXT_MAX + 1, table_text(t, 0, 0)) > 0 || !t || t->rows == 0 ||
             clocks_boot_ns() >= until_ns)
@@ -218,10 +203,8 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
     char owner[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1];
 
     blocking_set_timeout(job->latest.db, READ_MAX_NS);
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        job->latest.db,
-        "SELECT owner, unstored_s, problem FROM galera_lease.files WHERE lease = '%s' AND sync = 'on'",
-        job->config->name);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(job->latest.db, FILES_OWNER_SQL, job->config->name);
 
     if (!t || t->rows == 0)
         return CLI_OK;

@@ -122,6 +122,9 @@ struct blocking_request_args {
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);
+/* Calls stop, start or files_off. @reason may be NULL. */
+int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
+                           uint64_t *ret_changed, struct blocking_error *ret_error);
 /* Removes a dead member from the list. The database first checks for some seconds that it is dead. */
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error);

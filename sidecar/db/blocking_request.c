@@ -33,6 +33,26 @@ int blocking_submit_request(struct blocking *db, const struct blocking_request_a
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
 }
 
+int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
+                           uint64_t *ret_changed, struct blocking_error *ret_error)
+{
+    struct strbuf s;
+    char sql[1024];
+    int r;
+
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", procedure, lease);
+    if (reason) {
+        strbuf_add(&s, ", ");
+        statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
+    }
+    strbuf_add(&s, ")");
+    do /* renewals write the same row */
+        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_changed, ret_error);
+    while (r == BLOCKING_FAILED && blocking_is_conflict(ret_error));
+    return r;
+}
+
 int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
                            struct blocking_error *ret_error)
 {

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "db/cluster.h"
+#include "db/node_sql.h"
 #include "db/pulse.h"
 #include "db/shared_time.h"
 #include "db/blocking.h"
+#include "db/verb_sql.h"
 #include "doctor/collect.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
@@ -26,16 +28,9 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
     return stale;
 }
 
-/* Constant names keep the server from opening other tables. There is a pulse table for each lease. */
-#define WHERE_OUR_TABLES "WHERE table_schema = 'galera_lease' AND table_name NOT LIKE 'pulse\\_%%'"
-
 static void query_tables(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        db, "SELECT table_name, engine, table_name IN (SELECT table_name FROM "
-            "information_schema.statistics " WHERE_OUR_TABLES
-            " AND index_name = 'PRIMARY') FROM information_schema.tables " WHERE_OUR_TABLES
-            " AND table_type = 'BASE TABLE'");
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, TABLES_SQL);
 
     if (!t)
         return;
@@ -49,8 +44,8 @@ static void query_tables(struct blocking *db, struct doctor_database *d)
 
 static void query_grants(struct blocking *db, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *role = blocking_query_or_null(db, "SELECT CURRENT_ROLE()");
-    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, "SHOW GRANTS");
+    _cleanup_(table_freep) struct table *role = blocking_query_or_null(db, NODE_ROLE_SQL);
+    _cleanup_(table_freep) struct table *grants = blocking_query_or_null(db, NODE_GRANTS_SQL);
 
     if (role)
         utf8_copy(d->role, sizeof d->role, table_text(role, 0, 0));
@@ -59,21 +54,10 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
             utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
-#define HOLDER_ROW_SQL "galera_lease.member WHERE lease = l.name AND name = l.holder"
-#define RENEWED_AT_SQL                                                                                       \
-    "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
-                                  HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
-
 static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        db,
-        "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "
-        "NULL), (SELECT COUNT(*) FROM "
-        "galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL), (SELECT "
-        "TIMESTAMPDIFF(SECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL
-        ") FROM galera_lease.lease_and_epoch l WHERE name = '%s')",
-        lease, lease, lease, lease, lease);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, LEASE_SUMMARY_SQL, lease, lease, lease, lease, lease);
     uint64_t held = 0;
 
     if (!t)
@@ -85,7 +69,7 @@ static void query_lease_summary(struct blocking *db, const char *lease, struct d
 
 static bool pulse_readable(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "SELECT " PULSE_READ_SQL, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, PULSE_SQL, lease);
 
     return t && table_cell(t, 0, 0);
 }

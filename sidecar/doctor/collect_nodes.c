@@ -8,6 +8,7 @@
 
 #include "db/blocking.h"
 #include "db/advice.h"
+#include "db/node_sql.h"
 #include "db/pulse.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
@@ -45,12 +46,9 @@ static void query_values(struct blocking *db, struct doctor_node *n, const char 
     }
 }
 
-/* Reads the options in pieces, because they may exceed the size limit of a cell. */
 static void query_provider_options(struct blocking *db, struct doctor_node *n)
 {
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "
-                                   "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)");
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_PROVIDER_OPTIONS_SQL);
 
     if (!t || t->rows != 1 || t->columns != 2)
         return;
@@ -63,9 +61,7 @@ static void query_provider_options(struct blocking *db, struct doctor_node *n)
 static struct doctor_component_view query_view(struct blocking *db)
 {
     struct doctor_component_view v = {.from_ns = clocks_boot_ns()};
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        db, "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "
-            "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')");
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_VIEW_SQL);
     bool primary = false, synced = false, empty = false;
 
     if (!t)
@@ -102,8 +98,7 @@ static struct doctor_component_view merge_views(const struct doctor_component_vi
 static void query_clock(struct blocking *db, struct doctor_node *n)
 {
     struct doctor_clock_sample s = {.before_ns = clocks_boot_ns(), .wall_us = (int64_t)clocks_wall_us()};
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)");
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, NODE_CLOCK_SQL);
     uint64_t us;
 
     s.after_ns = clocks_boot_ns();
@@ -217,17 +212,9 @@ static void probe_node(void *userdata)
     query_clock(db, n);
     struct doctor_component_view first = query_view(db);
 
-    query_values(
-        db, n,
-        "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "
-        "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "
-        "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet')");
-    query_values(
-        db, n,
-        "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "
-        "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "
-        "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')");
-    query_values(db, n, "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'");
+    query_values(db, n, NODE_SETTINGS_SQL);
+    query_values(db, n, NODE_STATUS_SQL);
+    query_values(db, n, NODE_CERTIFICATE_END_SQL);
     query_provider_options(db, n);
     clocks_sleep(pause_ns);
     if (n->sample_count == 1)

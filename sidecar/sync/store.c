@@ -2,6 +2,7 @@
 #include <sys/random.h>
 
 #include "db/advice.h"
+#include "db/files_sql.h"
 #include "db/statement.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
@@ -138,17 +139,8 @@ static enum sync_result read_members(struct store *s, const char *holder, const 
 {
     _cleanup_(table_freep) struct table *t = NULL;
     size_t count = 0;
-    enum sync_result r = store_run(
-        s, false,
-        FORMAT(
-            SQL_SIZE,
-            "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, "
-            "GREATEST(0, TIMESTAMPDIFF(SECOND, f.unstored_at, UTC_TIMESTAMP(3))) "
-            "FROM galera_lease.file_member f JOIN galera_lease.member m ON m.lease = f.lease AND m.name = "
-            "f.member "
-            "WHERE f.lease = '%s' ORDER BY f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d",
-            s->lease, MEMBER_ROWS),
-        &t, problem);
+    enum sync_result r =
+        store_run(s, false, FORMAT(SQL_SIZE, FILES_REPORTS_SQL, s->lease, MEMBER_ROWS), &t, problem);
 
     for (size_t i = 0; r == SYNC_OK && i < t->rows; i++) {
         struct sync_position record = {number_at(t, i, MEMBER_EPOCH), number_at(t, i, MEMBER_NUMBER)};
@@ -184,18 +176,8 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
         OWNER
     };
     _cleanup_(table_freep) struct table *t = NULL;
-    enum sync_result r = store_run(
-        s, causal,
-        FORMAT(SQL_SIZE,
-               "SELECT l.epoch_table, l.holder, l.sync, h.token, h.sealed, h.restore, h.chunk_bytes, "
-               "s.files, s.bytes, "
-               "(SELECT COUNT(*) FROM galera_lease.file_snapshot WHERE lease = '%s'), "
-               "EXISTS (SELECT 1 FROM galera_lease.file_member WHERE lease = '%s'), h.owner "
-               "FROM galera_lease.lease_and_epoch l LEFT JOIN galera_lease.file_head h ON h.lease = l.name "
-               "LEFT JOIN galera_lease.file_snapshot s ON s.lease = l.name AND s.number = h.snapshot "
-               "WHERE l.name = '%s'",
-               s->lease, s->lease, s->lease),
-        &t, problem);
+    enum sync_result r =
+        store_run(s, causal, FORMAT(SQL_SIZE, FILES_HEAD_SQL, s->lease, s->lease, s->lease), &t, problem);
 
     if (r != SYNC_OK)
         return r;
@@ -223,12 +205,7 @@ enum sync_result store_list_snapshots(struct store *s, struct sync_snapshot ret[
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
-        store_run(s, false,
-                  FORMAT(SQL_SIZE,
-                         "SELECT number, sealed FROM galera_lease.file_snapshot WHERE lease = '%s' "
-                         "ORDER BY number DESC LIMIT %d",
-                         s->lease, SYNC_SNAPSHOTS_MAX),
-                  &t, problem);
+        store_run(s, false, FORMAT(SQL_SIZE, FILES_SNAPSHOTS_SQL, s->lease, SYNC_SNAPSHOTS_MAX), &t, problem);
 
     *ret_count = r == SYNC_OK ? min_u64(t->rows, SYNC_SNAPSHOTS_MAX) : 0;
     for (size_t i = 0; i < *ret_count; i++) {
@@ -268,14 +245,11 @@ enum sync_result store_list_chunks(struct store *s, struct sync_problem *problem
     s->ids_token = 0;
     for (bool first = true; rows == TABLE_ROWS_MAX; first = false) {
         _cleanup_(table_freep) struct table *t = NULL;
-        char text[SQL_SIZE];
-        struct strbuf sql;
+        char after[2 * sizeof last + 1];
 
-        strbuf_init(&sql, text, sizeof text);
-        strbuf_add(&sql, "SELECT id, size FROM galera_lease.file_chunk WHERE lease = '%s' AND id >%s ",
-                   s->lease, first ? "=" : "");
-        add_id(&sql, &last);
-        strbuf_add(&sql, " ORDER BY id LIMIT %d", TABLE_ROWS_MAX);
+        format_hex(last.bytes, sizeof last.bytes, after);
+        const char *text =
+            FORMAT(SQL_SIZE, FILES_CHUNK_IDS_SQL, s->lease, first ? "=" : "", after, TABLE_ROWS_MAX);
         enum sync_result r = store_run(s, false, text, &t, problem);
 
         if (r != SYNC_OK)
@@ -322,9 +296,7 @@ static enum sync_result fetch_chunks(void *userdata, const struct sync_id *ids, 
         size_t wanted = 0;
 
         strbuf_init(&sql, text, sizeof text);
-        strbuf_add(&sql,
-                   "SELECT id, LEFT(sealed, %zu) FROM galera_lease.file_chunk WHERE lease = '%s' AND id IN (",
-                   SYNC_CHUNK_MAX + SEAL_OVERHEAD, s->lease);
+        strbuf_add(&sql, FILES_CHUNKS_PREFIX, SYNC_CHUNK_MAX + SEAL_OVERHEAD, s->lease);
         for (; i < count && wanted < FETCH_IDS; i++) {
             const struct chunk *have = chunks_find(into, &ids[i]);
 
@@ -389,12 +361,9 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
     if (!seal_close(s->key, SEAL_RESTORE, NULL, plain, sync_restore_encode(&request, plain), sealed))
         return sync_no_memory(problem);
     format_hex(sealed, sizeof sealed, hex);
-    return store_run(s, false,
-                     FORMAT(SQL_SIZE,
-                            "CALL galera_lease.files_ask_restore('%s', %" PRIu64 ", %" PRIu64
-                            ", x'%s', %" PRIu64 ")",
-                            s->lease, s->token, token, hex, snapshot->number),
-                     NULL, problem);
+    return store_run(
+        s, false, FORMAT(SQL_SIZE, FILES_ASK_RESTORE_SQL, s->lease, s->token, token, hex, snapshot->number),
+        NULL, problem);
 }
 
 enum sync_result store_report(struct store *s, const struct sync_status *status, struct sync_position record,
@@ -410,8 +379,8 @@ enum sync_result store_report(struct store *s, const struct sync_status *status,
     if (digest == s->members.own_digest)
         return SYNC_OK;
     strbuf_init(&sql, text, sizeof text);
-    strbuf_add(&sql, "CALL galera_lease.files_report('%s', '%s', %d, %" PRIu64 ", %" PRIu64 ", ", s->lease,
-               s->member, (int)status->preference, ahead.epoch, ahead.number);
+    strbuf_add(&sql, FILES_REPORT_PREFIX, s->lease, s->member, (int)status->preference, ahead.epoch,
+               ahead.number);
     if (digest != 0 && status->unstored_since_ns != 0)
         strbuf_add(&sql, "%" PRIu64 ", ", (now_ns - status->unstored_since_ns) / LEASE_NS_PER_MS);
     else

@@ -2,6 +2,8 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "db/files_sql.h"
+#include "db/node_sql.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
 #include "sync/wire.h"
@@ -50,8 +52,7 @@ static enum sync_result wait_for_flow_control(struct store *s, struct sync_probl
 {
     for (unsigned i = 0; i < FLOW_CONTROL_PAUSES; i++) {
         _cleanup_(table_freep) struct table *t = NULL;
-        enum sync_result r =
-            store_run(s, false, "SHOW GLOBAL STATUS LIKE 'wsrep_flow_control_active'", &t, problem);
+        enum sync_result r = store_run(s, false, NODE_FLOW_CONTROL_SQL, &t, problem);
 
         if (r != SYNC_OK || !table_equals(t, 0, 1, "true"))
             return r;
@@ -104,8 +105,7 @@ static enum sync_result batch_send(struct batch *b, const struct store_commit *c
     if (r != SYNC_OK)
         return r;
     strbuf_init(&sql, b->sql, sizeof b->sql);
-    strbuf_add(&sql, "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, ",
-               s->lease, b->epoch, s->token, token, b->seeds);
+    strbuf_add(&sql, FILES_WRITE_PREFIX, s->lease, b->epoch, s->token, token, b->seeds);
     add_bytes(&sql, b->new_chunks, b->new_size);
     add_bytes(&sql, b->old_chunks, b->old_size);
     strbuf_add(&sql, "'%s', ", b->old_snapshots);

@@ -1,0 +1,67 @@
+#pragma once
+/* The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX. */
+#include <inttypes.h>
+
+/* ---- the store ---- */
+
+#define FILES_HEAD_SQL                                                                                       \
+    "SELECT l.epoch_table, l.holder, l.sync, h.token, h.sealed, h.restore, h.chunk_bytes, s.files, "         \
+    "s.bytes, (SELECT COUNT(*) FROM galera_lease.file_snapshot WHERE lease = '%s'), EXISTS (SELECT 1 FROM "  \
+    "galera_lease.file_member WHERE lease = '%s'), h.owner FROM galera_lease.lease_and_epoch l LEFT JOIN "   \
+    "galera_lease.file_head h ON h.lease = l.name LEFT JOIN galera_lease.file_snapshot s ON s.lease = "      \
+    "l.name AND s.number = h.snapshot WHERE l.name = '%s'"
+
+#define FILES_REPORTS_SQL                                                                                    \
+    "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
+    "TIMESTAMPDIFF(SECOND, f.unstored_at, UTC_TIMESTAMP(3))) FROM galera_lease.file_member f JOIN "          \
+    "galera_lease.member m ON m.lease = f.lease AND m.name = f.member WHERE f.lease = '%s' ORDER BY "        \
+    "f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
+
+#define FILES_SNAPSHOTS_SQL                                                                                  \
+    "SELECT number, sealed FROM galera_lease.file_snapshot WHERE lease = '%s' ORDER BY number DESC LIMIT %d"
+
+/* The second %s is "=" for the first page. */
+#define FILES_CHUNK_IDS_SQL                                                                                  \
+    "SELECT id, size FROM galera_lease.file_chunk WHERE lease = '%s' AND id >%s x'%s' ORDER BY id LIMIT %d"
+
+#define FILES_CHUNKS_PREFIX                                                                                  \
+    "SELECT id, LEFT(sealed, %zu) FROM galera_lease.file_chunk WHERE lease = '%s' AND id IN ("
+
+#define FILES_ASK_RESTORE_SQL                                                                                \
+    "CALL galera_lease.files_ask_restore('%s', %" PRIu64 ", %" PRIu64 ", x'%s', %" PRIu64 ")"
+
+#define FILES_REPORT_PREFIX "CALL galera_lease.files_report('%s', '%s', %d, %" PRIu64 ", %" PRIu64 ", "
+
+#define FILES_WRITE_PREFIX "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, "
+
+/* ---- the verbs ---- */
+
+#define FILES_READABLE_SQL "SELECT 1 FROM galera_lease.files LIMIT 1"
+
+#define FILES_EVER_SYNCED_SQL "SELECT 1 FROM galera_lease.files WHERE lease = '%s'"
+
+#define FILES_OWNER_SQL                                                                                      \
+    "SELECT owner, unstored_s, problem FROM galera_lease.files WHERE lease = '%s' AND sync = 'on'"
+
+#define FILES_LAST_EVENT_SQL "SELECT MAX(id) FROM galera_lease.event WHERE lease = '%s'"
+
+#define FILES_RESTORE_EVENT_SQL                                                                              \
+    "SELECT what = '%s' AS ok, member, reason FROM galera_lease.event WHERE lease = '%s' AND id > %" PRIu64  \
+    " AND epoch > %" PRIu64 " AND what IN ('%s', '%s') ORDER BY ok DESC, id DESC LIMIT 1"
+
+#define FILES_AGE_SQL(column) "GREATEST(0, TIMESTAMPDIFF(SECOND, " column ", UTC_TIMESTAMP(3)))"
+#define STORED_AGE_SQL        FILES_AGE_SQL("stored_at")
+#define UNSTORED_AGE_SQL      FILES_AGE_SQL("unstored_at")
+
+#define FILES_SHOW_HEAD_SQL                                                                                  \
+    "SELECT sync, snapshot, owner, restore_asked, table_bytes FROM galera_lease.files WHERE lease = '%s'"
+
+#define FILES_SHOW_SNAPSHOTS_SQL                                                                             \
+    "SELECT snapshot, epoch, member, stored_at, " STORED_AGE_SQL                                             \
+    ", files, bytes, torn, head, proven FROM galera_lease.file_snapshots WHERE lease = '%s' ORDER BY "       \
+    "snapshot DESC"
+
+#define FILES_SHOW_MEMBERS_SQL                                                                               \
+    "SELECT member, " UNSTORED_AGE_SQL                                                                       \
+    ", problem, remedy FROM galera_lease.file_member WHERE lease = '%s' AND (problem <> '' OR unstored_at "  \
+    "IS NOT NULL) AND member IN (SELECT name FROM galera_lease.member WHERE lease = '%s') ORDER BY member"

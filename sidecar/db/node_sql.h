@@ -1,0 +1,39 @@
+#pragma once
+/* The queries about a database node itself: its settings, its state and our account. */
+
+/* In two pieces, because they may exceed the size limit of a cell. */
+#define NODE_PROVIDER_OPTIONS_SQL                                                                            \
+    "SELECT SUBSTRING(@@global.wsrep_provider_options, 1, 4000), "                                           \
+    "SUBSTRING(@@global.wsrep_provider_options, 4001, 4000)"
+
+#define NODE_VIEW_SQL                                                                                        \
+    "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_cluster_conf_id', "           \
+    "'wsrep_cluster_size', 'wsrep_local_state_comment', 'wsrep_local_recv_queue')"
+
+#define NODE_CLOCK_SQL "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED)"
+
+#define NODE_SETTINGS_SQL                                                                                    \
+    "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'read_only', 'wait_timeout', 'wsrep_on', "     \
+    "'wsrep_desync', 'wsrep_reject_queries', 'binlog_format', 'slave_run_triggers_for_rbr', "                \
+    "'innodb_flush_log_at_trx_commit', 'wsrep_provider_pc_weight', 'max_allowed_packet')"
+
+#define NODE_STATUS_SQL                                                                                      \
+    "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_cluster_state_uuid', "          \
+    "'wsrep_local_state_comment', 'wsrep_provider_version', 'wsrep_ready', 'wsrep_cluster_weight', "         \
+    "'wsrep_last_committed', 'wsrep_flow_control_active', 'wsrep_flow_control_requested')"
+
+#define NODE_CERTIFICATE_END_SQL "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'"
+
+#define NODE_CA_FILE_SQL "SELECT COALESCE(@@global.ssl_ca, '')"
+
+#define NODE_ADDRESSES_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'"
+
+#define NODE_PORT_SQL "SELECT @@global.port"
+
+#define NODE_DATA_DIRECTORY_SQL "SELECT @@global.datadir"
+
+#define NODE_FLOW_CONTROL_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_flow_control_active'"
+
+#define NODE_ROLE_SQL "SELECT CURRENT_ROLE()"
+
+#define NODE_GRANTS_SQL "SHOW GRANTS"
