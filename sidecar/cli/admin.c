@@ -31,12 +31,9 @@ static bool prompt_password(const struct blocking_error *e, const char *user)
 
 int admin_open(const struct cli_options *o, const struct config *c, struct blocking **ret)
 {
-    static struct access_endpoint endpoint;
-    static struct access_tls tls;
     char text[CONFIG_PATH_MAX + 8];
-    struct blocking_config k = {.endpoints = &endpoint,
-                                .endpoint_count = 1,
-                                .tls = &tls,
+    struct blocking_config k = {.endpoint_count = 1,
+
                                 .user = o->user ? o->user : "root",
                                 .limit_ns = o->timeout_ns};
     struct blocking_error error = {0};
@@ -45,13 +42,13 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         snprintf(text, sizeof text, "unix:%s", o->socket);
     else
         snprintf(text, sizeof text, "%s", c->endpoints[0]);
-    if (access_endpoint_parse(text, &endpoint) != ACCESS_OK)
+    if (access_endpoint_parse(text, &k.endpoints[0]) != ACCESS_OK)
         return output_fail(CLI_USAGE, "--socket: \"%s\" %s", text, access_result_text(ACCESS_MALFORMED));
     int r = o->password_file ? access_password_read(o->password_file, password) : ACCESS_OK;
 
     if (r != ACCESS_OK)
         return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, access_result_text(r));
-    config_get_tls(c, &tls);
+    config_get_tls(c, &k.tls);
     k.password = password[0] ? password : NULL;
     r = blocking_open(&k, ret, &error);
     if (r != BLOCKING_OK && !k.password && prompt_password(&error, k.user)) {

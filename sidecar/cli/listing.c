@@ -335,16 +335,8 @@ int listing_print_json(const struct listing *l, FILE *f)
 
     for (size_t i = 0; i < l->count; i++) {
         const struct rows_member *m = &l->members[i];
-        char text[CELL_MAX], s[2] = {listing_state_char(l, m)};
 
-        listing_format_comment(l, m, text, sizeof text);
-        json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o}", "state", s,
-                            "name", m->member.name, "role", m->role, "version", m->version, "address",
-                            m->address, "port", (int)m->port, "epoch", (json_int_t)listing_member_epoch(l, m),
-                            "seen_ms", (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment",
-                            text, "starting", member_status_starting(MEMBER_CONTEXT(l), m), "takeover_ms",
-                            view_json_takeover(m, s[0])));
+        json_array_append_new(list, view_json_member(MEMBER_CONTEXT(l), m));
         json_object_set_new(json_array_get(list, i), "rank",
                             rank_of(l, m) ? json_integer(rank_of(l, m)) : json_null());
     }

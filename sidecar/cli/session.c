@@ -69,35 +69,17 @@ int session_read_password(const struct cli_options *o, const struct config *c, c
 static int open_database(const struct cli_options *o, const struct config *c, bool writes,
                          const size_t *only_index, struct blocking **ret)
 {
-    static struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
-    static struct access_tls tls;
     static struct blocking_error errors[CONFIG_ENDPOINTS_MAX];
-    struct blocking_config k = {.endpoints = only_index ? &endpoints[*only_index] : endpoints,
-                                .endpoint_count = only_index ? 1 : c->endpoint_count,
-                                .user = c->user,
-                                .lease = c->name,
-                                .member = c->member,
-                                .run_dir = c->run_dir,
-                                .tls = &tls,
-                                .limit_ns = o->timeout_ns,
-                                .require_lease_support = true,
-                                .standalone = c->standalone,
-                                .prefer_writable = writes,
-                                .bulk = o->bulk,
-                                .errors = errors};
+    struct blocking_config k;
     struct blocking_error error = {0};
 
-    for (size_t i = 0; i < c->endpoint_count; i++) {
-        if (access_endpoint_parse(c->endpoints[i], &endpoints[i]) != ACCESS_OK) {
-            fprintf(stderr, "%s: endpoints: \"%s\" %s\n", o->config_path, c->endpoints[i],
-                    access_result_text(ACCESS_MALFORMED));
-            return CLI_USAGE;
-        }
-    }
+    config_get_connection(c, only_index ? c->endpoints[*only_index] : NULL, &k);
+    k.limit_ns = o->timeout_ns;
+    k.prefer_writable = writes;
+    k.bulk = o->bulk;
+    k.errors = errors;
     if (session_read_password(o, c, &k.password) != CLI_OK)
         return CLI_USAGE;
-    k.local_socket = access_first_socket(endpoints, c->endpoint_count);
-    config_get_tls(c, &tls);
     int r = blocking_open(&k, ret, &error);
 
     if (r == 0)

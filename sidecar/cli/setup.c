@@ -118,20 +118,14 @@ static bool probe_node(const struct config *c, const char *text, const char *clu
 {
     static char password[ACCESS_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct access_endpoint endpoint;
-    struct access_tls tls;
     struct blocking_error error = {0};
-    struct blocking_config k = {.endpoints = &endpoint,
-                                .endpoint_count = 1,
-                                .tls = &tls,
-                                .user = c->user,
-                                .password = password,
-                                .limit_ns = PROBE_TIMEOUT_NS,
-                                .require_lease_support = true};
+    struct blocking_config k;
 
-    config_get_tls(c, &tls);
-    if (access_endpoint_parse(text, &endpoint) != ACCESS_OK ||
-        access_password_read(c->password_file, password) != ACCESS_OK)
+    config_get_connection(c, text, &k);
+    k.password = password;
+    k.limit_ns = PROBE_TIMEOUT_NS;
+    k.run_dir = NULL; /* no back-off between the tries */
+    if (access_password_read(c->password_file, password) != ACCESS_OK)
         return false;
     int r = open_node(&k, &db, &error);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "config/reader.h"
+#include "db/blocking.h"
 #include "util/parse.h"
 
 #define FIRST_LISTED_PRIORITY 2000
@@ -177,6 +178,23 @@ void config_get_tls(const struct config *config, struct access_tls *ret_tls)
     strcpy(ret_tls->ca, config->tls_ca);
     strcpy(ret_tls->cert, config->tls_cert);
     strcpy(ret_tls->key, config->tls_key);
+}
+
+void config_get_connection(const struct config *c, const char *only_endpoint, struct blocking_config *ret)
+{
+    *ret = (struct blocking_config){.user = c->user,
+                                    .lease = c->name,
+                                    .member = c->member,
+                                    .run_dir = c->run_dir,
+                                    .require_lease_support = true,
+                                    .standalone = c->standalone};
+    config_get_tls(c, &ret->tls);
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (access_endpoint_parse(c->endpoints[i], &ret->endpoints[ret->endpoint_count]) == ACCESS_OK)
+            ret->endpoint_count++;
+    ret->local_socket = access_first_socket(ret->endpoints, ret->endpoint_count);
+    if (only_endpoint)
+        ret->endpoint_count = access_endpoint_parse(only_endpoint, &ret->endpoints[0]) == ACCESS_OK;
 }
 
 struct hook_facts config_hook_facts(const struct config *c)

@@ -183,5 +183,13 @@ bool config_requires_watchdog(const struct config *config);
 /* The TLS settings for connections to other hosts. */
 void config_get_tls(const struct config *config, struct access_tls *ret_tls);
 
+/*
+ * Fills in how the sidecar connects, to all endpoints or to @only_endpoint. The caller adds the password and
+ * the time limit. A malformed endpoint is left out.
+ */
+struct blocking_config;
+void config_get_connection(const struct config *config, const char *only_endpoint,
+                           struct blocking_config *ret);
+
 /* The first remote endpoint that is configured without TLS; NULL: none. */
 const char *config_unencrypted_endpoint(const struct config *config);

@@ -164,29 +164,16 @@ static enum sync_result connect_store(struct sync_worker *w, struct sync_problem
 {
     const struct config *c = &w->config;
     struct store *store = &w->steps.store;
-    struct access_endpoint endpoints[CONFIG_ENDPOINTS_MAX];
     char password[ACCESS_PASSWORD_MAX + 1] = "";
-    struct access_tls tls;
     struct blocking_error error;
-    struct blocking_config k = {.endpoints = endpoints,
-                                .endpoint_count = c->endpoint_count,
-                                .user = c->user,
-                                .lease = c->name,
-                                .member = c->member,
-                                .run_dir = c->run_dir,
-                                .password = password,
-                                .tls = &tls,
-                                .limit_ns = store->limit_ns * c->endpoint_count,
-                                .require_lease_support = true,
-                                .standalone = c->standalone,
-                                .prefer_writable = true,
-                                .bulk = true,
-                                .for_sidecar = true};
+    struct blocking_config k;
 
+    config_get_connection(c, NULL, &k);
+    k.password = password;
+    k.limit_ns = store->limit_ns * c->endpoint_count;
+    k.prefer_writable = k.bulk = k.for_sidecar = true;
     for (size_t i = 0; i < c->endpoint_count; i++)
-        access_endpoint_parse(c->endpoints[(w->first_endpoint + i) % c->endpoint_count], &endpoints[i]);
-    k.local_socket = access_first_socket(endpoints, c->endpoint_count);
-    config_get_tls(c, &tls);
+        access_endpoint_parse(c->endpoints[(w->first_endpoint + i) % c->endpoint_count], &k.endpoints[i]);
     if (c->password_file[0])
         access_password_read(c->password_file, password); /* the sidecar reports a failure */
     int r = blocking_open(&k, &store->db, &error);

@@ -92,8 +92,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
         admission_format_tag(wc.tag, config->lease, config->member,
                              config->bulk ? ADMISSION_FILES : ADMISSION_OTHER);
     snprintf(wc.backoff_dir, sizeof(wc.backoff_dir), "%s", config->run_dir ? config->run_dir : "");
-    if (config->tls)
-        wc.tls = *config->tls;
+    wc.tls = config->tls;
     wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)min_u64(limit_s, 3600);
     int r = worker_new(&wc, &db->worker);
     explicit_bzero(wc.password, sizeof(wc.password));

@@ -23,21 +23,21 @@ struct blocking_error {
 };
 
 struct blocking_config {
-    const struct access_endpoint *endpoints;
+    struct access_endpoint endpoints[LEASE_ENDPOINTS_MAX];
     size_t endpoint_count;
     const char *user;
     const char *lease, *member;          /* for the admission tag (admission.h); NULL: no limit */
     struct access_endpoint local_socket; /* see struct worker_config */
     const char *run_dir;                 /* for backoff.h; NULL: no back-off */
     const char *password;                /* NULL: none (unix_socket authentication) */
-    const struct access_tls *tls;        /* NULL: none */
-    uint64_t limit_ns;                   /* for everything together: connecting and all queries */
-    bool require_lease_support;          /* demand a Galera node with a schema that this program knows */
-    bool standalone;                     /* ... but it need not be a Galera node */
-    bool dirty_reads;                    /* read also where there is no quorum; what is read may be old */
-    bool prefer_writable;                /* prefer an endpoint that is writable and has caught up */
-    bool bulk;        /* for file sync: see struct worker_config. It has its own admission lane. */
-    bool for_sidecar; /* it backs off as the sidecar does, not as a command */
+    struct access_tls tls;
+    uint64_t limit_ns;          /* for everything together: connecting and all queries */
+    bool require_lease_support; /* demand a Galera node with a schema that this program knows */
+    bool standalone;            /* ... but it need not be a Galera node */
+    bool dirty_reads;           /* read also where there is no quorum; what is read may be old */
+    bool prefer_writable;       /* prefer an endpoint that is writable and has caught up */
+    bool bulk;                  /* for file sync: see struct worker_config. It has its own admission lane. */
+    bool for_sidecar;           /* it backs off as the sidecar does, not as a command */
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 

@@ -39,7 +39,8 @@ void local_account_prefer_socket(struct link *link)
     _cleanup_(table_freep) struct table *by_tcp = NULL, *by_socket = NULL;
     struct worker_result ignored = {0}; /* the next statement reports a broken connection */
 
-    if (!link->config->local_socket.socket[0] || !peer_is_this_host(mysql_get_socket(link->mysql)) ||
+    if (!link->config->require_lease_support || !link->config->local_socket.socket[0] ||
+        !peer_is_this_host(mysql_get_socket(link->mysql)) ||
         !link_run_auxiliary(link, IDENTITY_SQL, &ignored, &by_tcp) ||
         !same_file(table_text(by_tcp, 0, 1), link->config->local_socket.socket))
         return;

@@ -7,6 +7,7 @@
 #include "db/advice.h"
 #include "db/version.h"
 #include "doctor/check.h"
+#include "schema/grants.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 
@@ -59,68 +60,15 @@ static const struct need sync_grants[] = {
     {"EXECUTE", "files_off", NULL},
 };
 
-enum scope { SCOPE_NONE, SCOPE_OBJECT, SCOPE_SCHEMA, SCOPE_ALL };
-
-/* The scope of "GRANT ... ON `galera_lease`.`x` TO ...". @object gets the name of the object. */
-static enum scope grant_scope(const char *grant, char *object, size_t size)
-{
-    const char *on = strstr(grant, " ON ");
-
-    object[0] = '\0';
-    if (!on)
-        return SCOPE_NONE; /* a role */
-    on += 4;
-    if (starts_with(on, "PROCEDURE "))
-        on += 10;
-    else if (starts_with(on, "FUNCTION "))
-        on += 9;
-    if (starts_with(on, "*.*"))
-        return SCOPE_ALL;
-    if (!starts_with(on, "`galera_lease`.") && !starts_with(on, "`galera\\_lease`."))
-        return SCOPE_NONE;
-    on = strstr(on, "`.") + 2;
-    if (*on == '*')
-        return SCOPE_SCHEMA;
-    snprintf(object, size, "%.*s", (int)strcspn(on + 1, "`"), on + 1);
-    return SCOPE_OBJECT;
-}
-
-/* Does the list before ON grant @right for @column or for all columns? "UPDATE (`a`, `b`), INSERT" */
-static bool grant_includes(const char *grant, const char *right, const char *column)
-{
-    const char *end = strstr(grant, " ON ");
-    char quoted[72];
-
-    if (!end)
-        return false;
-    for (const char *at = grant; (at = strstr(at, right)) && at < end; at += strlen(right)) {
-        const char *rest = at + strlen(right);
-
-        if (*rest == ',' || rest == end)
-            return true;
-        snprintf(quoted, sizeof quoted, "`%s`", column ? column : "");
-        const char *close = starts_with(rest, " (") ? strchr(rest, ')') : NULL, *found = strstr(rest, quoted);
-
-        if (column && close && found && found < close)
-            return true;
-    }
-    return false;
-}
-
 static bool is_granted(const struct doctor_database *d, const struct need *need)
 {
-    char object[72];
+    char object[GRANT_OBJECT_SIZE];
 
-    for (size_t i = 0; i < d->grant_count; i++) {
-        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
-
-        if (scope == SCOPE_NONE || (scope == SCOPE_OBJECT && strcmp(object, need->object) != 0))
-            continue;
-        if (scope != SCOPE_OBJECT && starts_with(d->grants[i], "GRANT ALL PRIVILEGES "))
+    for (size_t i = 0; i < d->grant_count; i++)
+        if ((schema_grant_scope(d->grants[i], object) >= GRANT_ON_SCHEMA ||
+             strcmp(object, need->object) == 0) &&
+            schema_grant_includes(d->grants[i], need->right, need->column))
             return true;
-        if (grant_includes(d->grants[i], need->right, need->column))
-            return true;
-    }
     return false;
 }
 
@@ -170,33 +118,32 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
 
 static bool grant_writes(const char *grant)
 {
-    return grant_includes(grant, "INSERT", NULL) || grant_includes(grant, "UPDATE", NULL) ||
-           grant_includes(grant, "DELETE", NULL);
+    return schema_grant_includes(grant, "INSERT", NULL) || schema_grant_includes(grant, "UPDATE", NULL) ||
+           schema_grant_includes(grant, "DELETE", NULL);
 }
 
 static size_t check_excess_grants(const struct doctor_database *d, struct findings *f)
 {
-    char object[72];
+    char object[GRANT_OBJECT_SIZE];
     size_t count = 0;
 
     for (size_t i = 0; i < d->grant_count; i++) {
-        enum scope scope = grant_scope(d->grants[i], object, sizeof object);
+        enum grant_scope scope = schema_grant_scope(d->grants[i], object);
         const char *what = NULL;
 
         if (starts_with(d->grants[i], "GRANT USAGE ON "))
             continue;
-        if (scope == SCOPE_ALL)
+        if (scope == GRANT_ON_ALL)
             what = "rights on all databases";
-        else if (scope == SCOPE_SCHEMA)
+        else if (scope == GRANT_ON_SCHEMA)
             what = "rights on the whole schema, epoch and guard included";
-        else if (scope == SCOPE_OBJECT && strcmp(object, "epoch") == 0)
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "epoch") == 0)
             what = "rights on epoch";
-        else if (scope == SCOPE_OBJECT && strcmp(object, "guard") == 0 &&
-                 strstr(d->grants[i], " ON PROCEDURE ") == NULL)
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "guard") == 0)
             what = "rights on guard";
-        else if (scope == SCOPE_OBJECT && strcmp(object, "writer") == 0 && grant_writes(d->grants[i]))
+        else if (scope == GRANT_ON_TABLE && strcmp(object, "writer") == 0 && grant_writes(d->grants[i]))
             what = "rights to write to writer";
-        else if (scope == SCOPE_OBJECT && starts_with(object, "file_") && grant_writes(d->grants[i]))
+        else if (scope == GRANT_ON_TABLE && starts_with(object, "file_") && grant_writes(d->grants[i]))
             what = "rights to write to the tables of the stored files";
         if (!what)
             continue;

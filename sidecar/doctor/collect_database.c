@@ -108,20 +108,17 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
 static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l)
 {
     struct blocking *db = NULL;
-    struct access_endpoint endpoint;
-    struct access_tls tls;
-    struct blocking_config k = {.endpoints = &endpoint,
-                                .endpoint_count = 1,
-                                .user = l->config->user,
-                                .password = l->password,
-                                .tls = &tls,
-                                .limit_ns = l->limit_ns,
-                                .bulk = l->config->sync.count > 0};
+    struct blocking_config k;
     struct blocking_error error = {0};
 
-    if (!n || access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
+    if (!n)
         return NULL;
-    config_get_tls(l->config, &tls);
+    config_get_connection(l->config, n->endpoint, &k);
+    k.password = l->password;
+    k.limit_ns = l->limit_ns;
+    k.require_lease_support = false;
+    k.bulk = l->config->sync.count > 0;
+    k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
     return blocking_open(&k, &db, &error) == BLOCKING_OK ? db : NULL;
 }
 

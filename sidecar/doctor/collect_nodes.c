@@ -113,26 +113,13 @@ static void query_clock(struct blocking *db, struct doctor_node *n)
 static int open_node(const struct doctor_login *l, const struct doctor_node *n, bool as_sidecar,
                      struct blocking **ret, struct blocking_error *ret_error)
 {
-    struct access_endpoint endpoint;
-    struct access_tls tls;
-    struct blocking_config k = {.endpoints = &endpoint,
-                                .endpoint_count = 1,
-                                .user = l->config->user,
-                                .lease = l->config->name,
-                                .member = l->config->member,
-                                .run_dir = l->config->run_dir,
-                                .password = l->password,
-                                .tls = &tls,
-                                .limit_ns = l->limit_ns,
-                                .require_lease_support = as_sidecar,
-                                .standalone = l->config->standalone,
-                                .dirty_reads = !as_sidecar};
+    struct blocking_config k;
 
-    if (access_endpoint_parse(n->endpoint, &endpoint) != ACCESS_OK)
-        return -1;
-    for (size_t i = 0; as_sidecar && i < l->config->endpoint_count && !k.local_socket.socket[0]; i++)
-        access_endpoint_parse(l->config->endpoints[i], &k.local_socket);
-    config_get_tls(l->config, &tls);
+    config_get_connection(l->config, n->endpoint, &k);
+    k.password = l->password;
+    k.limit_ns = l->limit_ns;
+    k.require_lease_support = as_sidecar;
+    k.dirty_reads = !as_sidecar;
     return blocking_open(&k, ret, ret_error);
 }
 

@@ -115,22 +115,17 @@ static uint64_t failover_ms(const struct context *s)
 
 static json_t *member_json(const struct context *s, const struct rows_member *m)
 {
-    char comment[2 * ROWS_TEXT_MAX + 128], page[REDIRECT_URL_MAX] = "";
-    char state[2] = {member_status_state_char(&s->member_context, m)};
+    char page[REDIRECT_URL_MAX] = "";
+    json_t *member = view_json_member(&s->member_context, m);
     const char *url = s->view->constants.tls ? "https://{address}:{port}/" : "http://{address}:{port}/";
     bool can_take_over = member_status_can_take_over(&s->member_context, m, failover_ms(s));
     bool ready = can_take_over && rows_member_reason(m) == ROWS_REASON_HELD && !m->drift[0];
 
-    member_status_comment(&s->member_context, m, comment, sizeof comment);
     if (redirect_format_url(url, m->address, m->http_port, page, sizeof page) < 0)
         page[0] = '\0';
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:s, s:I, s:I, s:i, s:s, s:b, s:b, s:o, s:b}",
-                     "state", state, "name", m->member.name, "role", m->role, "version", m->version,
-                     "address", m->address, "port", (int)m->port, "page", page, "sidecar", m->sidecar,
-                     "epoch", (json_int_t)member_status_epoch(&s->member_context, m), "seen_ms",
-                     (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
-                     "starting", member_status_starting(&s->member_context, m), "ready", ready, "takeover_ms",
-                     view_json_takeover(m, state[0]), "can_take_over", can_take_over);
+    json_object_update_new(member, json_pack("{s:s, s:s, s:b, s:b}", "page", page, "sidecar", m->sidecar,
+                                             "ready", ready, "can_take_over", can_take_over));
+    return member;
 }
 
 static json_t *members_json(const struct context *s)

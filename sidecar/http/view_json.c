@@ -62,9 +62,17 @@ static const char *protection_name(enum lease_stall_cover cover)
     return NULL;
 }
 
-json_t *view_json_takeover(const struct rows_member *m, char state)
+json_t *view_json_member(const struct member_context *context, const struct rows_member *m)
 {
-    return m->has_takeover && state == 'f' ? u64_json(m->takeover_ms) : json_null();
+    char comment[2 * ROWS_TEXT_MAX + 128], state[2] = {member_status_state_char(context, m)};
+
+    member_status_comment(context, m, comment, sizeof comment);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o}", "state", state, "name",
+                     m->member.name, "role", m->role, "version", m->version, "address", m->address, "port",
+                     (int)m->port, "epoch", (json_int_t)member_status_epoch(context, m), "seen_ms",
+                     (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
+                     "starting", member_status_starting(context, m), "takeover_ms",
+                     m->has_takeover && state[0] == 'f' ? u64_json(m->takeover_ms) : json_null());
 }
 
 static json_t *endpoints_json(const struct view *v)

@@ -17,8 +17,8 @@ json_t *view_json_write_stall(const struct freshness *freshness, const struct le
 /* The same in `list --json` and in the data of the dashboard. */
 json_t *view_json_warnings(const struct lease_warnings *warnings);
 
-/* How soon a member could take over, in ms; null unless its @state is that of a follower that says so. */
-json_t *view_json_takeover(const struct rows_member *member, char state);
+/* The fields of a member that `list` and the dashboard share. */
+json_t *view_json_member(const struct member_context *context, const struct rows_member *member);
 
 /* The field "sync" of `list` and the dashboard. */
 json_t *view_json_files(const struct files_summary *summary, const struct lease_row *row);

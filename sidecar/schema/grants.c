@@ -1,5 +1,6 @@
 #include "schema/grants.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define GRANT_MAX 4096 /* enough for the names of all privileges */
@@ -126,21 +127,50 @@ static bool object_covers_schema(const char *object, const char *schema)
            (length == strlen(schema) && skip_prefix(object + length, ".* "));
 }
 
+enum grant_scope schema_grant_scope(const char *text, char ret_object[static GRANT_OBJECT_SIZE])
+{
+    char line[GRANT_MAX];
+    const char *on = normalise(text, line) ? strstr(line, " ON ") : NULL;
+
+    ret_object[0] = '\0';
+    if (!on)
+        return GRANT_ELSEWHERE; /* a role */
+    on += strlen(" ON ");
+    if (object_covers_schema(on, "galera_lease"))
+        return object_covers_schema(on, NULL) ? GRANT_ON_ALL : GRANT_ON_SCHEMA;
+    bool routine = skip_prefix(on, "PROCEDURE ") || skip_prefix(on, "FUNCTION ");
+    const char *name = skip_prefix(routine ? on + strcspn(on, " ") + 1 : on, "galera_lease.");
+
+    if (!name)
+        return GRANT_ELSEWHERE;
+    snprintf(ret_object, GRANT_OBJECT_SIZE, "%.*s", (int)strcspn(name, " "), name);
+    return routine ? GRANT_ON_ROUTINE : GRANT_ON_TABLE;
+}
+
+bool schema_grant_includes(const char *text, const char *privilege, const char *column)
+{
+    struct privilege need = {privilege, column, strlen(privilege), column ? strlen(column) : 0}, have;
+    char line[GRANT_MAX];
+    const char *on = normalise(text, line) ? strstr(line, " ON ") : NULL;
+
+    if (!on || strcmp(privilege, "GRANT OPTION") == 0)
+        return on && strstr(on, " WITH GRANT OPTION");
+    for (const char *at = line + strlen("GRANT "); next_privilege(&at, on, &have);)
+        if (covers(&have, &need))
+            return true;
+    return false;
+}
+
 bool schema_grants_have_privilege(const char *privilege, const char *schema, const struct table *lines)
 {
-    struct privilege need = {.name = privilege, .name_length = strlen(privilege)}, have;
     char line[GRANT_MAX];
 
     for (size_t i = 0; lines && i < lines->rows; i++) {
         const char *on = normalise(table_text(lines, i, 0), line) ? strstr(line, " ON ") : NULL;
 
-        if (!on || !object_covers_schema(on + strlen(" ON "), schema))
-            continue;
-        if (strcmp(privilege, "GRANT OPTION") == 0 && strstr(on, " WITH GRANT OPTION"))
+        if (on && object_covers_schema(on + strlen(" ON "), schema) &&
+            schema_grant_includes(line, privilege, NULL))
             return true;
-        for (const char *at = line + strlen("GRANT "); next_privilege(&at, on, &have);)
-            if (covers(&have, &need) && strcmp(privilege, "GRANT OPTION") != 0)
-                return true;
     }
     return false;
 }

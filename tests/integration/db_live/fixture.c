@@ -60,7 +60,7 @@ static pid_t spawn(const char *command)
 struct blocking *open_as(const char *user, const char *password, bool require_lease_support,
                          struct blocking_error *ret_error)
 {
-    struct blocking_config config = {.endpoints = &root_endpoint,
+    struct blocking_config config = {.endpoints = {root_endpoint},
                                      .endpoint_count = 1,
                                      .user = user,
                                      .password = password,
