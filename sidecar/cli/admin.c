@@ -8,7 +8,7 @@
 
 #include "db/cluster.h"
 
-static char password[ACCESS_PASSWORD_MAX + 1];
+static char password[ENDPOINT_PASSWORD_MAX + 1];
 
 static bool prompt_password(const struct blocking_error *e, const char *user)
 {
@@ -42,12 +42,12 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         snprintf(text, sizeof text, "unix:%s", o->socket);
     else
         snprintf(text, sizeof text, "%s", c->endpoints[0]);
-    if (access_endpoint_parse(text, &k.endpoints[0]) != ACCESS_OK)
-        return output_fail(CLI_USAGE, "--socket: \"%s\" %s", text, access_result_text(ACCESS_MALFORMED));
-    int r = o->password_file ? access_password_read(o->password_file, password) : ACCESS_OK;
+    if (endpoint_parse(text, &k.endpoints[0]) != ENDPOINT_OK)
+        return output_fail(CLI_USAGE, "--socket: \"%s\" %s", text, endpoint_result_text(ENDPOINT_MALFORMED));
+    int r = o->password_file ? endpoint_password_read(o->password_file, password) : ENDPOINT_OK;
 
-    if (r != ACCESS_OK)
-        return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, access_result_text(r));
+    if (r != ENDPOINT_OK)
+        return output_fail(CLI_USAGE, "--password-file: %s %s", o->password_file, endpoint_result_text(r));
     config_get_tls(c, &k.tls);
     k.password = password[0] ? password : NULL;
     r = blocking_open(&k, ret, &error);

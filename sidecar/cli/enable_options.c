@@ -68,12 +68,12 @@ static int refuse_other_setting(const struct config *c, const char *option, cons
 /* own_node_first replaces the address of this host's own node by its socket. */
 static bool has_endpoint(const struct config *c, const char *text)
 {
-    struct access_endpoint given, listed;
+    struct endpoint given, listed;
 
-    if (access_endpoint_parse(text, &given) != ACCESS_OK)
+    if (endpoint_parse(text, &given) != ENDPOINT_OK)
         return false;
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (access_endpoint_parse(c->endpoints[i], &listed) == ACCESS_OK &&
+        if (endpoint_parse(c->endpoints[i], &listed) == ENDPOINT_OK &&
             strcmp(given.socket, listed.socket) == 0 && strcmp(given.host, listed.host) == 0 &&
             given.port == listed.port)
             return true;

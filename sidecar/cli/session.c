@@ -55,13 +55,13 @@ uint64_t session_stop_time_ns(const struct config *c)
 
 int session_read_password(const struct cli_options *o, const struct config *c, const char **ret)
 {
-    static char password[ACCESS_PASSWORD_MAX + 1];
-    int r = c->password_file[0] ? access_password_read(c->password_file, password) : ACCESS_OK;
+    static char password[ENDPOINT_PASSWORD_MAX + 1];
+    int r = c->password_file[0] ? endpoint_password_read(c->password_file, password) : ENDPOINT_OK;
 
     *ret = c->password_file[0] ? password : NULL;
-    if (r == ACCESS_OK)
+    if (r == ENDPOINT_OK)
         return CLI_OK;
-    fprintf(stderr, "%s: password_file: %s %s\n", o->config_path, c->password_file, access_result_text(r));
+    fprintf(stderr, "%s: password_file: %s %s\n", o->config_path, c->password_file, endpoint_result_text(r));
     return CLI_USAGE;
 }
 

@@ -116,7 +116,7 @@ static int open_node(const struct blocking_config *k, struct blocking **ret, str
 /* True if the node answers, has a valid certificate, and is in the same cluster. */
 static bool probe_node(const struct config *c, const char *text, const char *cluster)
 {
-    static char password[ACCESS_PASSWORD_MAX + 1];
+    static char password[ENDPOINT_PASSWORD_MAX + 1];
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct blocking_error error = {0};
     struct blocking_config k;
@@ -125,7 +125,7 @@ static bool probe_node(const struct config *c, const char *text, const char *clu
     k.password = password;
     k.limit_ns = PROBE_TIMEOUT_NS;
     k.run_dir = NULL; /* no back-off between the tries */
-    if (access_password_read(c->password_file, password) != ACCESS_OK)
+    if (endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
         return false;
     int r = open_node(&k, &db, &error);
 

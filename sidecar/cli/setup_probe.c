@@ -66,7 +66,7 @@ static int query_text(struct blocking *db, const char *sql, size_t column, char 
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    char password[ACCESS_PASSWORD_MAX + 1], sql[256];
+    char password[ENDPOINT_PASSWORD_MAX + 1], sql[256];
     struct blocking_error error;
     struct setup_logins logins = {0};
 
@@ -74,7 +74,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return logins; /* init reports the error */
     logins.total = t->rows;
-    if (password_file[0] && access_password_read(password_file, password) != ACCESS_OK)
+    if (password_file[0] && endpoint_password_read(password_file, password) != ENDPOINT_OK)
         return logins;
     for (size_t i = 0; i < t->rows; i++) {
         enum login login =
@@ -137,31 +137,31 @@ static int check_cluster(const struct cli_options *o, struct blocking *db)
 
 static void add_endpoint(struct setup *s, const char *text)
 {
-    struct access_endpoint e;
+    struct endpoint e;
 
     for (size_t i = 0; i < s->endpoint_count; i++)
         if (strcmp(s->endpoints[i], text) == 0)
             return;
-    if (s->endpoint_count < CONFIG_ENDPOINTS_MAX && access_endpoint_parse(text, &e) == ACCESS_OK)
+    if (s->endpoint_count < CONFIG_ENDPOINTS_MAX && endpoint_parse(text, &e) == ENDPOINT_OK)
         strcpy(s->endpoints[s->endpoint_count++], text);
 }
 
 /* If all nodes are in one network, each member finds its own address by that network. */
 static void find_network(struct setup *s)
 {
-    struct access_endpoint e;
+    struct endpoint e;
     struct address network, node;
     unsigned bits = 0;
 
     for (size_t i = 0; i < s->endpoint_count && !s->network[0]; i++) {
-        access_endpoint_parse(s->endpoints[i], &e);
+        endpoint_parse(s->endpoints[i], &e);
         if (!e.socket[0])
             address_format_network(e.host, s->network, sizeof s->network);
     }
     if (!address_parse_network(s->network, &network, &bits))
         return;
     for (size_t i = 0; i < s->endpoint_count; i++) {
-        access_endpoint_parse(s->endpoints[i], &e);
+        endpoint_parse(s->endpoints[i], &e);
         if (!e.socket[0] && !(address_parse(e.host, &node) && address_in_network(&node, &network, bits)))
             s->network[0] = '\0';
     }

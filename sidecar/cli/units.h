@@ -12,7 +12,7 @@
 /* Begins as zero. */
 struct units {
     struct unit_set set;
-    char names[UNIT_SET_NAMES_SIZE]; /* the members, as systemd names them */
+    char names[UNIT_SET_NAMES_SIZE]; /* the units, as systemd names them */
     bool legacy_risk_accepted;       /* 0.1.0 enabled the units; the current rules refuse them */
     const struct config *config;     /* for the steps of units_plan_gate() */
 };
@@ -33,10 +33,10 @@ int units_check_configured(const struct config *config, struct units *units, boo
 const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
                                               char ret_path[CONFIG_PATH_MAX]);
 
-/* Does any member run? */
+/* Does any unit run? */
 bool units_any_active(const struct units *units);
 
-/* Do all members run? Jobs, workers and slices may be inactive. */
+/* Do all units run? Jobs, workers and slices may be inactive. */
 bool units_all_running(const struct units *units);
 bool units_all_loaded(const struct units *units);
 
@@ -47,7 +47,7 @@ bool units_are_blocked(const struct config *config, const struct units *units);
 /* The one drop-in whose removal lifts the block for all units. Returns @ret. */
 const char *units_block_path(const struct units *units, char ret[PATH_MAX]);
 
-/* Lists the members and former members that are not under another lease. */
+/* Lists the units and former units that are not under another lease. */
 void units_list_for_lease(const struct config *config, const struct units *units,
                           char ret[UNIT_SET_NAMES_SIZE]);
 

@@ -5,7 +5,7 @@
 #include "systemd/drop_in.h"
 #include "util/wordlist.h"
 
-/* Skips jobs and static units: their timer or another member starts them. */
+/* Skips jobs and static units: their timer or another unit starts them. */
 void units_plan_enable(struct plan *plan, const struct units *units)
 {
     UNIT_SET_FOREACH (u, &units->set) {

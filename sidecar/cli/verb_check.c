@@ -217,7 +217,7 @@ int verb_check(const struct cli_options *o)
     static struct doctor_facts facts;
     static struct config config;
     static struct findings f;
-    static char password[ACCESS_PASSWORD_MAX + 1];
+    static char password[ENDPOINT_PASSWORD_MAX + 1];
 
     if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0)
         return output_verb_fail(
@@ -237,7 +237,7 @@ int verb_check(const struct cli_options *o)
     check_floating_ips(&config, &f);
     /* An unusable password file was already reported. The servers' answers are useful even without it. */
     if (config.password_file[0])
-        access_password_read(config.password_file, password);
+        endpoint_password_read(config.password_file, password);
     collect_facts(o, &config, password, &facts);
     explicit_bzero(password, sizeof password);
     doctor_check_all(&facts, &f);

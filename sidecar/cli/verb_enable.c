@@ -309,10 +309,10 @@ static void warn_about_stalls(const struct config *c)
 {
     static struct doctor_facts facts;
     static struct findings findings;
-    char password[ACCESS_PASSWORD_MAX + 1] = "";
+    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
     const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
 
-    if (c->password_file[0] && access_password_read(c->password_file, password) != ACCESS_OK)
+    if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
         return;
     facts.config = c;
     doctor_collect_nodes(&login, &facts);

@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "cli/service.h"
 #include "cli/snapshot.h"
-#include "db/bar.h"
+#include "db/stop_text.h"
 #include "db/verb_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
@@ -23,7 +23,7 @@ static int read_notices(const struct snapshot *s, const char *lease, struct tabl
     if (r == CLI_OK)
         r = session_query(s->db, "cannot read the alarms", ret_alarms, OPEN_ALARMS_SQL, lease,
                           LISTING_ALARMS_MAX + 1);
-    if (r == CLI_OK && bar_is_set(&s->row))
+    if (r == CLI_OK && rows_lease_is_barred(&s->row))
         r = session_query(s->db, "cannot read who stopped or retired the lease", ret_bar, STOP_SQL, lease);
     return r;
 }

@@ -6,7 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "db/bar.h"
+#include "db/stop_text.h"
 #include "db/files_sql.h"
 #include "db/verb_sql.h"
 #include "util/cleanup.h"
@@ -159,7 +159,7 @@ static bool await_release(struct bar_job *job)
 static int check_stopped(const struct bar_job *job, bool holder_alive)
 {
     const struct lease_row *row = &job->latest.row;
-    char text[BAR_TEXT_SIZE];
+    char text[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
         return report_unreadable(job);
@@ -169,7 +169,7 @@ static int check_stopped(const struct bar_job *job, bool holder_alive)
                                 "galera-lease history shows who did that");
     if (row->retired)
         return output_verb_fail(CLI_FAILED, "stop", "%s. Stop it there yourself",
-                                bar_retired_text(row, text, sizeof text));
+                                stop_text_retired(row, text, sizeof text));
     if (row->state == LEASE_ROW_FREE)
         return CLI_OK;
     if (holder_alive)
@@ -294,7 +294,7 @@ static bool stays_barred(const struct bar_job *job)
 static int check_started(const struct bar_job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);
-    char text[2 * ROWS_TEXT_MAX + 128], advice[BAR_TEXT_SIZE];
+    char text[2 * ROWS_TEXT_MAX + 128], advice[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
         return report_unreadable(job);
@@ -306,8 +306,8 @@ static int check_started(const struct bar_job *job)
         return CLI_OK;
     if (listing.row->retired)
         return output_verb_fail(CLI_NO_LEADER, "start", "no member leads, because %s\n      do: %s",
-                                bar_retired_text(listing.row, text, sizeof text),
-                                bar_retired_advice(listing.row, advice, sizeof advice));
+                                stop_text_retired(listing.row, text, sizeof text),
+                                stop_text_retired_advice(listing.row, advice, sizeof advice));
     fprintf(stderr,
             "galera-lease start: no leader is seen yet: galera-lease list will show the new leader\n");
     for (size_t i = 0; i < listing.count; i++) {

@@ -135,11 +135,10 @@ const char *config_sync_key_file(const struct config *c, char ret[2 * CONFIG_PAT
 
 const char *config_first_remote_endpoint(const struct config *c)
 {
-    struct access_endpoint endpoint;
+    struct endpoint endpoint;
 
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
-            access_endpoint_is_remote(&endpoint))
+        if (endpoint_parse(c->endpoints[i], &endpoint) == ENDPOINT_OK && endpoint_is_remote(&endpoint))
             return c->endpoints[i];
     return NULL;
 }
@@ -172,9 +171,9 @@ bool config_requires_watchdog(const struct config *config)
     return strcmp(config->watchdog, "required") == 0;
 }
 
-void config_get_tls(const struct config *config, struct access_tls *ret_tls)
+void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls)
 {
-    *ret_tls = (struct access_tls){};
+    *ret_tls = (struct endpoint_tls){};
     strcpy(ret_tls->ca, config->tls_ca);
     strcpy(ret_tls->cert, config->tls_cert);
     strcpy(ret_tls->key, config->tls_key);
@@ -190,11 +189,11 @@ void config_get_connection(const struct config *c, const char *only_endpoint, st
                                     .standalone = c->standalone};
     config_get_tls(c, &ret->tls);
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (access_endpoint_parse(c->endpoints[i], &ret->endpoints[ret->endpoint_count]) == ACCESS_OK)
+        if (endpoint_parse(c->endpoints[i], &ret->endpoints[ret->endpoint_count]) == ENDPOINT_OK)
             ret->endpoint_count++;
-    ret->local_socket = access_first_socket(ret->endpoints, ret->endpoint_count);
+    ret->local_socket = endpoint_first_socket(ret->endpoints, ret->endpoint_count);
     if (only_endpoint)
-        ret->endpoint_count = access_endpoint_parse(only_endpoint, &ret->endpoints[0]) == ACCESS_OK;
+        ret->endpoint_count = endpoint_parse(only_endpoint, &ret->endpoints[0]) == ENDPOINT_OK;
 }
 
 struct hook_facts config_hook_facts(const struct config *c)

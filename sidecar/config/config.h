@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "hook/hook.h"
 #include "monitor/drift.h"
 #include "net/floating_ip.h"
@@ -68,7 +68,7 @@ struct config {
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
     char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints; empty: the first */
-    char user[ACCESS_USER_MAX + 1], password_file[CONFIG_PATH_MAX];
+    char user[ENDPOINT_USER_MAX + 1], password_file[CONFIG_PATH_MAX];
     bool own_node_first;
     bool standalone; /* the one endpoint need not be a Galera node */
     bool tls;
@@ -181,7 +181,7 @@ bool config_enables_watchdog(const struct config *config);
 bool config_requires_watchdog(const struct config *config);
 
 /* The TLS settings for connections to other hosts. */
-void config_get_tls(const struct config *config, struct access_tls *ret_tls);
+void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls);
 
 /*
  * Fills in how the sidecar connects, to all endpoints or to @only_endpoint. The caller adds the password and

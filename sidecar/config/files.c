@@ -10,14 +10,14 @@
 
 static void check_secret(struct config_reader *r, const struct option_row *o, const config_setting_t *given)
 {
-    char secret[ACCESS_PASSWORD_MAX + 1];
+    char secret[ENDPOINT_PASSWORD_MAX + 1];
     const char *path = config_field(r->base, o);
     const char *warning;
-    int result = access_password_read_and_check(path, secret, &warning);
+    int result = endpoint_password_read_and_check(path, secret, &warning);
 
     explicit_bzero(secret, sizeof secret);
-    if (result != ACCESS_OK)
-        config_error(r, given, o->name, "%s %s", path, access_result_text(result));
+    if (result != ENDPOINT_OK)
+        config_error(r, given, o->name, "%s %s", path, endpoint_result_text(result));
     else if (warning)
         config_warn(r, given, o->name, "%s %s", path, warning);
 }
@@ -96,11 +96,11 @@ void config_check_compared_files(struct config_reader *r)
 void config_check_sockets(struct config_reader *r)
 {
     const struct config *c = r->config;
-    struct access_endpoint endpoint;
+    struct endpoint endpoint;
 
     for (size_t i = 0; i < c->endpoint_count && r->verify_hook; i++)
-        if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
-            strpbrk(endpoint.socket, ",; ") && access(endpoint.socket, F_OK) < 0)
+        if (endpoint_parse(c->endpoints[i], &endpoint) == ENDPOINT_OK && strpbrk(endpoint.socket, ",; ") &&
+            access(endpoint.socket, F_OK) < 0)
             config_error_nonfatal(
                 r, config_find_setting(r, "endpoints"), "endpoints",
                 "\"%s\" seems to be more than one: put each in its own quotes, with commas between them",

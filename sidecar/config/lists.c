@@ -30,10 +30,10 @@ bool config_has_endpoint(const struct config *c, const char *text)
 static void add_endpoint(struct config_reader *r, const struct entry *e)
 {
     struct config *c = r->config;
-    struct access_endpoint parsed;
+    struct endpoint parsed;
 
-    if (access_endpoint_parse(e->text, &parsed) != ACCESS_OK) {
-        reject(r, e, "\"%s\" %s", e->text, access_result_text(ACCESS_MALFORMED));
+    if (endpoint_parse(e->text, &parsed) != ENDPOINT_OK) {
+        reject(r, e, "\"%s\" %s", e->text, endpoint_result_text(ENDPOINT_MALFORMED));
     } else if (config_has_endpoint(c, e->text)) {
         reject(r, e, "\"%s\" is given twice", e->text);
     } else {
@@ -173,12 +173,12 @@ static void add_text(struct config_reader *r, const struct entry *e)
 static bool are_two_entries(const struct option_row *o, const char *first, const char *second,
                             const char *whole)
 {
-    struct access_endpoint endpoint;
+    struct endpoint endpoint;
     char reason[8];
 
     if (o->type == OPTION_ENDPOINTS)
-        return access_endpoint_parse(first, &endpoint) == ACCESS_OK &&
-               access_endpoint_parse(second, &endpoint) == ACCESS_OK;
+        return endpoint_parse(first, &endpoint) == ENDPOINT_OK &&
+               endpoint_parse(second, &endpoint) == ENDPOINT_OK;
     if (o->type == OPTION_PATHS)
         return first[0] == '/' && second[0] == '/' && access(whole, F_OK) < 0;
     if (o->type == OPTION_PATTERNS && !(o->flags & OPTION_SYNC))

@@ -11,7 +11,7 @@
 /* Tests the directory of the socket, which exists even while the server is down. */
 static bool socket_directory_exists(const char *socket)
 {
-    char directory[sizeof((struct access_endpoint *)0)->socket];
+    char directory[sizeof((struct endpoint *)0)->socket];
 
     snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
     return access(directory[0] ? directory : "/", F_OK) == 0;
@@ -32,12 +32,12 @@ static void put_own_node_first(struct config *c)
 {
     char listed[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX], nodes[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t count = c->endpoint_count, node_count = 0, own = CONFIG_ENDPOINTS_MAX;
-    struct access_endpoint e;
+    struct endpoint e;
 
     memcpy(listed, c->endpoints, sizeof listed);
     c->endpoint_count = 0;
     for (size_t i = 0; i < count; i++) {
-        access_endpoint_parse(listed[i], &e);
+        endpoint_parse(listed[i], &e);
         if (e.socket[0] &&
             (socket_directory_exists(e.socket) || strcmp(listed[i], c->controller_endpoint) == 0))
             strcpy(c->endpoints[c->endpoint_count++], listed[i]);

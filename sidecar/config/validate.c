@@ -132,10 +132,10 @@ static bool is_unset(const struct config_reader *r, const char *name)
 static void check_tcp_has_password(struct config_reader *r)
 {
     const struct config *c = r->config;
-    struct access_endpoint endpoint;
+    struct endpoint endpoint;
 
     for (size_t i = 0; i < c->endpoint_count && is_unset(r, "password_file"); i++) {
-        if (access_endpoint_parse(c->endpoints[i], &endpoint) != ACCESS_OK || endpoint.socket[0])
+        if (endpoint_parse(c->endpoints[i], &endpoint) != ENDPOINT_OK || endpoint.socket[0])
             continue;
         config_reject_option(
             r, "endpoints",
@@ -216,11 +216,11 @@ static void check_floating_ips(struct config_reader *r)
 {
     const struct config *c = r->config;
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
-    struct access_endpoint endpoint;
+    struct endpoint endpoint;
     struct address address;
 
     for (size_t i = 0; i < c->endpoint_count; i++)
-        if (access_endpoint_parse(c->endpoints[i], &endpoint) == ACCESS_OK &&
+        if (endpoint_parse(c->endpoints[i], &endpoint) == ENDPOINT_OK &&
             address_parse(endpoint.host, &address) && floating_ip_find(&ips, &address))
             config_reject_option(r, "floating_ip",
                                  "%s is a database node in endpoints: choose a free address", endpoint.host);

@@ -114,13 +114,13 @@ bool command_rogue_possible(const char *role, const char *reason)
 }
 
 /* Another state_dir means another database with a lease of the same name. */
-struct scan command_make_scan(const struct command *c, struct command_marks *m)
+struct scan command_make_scan(const struct command *c, struct command_env_tags *m)
 {
-    *m = (struct command_marks){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};
+    *m = (struct command_env_tags){.all = {"GALERA_LEASE_CONTROLLER=1", m->lease, m->member}};
     snprintf(m->lease, sizeof m->lease, "GALERA_LEASE_NAME=%s", c->lease);
     snprintf(m->member, sizeof m->member, "GALERA_LEASE_MEMBER=%s", c->member);
-    snprintf(m->optional_mark, sizeof m->optional_mark, "GALERA_LEASE_STATEDIR=%s", c->state_dir);
-    return (struct scan){.marks = m->all, .optional_mark = m->optional_mark};
+    snprintf(m->optional_env_tag, sizeof m->optional_env_tag, "GALERA_LEASE_STATEDIR=%s", c->state_dir);
+    return (struct scan){.env_tags = m->all, .optional_env_tag = m->optional_env_tag};
 }
 
 bool command_known_running(const struct command *c)
@@ -140,8 +140,8 @@ static bool exit_is_reported(const char *run_dir)
 bool command_known_stopped(const struct command *c)
 {
     struct command_start start = command_read_start(c->run_dir);
-    struct command_marks marks;
-    struct scan rogue = command_make_scan(c, &marks);
+    struct command_env_tags tags;
+    struct scan rogue = command_make_scan(c, &tags);
 
     if (start.state != TREE_STOPPED || pidref_alive(start.first_pidref) || !exit_is_reported(c->run_dir))
         return false;

@@ -50,13 +50,13 @@ pid_t command_session(const struct command_start *start);
 /* The supervisors know every controller except a rogue. Is one possible in this role? */
 bool command_rogue_possible(const char *role, const char *reason);
 
-struct command_marks {
-    char lease[256], member[256], optional_mark[PATH_MAX];
+struct command_env_tags {
+    char lease[256], member[256], optional_env_tag[PATH_MAX];
     const char *all[4];
 };
 
-/* The search for the marks in the command's environment. The result points into @storage. */
-struct scan command_make_scan(const struct command *command, struct command_marks *storage);
+/* The search for the tags in the command's environment. The result points into @storage. */
+struct scan command_make_scan(const struct command *command, struct command_env_tags *storage);
 
 /* For routine checks. False: only the check hook can tell. A search for a rogue can block. */
 bool command_known_running(const struct command *command);

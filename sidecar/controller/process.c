@@ -111,7 +111,7 @@ static enum controller_state kill_matches(const struct scan *scan)
 enum controller_state process_kill_lost(const struct controller_ref *ref)
 {
     char run_dir[PATH_MAX], lease[256];
-    const char *const marks[] = {"GALERA_LEASE_HOOK=promote", run_dir, ref->lease ? lease : NULL, NULL};
+    const char *const tags[] = {"GALERA_LEASE_HOOK=promote", run_dir, ref->lease ? lease : NULL, NULL};
     struct record_entry recorded = read_record(ref->run_dir);
     struct command_start start = command_read_start(ref->run_dir);
     enum controller_state state = is_set(recorded.cgroup) ? CONTROLLER_STOPPED : CONTROLLER_UNKNOWN;
@@ -120,5 +120,5 @@ enum controller_state process_kill_lost(const struct controller_ref *ref)
     snprintf(lease, sizeof lease, "GALERA_LEASE_NAME=%s", ref->lease ? ref->lease : "");
     if (start.state == TREE_LOST)
         state = controller_state_max(state, kill_matches(&(struct scan){.session = command_session(&start)}));
-    return controller_state_max(state, kill_matches(&(struct scan){.marks = marks}));
+    return controller_state_max(state, kill_matches(&(struct scan){.env_tags = tags}));
 }

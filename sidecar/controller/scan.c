@@ -16,7 +16,7 @@
 #include "util/cleanup.h"
 #include "util/strbuf.h"
 
-#define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a mark */
+#define READ_SIZE    16384 /* enough for nearly every environment, and far longer than a tag */
 #define KILL_PASSES  3     /* a process may fork during a pass */
 #define EXEC_RETRIES 10    /* ... or be in the middle of an exec */
 #define EXEC_WAIT_MS 1
@@ -28,18 +28,19 @@ struct pass {
     bool saw_exec; /* a process had no environment, as during an exec */
 };
 
-/* Clears the entry's bit in @missing. False: the optional mark has another value. */
+/* Clears the entry's bit in @missing. False: the optional tag has another value. */
 static bool match_entry(const struct scan *s, const char *entry, unsigned *missing)
 {
-    for (unsigned i = 0; s->marks[i]; i++)
-        if (strcmp(entry, s->marks[i]) == 0)
+    for (unsigned i = 0; s->env_tags[i]; i++)
+        if (strcmp(entry, s->env_tags[i]) == 0)
             *missing &= ~(1u << i);
-    return !s->optional_mark || strncmp(entry, s->optional_mark, strcspn(s->optional_mark, "=") + 1) != 0 ||
-           strcmp(entry, s->optional_mark) == 0;
+    return !s->optional_env_tag ||
+           strncmp(entry, s->optional_env_tag, strcspn(s->optional_env_tag, "=") + 1) != 0 ||
+           strcmp(entry, s->optional_env_tag) == 0;
 }
 
-/* Returns 1 if the environment has all marks, 0 if not, or a negative errno. -ENODATA: it is empty. */
-static int read_marks(const struct scan *s, int fd)
+/* Returns 1 if the environment has all tags, 0 if not, or a negative errno. -ENODATA: it is empty. */
+static int read_env_tags(const struct scan *s, int fd)
 {
     char text[READ_SIZE + 1];
     size_t partial = 0; /* the beginning of an entry */
@@ -47,7 +48,7 @@ static int read_marks(const struct scan *s, int fd)
     bool empty = true;
     ssize_t n;
 
-    for (unsigned i = 0; s->marks[i]; i++)
+    for (unsigned i = 0; s->env_tags[i]; i++)
         missing |= 1u << i;
     while ((n = read(fd, text + partial, READ_SIZE - partial)) > 0) {
         char *entry = text, *end = text + partial + n;
@@ -58,7 +59,7 @@ static int read_marks(const struct scan *s, int fd)
                 return 0;
         partial = (size_t)(end - entry);
         if (partial > READ_SIZE / 2)
-            partial = READ_SIZE / 2; /* still too long for a mark */
+            partial = READ_SIZE / 2; /* still too long for a tag */
         memmove(text, entry, partial);
     }
     if (n < 0 || empty)
@@ -67,13 +68,13 @@ static int read_marks(const struct scan *s, int fd)
     return match_entry(s, text, &missing) && missing == 0;
 }
 
-static int match_marks(struct pass *p, pid_t pid)
+static int match_env_tags(struct pass *p, pid_t pid)
 {
     char path[64];
 
     snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int r = fd < 0 ? -errno : read_marks(p->scan, fd);
+    int r = fd < 0 ? -errno : read_env_tags(p->scan, fd);
 
     /* Kernel threads (session 0) and zombies never have an environment. */
     if (r == -ENODATA && !p->saw_exec)
@@ -112,8 +113,8 @@ static int run_pass(struct pass *p)
 
         if (pid == self)
             continue;
-        int r =
-            only_resource_error(p->scan->marks ? match_marks(p, pid) : match_session(p->scan->session, pid));
+        int r = only_resource_error(p->scan->env_tags ? match_env_tags(p, pid)
+                                                      : match_session(p->scan->session, pid));
 
         if (r < 0)
             error = r;
@@ -168,7 +169,7 @@ static void kill_in_passes(const struct scan *scan)
 
 void scan_kill(const struct scan *scan)
 {
-    if (scan->marks)
+    if (scan->env_tags)
         kill_in_passes(scan); /* twice: during an exec, a read may return only a part of the environment */
     else if (scan->session > 1)
         kill(-scan->session, SIGKILL); /* reaches a whole group at once, however fast it forks */

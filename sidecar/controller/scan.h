@@ -2,16 +2,16 @@
 /*
  * The one search through all processes of the host. It is the last resort for processes that nothing tracks.
  *
- * A search skips zombies, the caller, and processes that this user may not inspect. A search for marks can
+ * A search skips zombies, the caller, and processes that this user may not inspect. A search for tags can
  * hang if a process hangs in the kernel, so the event loop may only search by session.
  */
 #include <stddef.h>
 #include <sys/types.h>
 
 struct scan {
-    const char *const *marks;  /* "NAME=value", ended by NULL: the environment has all of them */
-    const char *optional_mark; /* optional: this mark may be missing, but must not have another value */
-    pid_t session;             /* without marks: the process is in this session */
+    const char *const *env_tags;  /* "NAME=value", ended by NULL: the environment has all of them */
+    const char *optional_env_tag; /* optional: this tag may be missing, but must not have another value */
+    pid_t session;                /* without tags: the process is in this session */
 };
 
 typedef void (*scan_fn)(pid_t pid, void *userdata);

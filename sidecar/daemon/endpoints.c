@@ -17,7 +17,7 @@ void endpoints_fill_config(const struct node *n, const struct config *c, struct 
     strcpy(ret->member, c->member);
     snprintf(ret->user, sizeof ret->user, "%s", c->user);
     for (size_t i = 0; i < c->endpoint_count; i++) {
-        access_endpoint_parse(c->endpoints[i], &ret->endpoints[i]); /* config_load() has checked it */
+        endpoint_parse(c->endpoints[i], &ret->endpoints[i]); /* config_load() has checked it */
         if (strcmp(c->endpoints[i], c->controller_endpoint) == 0)
             ret->controller = i;
     }

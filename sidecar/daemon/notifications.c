@@ -114,14 +114,14 @@ static enum delivery_result post_webhook(void *userdata, const struct notice *no
                                     .is_cancelled = queue_is_abandoned,
                                     .userdata = r};
     const char *path = r->webhook.secret_file;
-    char secret[ACCESS_PASSWORD_MAX + 1], error[WEBHOOK_ERROR_MAX + 1];
+    char secret[ENDPOINT_PASSWORD_MAX + 1], error[WEBHOOK_ERROR_MAX + 1];
     enum delivery_result result = DELIVERY_RETRY;
-    int access = path[0] ? access_password_read(path, secret) : ACCESS_OK;
+    int access = path[0] ? endpoint_password_read(path, secret) : ENDPOINT_OK;
 
-    if (access == ACCESS_OK)
+    if (access == ENDPOINT_OK)
         result = webhook_deliver(&webhook, path[0] ? secret : NULL, notice, error);
     else
-        snprintf(error, sizeof error, "secret_file %s", access_result_text(access));
+        snprintf(error, sizeof error, "secret_file %s", endpoint_result_text(access));
     explicit_bzero(secret, sizeof secret);
     set_error(r, error);
     return result;

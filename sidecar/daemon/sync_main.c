@@ -164,7 +164,7 @@ static enum sync_result connect_store(struct sync_worker *w, struct sync_problem
 {
     const struct config *c = &w->config;
     struct store *store = &w->steps.store;
-    char password[ACCESS_PASSWORD_MAX + 1] = "";
+    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
     struct blocking_error error;
     struct blocking_config k;
 
@@ -173,9 +173,9 @@ static enum sync_result connect_store(struct sync_worker *w, struct sync_problem
     k.limit_ns = store->limit_ns * c->endpoint_count;
     k.prefer_writable = k.bulk = k.for_sidecar = true;
     for (size_t i = 0; i < c->endpoint_count; i++)
-        access_endpoint_parse(c->endpoints[(w->first_endpoint + i) % c->endpoint_count], &k.endpoints[i]);
+        endpoint_parse(c->endpoints[(w->first_endpoint + i) % c->endpoint_count], &k.endpoints[i]);
     if (c->password_file[0])
-        access_password_read(c->password_file, password); /* the sidecar reports a failure */
+        endpoint_password_read(c->password_file, password); /* the sidecar reports a failure */
     int r = blocking_open(&k, &store->db, &error);
 
     explicit_bzero(password, sizeof password);

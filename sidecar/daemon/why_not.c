@@ -5,7 +5,7 @@
 
 #include "daemon/node.h"
 #include "db/advice.h"
-#include "db/bar.h"
+#include "db/stop_text.h"
 #include "db/files_summary.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
@@ -107,9 +107,9 @@ const char *why_not_action(const struct node *n, char *buf, size_t size)
     if (status == LEASE_STATUS_NO_SYNC)
         return FILES_SUMMARY_JOIN_ADVICE;
     if (status == LEASE_STATUS_STOPPED)
-        return BAR_START_ADVICE;
+        return STOP_TEXT_START_ADVICE;
     if (status == LEASE_STATUS_RETIRED)
-        return bar_retired_advice(&n->lease.row, buf, size);
+        return stop_text_retired_advice(&n->lease.row, buf, size);
     return check_hook_misbehaves(n)
                ? "run the check hook by hand (galera-lease check --hooks), and fix what it reports"
                : "";

@@ -83,8 +83,8 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     uint64_t limit_s = config->limit_ns / LEASE_NS_PER_S + 1;
     struct worker_result result = {};
 
-    if (strlen(config->user) > ACCESS_USER_MAX ||
-        (config->password && strlen(config->password) > ACCESS_PASSWORD_MAX))
+    if (strlen(config->user) > ENDPOINT_USER_MAX ||
+        (config->password && strlen(config->password) > ENDPOINT_PASSWORD_MAX))
         return -EINVAL;
     strcpy(wc.user, config->user);
     strcpy(wc.password, config->password ? config->password : "");

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "db/crash_loop.h"
 #include "db/rows.h"
 #include "db/sightings.h"
@@ -18,19 +18,19 @@ struct blocking_error {
     unsigned error;
     enum lease_result outcome; /* REFUSED or UNKNOWN */
     bool non_primary;
-    char endpoint[ACCESS_ENDPOINT_MAX + 1];
+    char endpoint[ENDPOINT_TEXT_MAX + 1];
     char text[WORKER_TEXT_MAX + 1]; /* sanitised */
 };
 
 struct blocking_config {
-    struct access_endpoint endpoints[LEASE_ENDPOINTS_MAX];
+    struct endpoint endpoints[LEASE_ENDPOINTS_MAX];
     size_t endpoint_count;
     const char *user;
-    const char *lease, *member;          /* for the admission tag (admission.h); NULL: no limit */
-    struct access_endpoint local_socket; /* see struct worker_config */
-    const char *run_dir;                 /* for backoff.h; NULL: no back-off */
-    const char *password;                /* NULL: none (unix_socket authentication) */
-    struct access_tls tls;
+    const char *lease, *member;   /* for the admission tag (admission.h); NULL: no limit */
+    struct endpoint local_socket; /* see struct worker_config */
+    const char *run_dir;          /* for backoff.h; NULL: no back-off */
+    const char *password;         /* NULL: none (unix_socket authentication) */
+    struct endpoint_tls tls;
     uint64_t limit_ns;          /* for everything together: connecting and all queries */
     bool require_lease_support; /* demand a Galera node with a schema that this program knows */
     bool standalone;            /* ... but it need not be a Galera node */

@@ -21,7 +21,7 @@
 
 static bool awaits_mark_expiry(const struct client *client)
 {
-    return mark_is_stagnant(&client->mark, client->route.now_ns, client->config.silence_ns);
+    return pulse_mark_is_stagnant(&client->pulse_mark, client->route.now_ns, client->config.silence_ns);
 }
 
 static void hedge_set_timer(struct client *client, uint64_t ns)
@@ -93,7 +93,7 @@ static void op_send(struct client *client);
 static bool repeat_on_first_endpoint(struct client *client, const struct client_answer *answer)
 {
     if (answer->kind != CLIENT_READ || answer->outcome != LEASE_RESULT_OK || client->op.causal ||
-        answer->row.version.counter == client->mark.counter || !route_fail_back(&client->route))
+        answer->row.version.counter == client->pulse_mark.counter || !route_fail_back(&client->route))
         return false;
     hedge_end(client);
     client->op.sent = false;
@@ -119,9 +119,9 @@ static void op_complete(struct client *client, size_t endpoint, struct worker_re
         return;
     answer.denied = barred || worker_error_scope(result->error) == WORKER_SCOPE_DATABASE;
     if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK &&
-        answer.row.version.counter != client->mark.counter)
+        answer.row.version.counter != client->pulse_mark.counter)
         route_slow_set_write_hangs(&client->route, false);
-    mark_record_answer(&client->mark, &answer, client->route.now_ns);
+    pulse_mark_record_answer(&client->pulse_mark, &answer, client->route.now_ns);
     if (answer.kind == CLIENT_READ && answer.outcome == LEASE_RESULT_OK) {
         client->background.has_pulse_column = answer.row.pulse != 0;
         client->has_all_columns = rows_lease_has_all_columns(result->table);
@@ -176,7 +176,7 @@ static void on_lease_result(struct client *client, enum client_connection_role r
     }
     route_record_result(&client->route, endpoint, result);
     if (role == CLIENT_CONTROLLER)
-        reach_record_read(&client->reach, &client->route, result);
+        controller_node_record_read(&client->controller_node, &client->route, result);
     if (role == CLIENT_LEASE && result->connected) /* a conflict on a ping is harmless */
         client->route.racing_with_spare = false;
     if (ours && client->op.sent)
@@ -240,7 +240,7 @@ int client_dispatch(struct client *client)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
         if (role == CLIENT_BACKGROUND) {
-            reach_record_background_result(&client->reach, &client->route, &result);
+            controller_node_record_background_result(&client->controller_node, &client->route, &result);
             background_queue_on_result(&client->background, &result);
         } else if (role == CLIENT_FAILBACK) {
             route_on_failback_result(&client->route, &result);
@@ -253,10 +253,10 @@ int client_dispatch(struct client *client)
     }
     if (client->op.active && client->op.submit_failed)
         op_report_submit_failure(client);
-    if (can_switch_safely(client) && !client->mark.held) /* else see repeat_on_first_endpoint() */
+    if (can_switch_safely(client) && !client->pulse_mark.held) /* else see repeat_on_first_endpoint() */
         route_fail_back(&client->route);
     hedge_send_if_due(client);
-    probe_dispatch(&client->probe);
+    pulse_sender_dispatch(&client->pulse_sender);
     background_queue_send(&client->background);
     route_stall_close_excess(&client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
     return 0;
@@ -265,9 +265,10 @@ int client_dispatch(struct client *client)
 int client_tick(struct client *client, uint64_t now_ns)
 {
     route_tick(&client->route, now_ns, can_switch_safely(client), client->background.count > 0);
-    reach_tick(&client->reach, &client->route, client->op.active && client->op.role == CLIENT_CONTROLLER);
+    controller_node_tick(&client->controller_node, &client->route,
+                         client->op.active && client->op.role == CLIENT_CONTROLLER);
     background_queue_tick(&client->background);
-    probe_tick(&client->probe);
+    pulse_sender_tick(&client->pulse_sender);
     return 0;
 }
 
@@ -302,7 +303,8 @@ int client_new(const struct client_config *config, client_callback callback, voi
     }
     route_init(&client->route, &client->config, client->epoll_fd, has_requests);
     background_queue_init(&client->background, &client->route, callback, userdata);
-    client->probe = (struct probe){.route = &client->route, .callback = callback, .userdata = userdata};
+    client->pulse_sender =
+        (struct pulse_sender){.route = &client->route, .callback = callback, .userdata = userdata};
     *ret_client = client;
     return 0;
 }
@@ -311,7 +313,7 @@ struct client *client_free(struct client *client)
 {
     if (!client)
         return NULL;
-    probe_deinit(&client->probe);
+    pulse_sender_deinit(&client->pulse_sender);
     route_deinit(&client->route);
     background_queue_deinit(&client->background);
     closep(&client->epoll_fd);
@@ -321,16 +323,16 @@ struct client *client_free(struct client *client)
     return NULL;
 }
 
-static bool same_tls(const struct access_tls *a, const struct access_tls *b)
+static bool same_tls(const struct endpoint_tls *a, const struct endpoint_tls *b)
 {
     return strcmp(a->ca, b->ca) == 0 && strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0;
 }
 
 size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config)
 {
-    const struct access_endpoint *old = &client->config.endpoints[index];
+    const struct endpoint *old = &client->config.endpoints[index];
 
-    if (access_endpoint_is_remote(old) && !same_tls(&client->config.tls, &config->tls))
+    if (endpoint_is_remote(old) && !same_tls(&client->config.tls, &config->tls))
         return CLIENT_ENDPOINT_GONE;
     for (size_t i = 0; index < client->config.endpoint_count && i < config->endpoint_count; i++)
         if (strcmp(old->text, config->endpoints[i].text) == 0)
@@ -347,12 +349,12 @@ void client_set_endpoints(struct client *client, const struct client_config *con
     for (size_t i = 0; i < CLIENT_ENDPOINTS_MAX; i++)
         indexes[i] = client_find_endpoint(client, i, config);
     if (indexes[client->config.controller] != config->controller) {
-        client->reach = (struct reach){0};
+        client->controller_node = (struct controller_node){0};
         route_close_role(route, CLIENT_CONTROLLER);
     }
     client->config = *config;
     route_renumber(route, indexes);
-    probe_renumber(&client->probe, indexes);
+    pulse_sender_renumber(&client->pulse_sender, indexes);
     /* R4: an unsent claim must not go to another server than its read. */
     if (op->active && !route->connections[op->role].worker) {
         struct worker_result result = worker_cut_off_result(op->is_write && op->sent);
@@ -373,7 +375,7 @@ static bool any_awaits_answer(const struct route_connection *connections, size_t
 bool client_awaits_answer(const struct client *client)
 {
     return any_awaits_answer(client->route.connections, CLIENT_CONNECTIONS) ||
-           any_awaits_answer(client->probe.connections, CLIENT_ENDPOINTS_MAX);
+           any_awaits_answer(client->pulse_sender.connections, CLIENT_ENDPOINTS_MAX);
 }
 
 int client_fd(const struct client *client)
@@ -405,7 +407,7 @@ int client_read_lease(struct client *client, uint32_t id, bool causal, bool cont
     if (client->op.active)
         return -EBUSY;
     int r = statement_read_lease(client->op.sql, sizeof(client->op.sql), client->config.lease,
-                                 client->mark.ever_marked && client->has_all_columns);
+                                 client->pulse_mark.ever_marked && client->has_all_columns);
     return r < 0 ? r : op_start(client, id, false, causal, controller_endpoint);
 }
 
@@ -415,9 +417,9 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
 {
     if (client->op.active)
         return -EBUSY;
-    client->mark.ever_marked = client->mark.ever_marked || wanted->marked;
+    client->pulse_mark.ever_marked = client->pulse_mark.ever_marked || wanted->marked;
     unsigned flags = (client->config.standalone ? 0 : STATEMENT_REPLICATED) |
-                     (client->mark.ever_marked ? STATEMENT_UNMARK : 0);
+                     (client->pulse_mark.ever_marked ? STATEMENT_UNMARK : 0);
     int r = statement_write_lease(client->op.sql, sizeof(client->op.sql), client->config.lease, kind,
                                   expected, wanted, hold_reason, flags);
     return r < 0 ? r : op_start(client, id, true, false, false);
@@ -425,9 +427,9 @@ int client_write_lease(struct client *client, uint32_t id, enum lease_write kind
 
 int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce)
 {
-    if (nonce && mark_locked_out(&client->mark, client->route.now_ns, client->config.silence_ns))
+    if (nonce && pulse_mark_locked_out(&client->pulse_mark, client->route.now_ns, client->config.silence_ns))
         return -EACCES;
-    return probe_send(&client->probe, id, endpoints, nonce);
+    return pulse_sender_send(&client->pulse_sender, id, endpoints, nonce);
 }
 
 /*
@@ -458,7 +460,7 @@ const char *client_cancel(struct client *client, uint32_t id)
     size_t endpoint = client->route.connections[client->op.role].endpoint;
     op_end(client);
     client->outcome_unknown = true;
-    client->mark.last_accepted_ns = client->route.now_ns;
+    client->pulse_mark.last_accepted_ns = client->route.now_ns;
     client->route.status.endpoints[endpoint].failures++;
     if (is_worth_keeping(client)) {
         route_race_with_spare(&client->route);
@@ -484,14 +486,14 @@ bool client_connected(const struct client *client)
 
 const char *client_unreachable_reason(const struct client *client)
 {
-    if (client->reach.reachable)
+    if (client->controller_node.reachable)
         return NULL;
-    return client->reach.tested ? client->reach.reason : "";
+    return client->controller_node.tested ? client->controller_node.reason : "";
 }
 
 bool client_controller_node_read_only(const struct client *client)
 {
-    return client->reach.read_only;
+    return client->controller_node.read_only;
 }
 
 const char *client_unusable_reason(const struct client *client)

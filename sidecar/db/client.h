@@ -3,8 +3,8 @@
  * The database client of the sidecar's loop. Calls never block; results arrive by callback.
  *
  * There is one connection for the lease row, a connected spare on the next endpoint, one connection for the
- * background queue (members, requests, events), and one to the controller's endpoint (reach.h).
- * Surveys and rounds have their own connections (probe.h).
+ * background queue (members, requests, events), and one to the controller's endpoint (controller_node.h).
+ * Surveys and rounds have their own connections (pulse_sender.h).
  *
  * Endpoints are in order of preference. After an endpoint error, an UNKNOWN or a cancel, the next lease
  * statement goes to another endpoint at once. Two endpoints are tried, including the spare's, and the first
@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "db/crash_loop.h"
 #include "db/pulse.h"
 #include "db/rows.h"
@@ -46,14 +46,14 @@ struct client_config {
     char lease[LEASE_NAME_MAX + 1];
     char member[LEASE_NAME_MAX + 1];
     struct lease_nonce incarnation; /* of this start of the sidecar */
-    struct access_endpoint endpoints[CLIENT_ENDPOINTS_MAX];
+    struct endpoint endpoints[CLIENT_ENDPOINTS_MAX];
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
     size_t controller;     /* index of the endpoint that the controller uses */
-    char user[ACCESS_USER_MAX + 1];
-    char password_file[ACCESS_PATH_MAX]; /* read at each connect; empty: none */
-    struct access_tls tls;
-    char run_dir[ACCESS_PATH_MAX]; /* for backoff.h; empty: no back-off */
+    char user[ENDPOINT_USER_MAX + 1];
+    char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
+    struct endpoint_tls tls;
+    char run_dir[ENDPOINT_PATH_MAX]; /* for backoff.h; empty: no back-off */
     uint64_t silence_ns;    /* per endpoint: connect and background timeout; fallback for lease statements */
     uint64_t hedge_ns;      /* a plain read over TCP goes to the spare, too, after this time; 0: never */
     uint64_t probe_idle_ns; /* an unused probe connection is closed after this time */
@@ -165,7 +165,7 @@ struct client_status {
     } connections[CLIENT_CONNECTIONS];
     size_t endpoint_count;
     struct {
-        char text[ACCESS_ENDPOINT_MAX + 1];
+        char text[ENDPOINT_TEXT_MAX + 1];
         uint64_t failures; /* since the start */
         unsigned error;    /* the last one; 0: it answered last time */
         char error_text[CLIENT_TEXT_MAX + 1];

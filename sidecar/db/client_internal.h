@@ -3,9 +3,9 @@
 #include <sys/eventfd.h>
 
 #include "db/background_queue.h"
-#include "db/mark.h"
-#include "db/probe.h"
-#include "db/reach.h"
+#include "db/pulse_mark.h"
+#include "db/pulse_sender.h"
+#include "db/controller_node.h"
 #include "db/route.h"
 
 /* The lease statement under way. */
@@ -26,12 +26,12 @@ struct client {
     void *userdata;
     int epoll_fd, wake_fd, hedge_fd;
     struct route route;
-    struct reach reach;
+    struct controller_node controller_node;
     struct client_lease_op op;
     bool outcome_unknown; /* the outcome of the last lease statement is unknown */
     struct background_queue background;
-    struct probe probe;
-    struct mark_state mark;
+    struct pulse_sender pulse_sender;
+    struct pulse_mark pulse_mark;
     bool has_all_columns; /* the last read found all its columns */
 };
 

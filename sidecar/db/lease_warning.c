@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "db/bar.h"
+#include "db/stop_text.h"
 #include "util/format.h"
 #include "util/utf8.h"
 
@@ -45,23 +45,23 @@ static void warn_of_stop(const struct lease_warning_facts *f, struct lease_warni
     if (!row->stopped)
         return;
     if (f->stopped_at)
-        add(list, "stopped", LEASE_WARNING_NOTE, BAR_START_ADVICE, "Stopped since %s (UTC) by %s: %s",
+        add(list, "stopped", LEASE_WARNING_NOTE, STOP_TEXT_START_ADVICE, "Stopped since %s (UTC) by %s: %s",
             f->stopped_at, f->stopped_by, f->stop_reason);
     else
-        add(list, "stopped", LEASE_WARNING_NOTE, BAR_START_ADVICE, "An operator has stopped the lease");
+        add(list, "stopped", LEASE_WARNING_NOTE, STOP_TEXT_START_ADVICE, "An operator has stopped the lease");
     if (row->state != LEASE_ROW_FREE)
-        add(list, "stop-unconfirmed", LEASE_WARNING_WARN, BAR_UNCONFIRMED_ADVICE,
+        add(list, "stop-unconfirmed", LEASE_WARNING_WARN, STOP_TEXT_UNCONFIRMED_ADVICE,
             "%s has not confirmed the stop: its controller may still run", row->holder);
 }
 
 static void warn_of_retirement(const struct lease_warning_facts *f, struct lease_warnings *list)
 {
-    char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
+    char text[STOP_TEXT_SIZE], advice[STOP_TEXT_SIZE];
 
     if (!f->context.row->retired)
         return;
-    bar_retired_text(f->context.row, text, sizeof text);
-    bar_retired_advice(f->context.row, advice, sizeof advice);
+    stop_text_retired(f->context.row, text, sizeof text);
+    stop_text_retired_advice(f->context.row, advice, sizeof advice);
     if (f->retired_at)
         add(list, "retired", LEASE_WARNING_NOTE, advice, "Since %s (UTC) %s", f->retired_at, text);
     else
@@ -78,7 +78,7 @@ static void warn_of_missing_leader(const struct lease_warning_facts *f, struct l
     if (f->unusable_reason)
         add(list, "obstacle", LEASE_WARNING_NOTE, NULL, "Nobody can lead through %s: %s", f->endpoint,
             f->unusable_reason);
-    if (f->local_reason && !bar_is_set(row))
+    if (f->local_reason && !rows_lease_is_barred(row))
         add(list, "no-leader", LEASE_WARNING_NOTE, f->local_action, "%s. The sidecar of this host says: %s",
             row->state == LEASE_ROW_FREE && !f->unusable_reason ? "No member holds the lease"
                                                                 : "No leader is seen",
@@ -106,7 +106,7 @@ static bool lacks_ready_follower(const struct lease_warning_facts *f)
 {
     bool has_leader = false;
 
-    if (f->failover_ms == 0 || bar_is_set(f->context.row) || f->context.freshness.stale_ms > 0)
+    if (f->failover_ms == 0 || rows_lease_is_barred(f->context.row) || f->context.freshness.stale_ms > 0)
         return false;
     for (const struct rows_member *m = f->members; m < f->members + f->member_count; m++) {
         if (m->pace == ROWS_PACE_UNKNOWN) /* it may be ready */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "db/backoff.h"
-#include "db/facts.h"
+#include "db/session.h"
 #include "db/link.h"
 #include "util/clocks.h"
 #include "util/compat.h"
@@ -29,7 +29,7 @@ static bool duplicate_socket(struct link *link)
 /* The connector checks only what we ask for: our CA, the certificate's host name, and encryption. */
 static void set_tls_options(struct link *link)
 {
-    const struct access_tls *tls = &link->config->tls;
+    const struct endpoint_tls *tls = &link->config->tls;
     my_bool yes = 1;
 
     mysql_options(link->mysql, MYSQL_OPT_SSL_ENFORCE, &yes);
@@ -82,7 +82,7 @@ static bool choose_transport(struct link *link, bool *ret_tls, struct worker_res
     link->facts.auth_restricted = restrict_auth(link->mysql);
     bool must_verify = !link->facts.auth_restricted && !c->endpoint.socket[0];
 
-    *ret_tls = c->tls.ca[0] && (must_verify || access_endpoint_is_remote(&c->endpoint));
+    *ret_tls = c->tls.ca[0] && (must_verify || endpoint_is_remote(&c->endpoint));
     if (*ret_tls || !must_verify)
         return true;
     return link_set_refused(
@@ -99,11 +99,11 @@ static bool read_password(const struct link *link, char *password, struct worker
         strcpy(password, c->password);
         return true;
     }
-    int r = access_password_read(c->password_file, password);
-    if (r == ACCESS_OK)
+    int r = endpoint_password_read(c->password_file, password);
+    if (r == ENDPOINT_OK)
         return true;
     return link_set_refused(result, WORKER_ERROR_PASSWORD_FILE, "password_file %s %s", c->password_file,
-                            access_result_text(r));
+                            endpoint_result_text(r));
 }
 
 /*
@@ -189,7 +189,7 @@ static enum backoff_kind failure_kind(const struct link *link, unsigned error, u
         return BACKOFF_LOGIN;
     if (!greeted || !broken || timed_out)
         return BACKOFF_NONE;
-    return access_endpoint_is_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
+    return endpoint_is_remote(&c->endpoint) ? BACKOFF_HANDSHAKE : BACKOFF_LOGIN;
 }
 
 static bool log_in(struct link *link, const char *password, struct worker_result *result)
@@ -215,7 +215,7 @@ static bool log_in(struct link *link, const char *password, struct worker_result
 
 bool link_open(struct link *link, struct worker_result *result)
 {
-    char password[ACCESS_PASSWORD_MAX + 1];
+    char password[ENDPOINT_PASSWORD_MAX + 1];
 
     link->facts = (struct worker_facts){};
     link->replication_proven = link->admission_refused = false;
@@ -231,7 +231,7 @@ bool link_open(struct link *link, struct worker_result *result)
     bool ok = log_in(link, password, result);
     explicit_bzero(password, sizeof(password));
     link->login_step_ns = clocks_boot_ns();
-    ok = ok && facts_read(link, result);
+    ok = ok && session_start(link, result);
     link->login_step_ns = 0;
     if (!ok)
         link_close(link);

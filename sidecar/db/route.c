@@ -64,7 +64,7 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     config.admission_valid_ns = route->config->silence_ns;
     strcpy(config.backoff_dir, route->config->run_dir);
     if (c == &route->connections[role]) /* not a probe */
-        config.local_socket = access_first_socket(route->config->endpoints, route->config->endpoint_count);
+        config.local_socket = endpoint_first_socket(route->config->endpoints, route->config->endpoint_count);
     config.tls = route->config->tls;
     config.connect_timeout_s = (uint32_t)max_u64(limit_s, 1);
     config.io_timeout_s = config.connect_timeout_s * 5; /* the loop's timeouts expire first */

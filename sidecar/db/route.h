@@ -25,7 +25,7 @@ struct route_unusable {
     bool on_write;        /* a write failed; a successful read does not clear this */
     uint64_t at_ns;       /* as of the last tick */
     size_t prefix_length; /* length of the endpoint prefix that was added to text */
-    char text[ACCESS_ENDPOINT_MAX + 2 + WORKER_TEXT_MAX + 1];
+    char text[ENDPOINT_TEXT_MAX + 2 + WORKER_TEXT_MAX + 1];
 };
 
 /* What route_stall.c knows about an endpoint. Times are as of the last tick; 0: never. */
@@ -73,7 +73,7 @@ size_t route_next_endpoint(const struct route *route, size_t endpoint);
 /* Drops the connection. Its thread ends by itself, even if it is stuck now. */
 void route_close_role(struct route *route, enum client_connection_role role);
 
-/* For the connections of probe.h, which never move. 0 or -errno. */
+/* For the connections of pulse_sender.h, which never move. 0 or -errno. */
 int route_open_probe(struct route *route, struct route_connection *c, size_t endpoint);
 void route_close(struct route *route, struct route_connection *c);
 

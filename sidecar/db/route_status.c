@@ -100,7 +100,7 @@ void route_get_status(const struct route *route, struct client_status *ret_statu
     for (size_t i = 0; i < route->config->endpoint_count; i++) {
         const char *unusable = recent_unusable_reason(route, i);
 
-        memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ACCESS_ENDPOINT_MAX + 1);
+        memcpy(ret_status->endpoints[i].text, route->config->endpoints[i].text, ENDPOINT_TEXT_MAX + 1);
         snprintf(ret_status->endpoints[i].unusable, sizeof(ret_status->endpoints[i].unusable), "%s",
                  unusable ? unusable + route->unusable[i].prefix_length : "");
     }

@@ -102,3 +102,9 @@ bool rows_lease_has_all_columns(const struct table *table);
 #define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
 
 const char *rows_state_name(enum lease_row_state state); /* as in the schema */
+
+/* Is the lease stopped or retired? */
+static inline bool rows_lease_is_barred(const struct lease_row *row)
+{
+    return row->stopped || row->retired;
+}

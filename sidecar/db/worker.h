@@ -25,7 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "db/answer.h"
 #include "db/table.h"
 
@@ -39,12 +39,12 @@
 #define WORKER_SCHEMA_NONE       0 /* the schema's version could not be read: no schema, or no privilege */
 
 struct worker_config {
-    struct access_endpoint endpoint;
-    struct access_endpoint local_socket; /* the listed socket, if there is one (local_account.h) */
-    char user[ACCESS_USER_MAX + 1];
-    char password[ACCESS_PASSWORD_MAX + 1];
-    char password_file[ACCESS_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
-    struct access_tls tls;
+    struct endpoint endpoint;
+    struct endpoint local_socket; /* the listed socket, if there is one (local_account.h) */
+    char user[ENDPOINT_USER_MAX + 1];
+    char password[ENDPOINT_PASSWORD_MAX + 1];
+    char password_file[ENDPOINT_PATH_MAX]; /* if set, read at each connect instead, to allow rotation */
+    struct endpoint_tls tls;
     uint32_t connect_timeout_s; /* only a fallback; at least 1 */
     uint32_t io_timeout_s;
     bool require_lease_support; /* demand a Galera node and a known schema; false for init and the doctor */
@@ -57,8 +57,8 @@ struct worker_config {
     uint64_t admission_wait_ns;  /* then a statement is refused; 0: it waits until it is cancelled */
     uint64_t admission_poll_ns;  /* the longest pause between two queries of that wait, if above 0.1 s */
     uint64_t admission_valid_ns; /* a successful write admits the next one for this long */
-    char backoff_dir[ACCESS_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
-    bool for_command;                  /* it belongs to a command, not to the sidecar */
+    char backoff_dir[ENDPOINT_PATH_MAX]; /* run_dir (backoff.h); empty: no back-off */
+    bool for_command;                    /* it belongs to a command, not to the sidecar */
 };
 
 /* Facts about the server, read when we connected. Only up_ns is updated with each answer. */

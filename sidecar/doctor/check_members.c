@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/bar.h"
+#include "db/stop_text.h"
 #include "db/lease_warning.h"
 #include "doctor/check.h"
 #include "util/format.h"
@@ -155,18 +155,18 @@ static void report_no_leader(const struct doctor_facts *facts, size_t alive_coun
 /* A stop should be temporary, so it gets a warning. So does a retirement, because no member takes over. */
 static void check_bar(const struct lease_row *row, struct findings *f)
 {
-    char text[BAR_TEXT_SIZE], advice[BAR_TEXT_SIZE];
+    char text[STOP_TEXT_SIZE], advice[STOP_TEXT_SIZE];
 
     if (row->stopped)
         findings_add(
-            f, FINDING_WARN, "members", NULL, BAR_START_ADVICE,
+            f, FINDING_WARN, "members", NULL, STOP_TEXT_START_ADVICE,
             "the lease is stopped, so no member takes it; galera-lease list shows who stopped it, and why");
     if (row->stopped && row->state != LEASE_ROW_FREE)
-        findings_add(f, FINDING_WARN, "members", row->holder, BAR_UNCONFIRMED_ADVICE,
+        findings_add(f, FINDING_WARN, "members", row->holder, STOP_TEXT_UNCONFIRMED_ADVICE,
                      "it has not confirmed the stop: its controller may still run");
     if (row->retired)
-        findings_add(f, FINDING_WARN, "members", NULL, bar_retired_advice(row, advice, sizeof advice), "%s",
-                     bar_retired_text(row, text, sizeof text));
+        findings_add(f, FINDING_WARN, "members", NULL, stop_text_retired_advice(row, advice, sizeof advice),
+                     "%s", stop_text_retired(row, text, sizeof text));
 }
 
 static void check_failover(const struct doctor_facts *facts, struct findings *f)
@@ -243,7 +243,7 @@ void doctor_check_members(const struct doctor_facts *facts, struct findings *f)
             leader = m;
     }
     check_prefer(facts, f);
-    if (bar_is_set(&d->row)) {
+    if (rows_lease_is_barred(&d->row)) {
         check_bar(&d->row, f);
         return;
     }

@@ -180,7 +180,7 @@ static void check_peer_and_causal_timeouts(const struct config *c, const char *e
 {
     uint64_t silent_ns = lease_timing_silence_ns(&c->timing);
 
-    /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock drift is added back. */
+    /* Galera's default of 3s must pass with a ttl of 6s, so the allowance for clock error is added back. */
     if (e->ns[PEER] > silent_ns + c->timing.ttl_ns / LEASE_EPSILON_DIVISOR) {
         findings_add(f, FINDING_WARN, TOPIC, endpoint,
                      "lower gmcast.peer_timeout on every node, or raise ttl",

@@ -61,7 +61,7 @@ static void add_earliest_expiry(struct doctor_facts *facts, enum doctor_certific
 void doctor_collect_certificates(struct doctor_facts *facts)
 {
     const struct config *c = facts->config;
-    struct access_tls tls;
+    struct endpoint_tls tls;
 
     facts->now_s = time(NULL);
     config_get_tls(c, &tls);

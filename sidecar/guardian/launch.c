@@ -133,11 +133,11 @@ static void die_with_parent(pid_t parent)
  * search fails, the variable stays unset and the hook must search itself. An empty value always means that a
  * complete search found nothing.
  */
-static void export_marked_pids(void)
+static void export_tagged_pids(void)
 {
     struct command command = command_from_environment();
-    struct command_marks marks;
-    struct scan scan = command_make_scan(&command, &marks);
+    struct command_env_tags tags;
+    struct scan scan = command_make_scan(&command, &tags);
     char pids[4096];
 
     if (scan_format_pids(&scan, pids, sizeof pids) == 0)
@@ -147,7 +147,7 @@ static void export_marked_pids(void)
 struct options {
     const char *cgroup, *record;
     int page_fd, report_fd, nice;
-    bool urgent, scan_marked;
+    bool urgent, scan_env_tags;
     uint64_t epoch, parent;
     char **program;
 };
@@ -179,7 +179,7 @@ static bool parse_options(int argc, char *argv[], struct options *ret)
         else if (strcmp(argv[i], "--urgent") == 0)
             ret->urgent = true;
         else if (strcmp(argv[i], "--seek-marked") == 0)
-            ret->scan_marked = true;
+            ret->scan_env_tags = true;
         else if (strcmp(argv[i], "--epoch") == 0 && parse_u64(argv[i + 1], &ret->epoch) == 0)
             continue;
         else if (strcmp(argv[i], "--with-parent") != 0 || parse_u64(argv[i + 1], &ret->parent) < 0)
@@ -223,8 +223,8 @@ int main(int argc, char *argv[])
     reset_signals();
     if (close_range(3, ~0U, 0) < 0)
         die(CHILD_EXIT_SETUP, "cannot close", "descriptors");
-    if (o.scan_marked)
-        export_marked_pids();
+    if (o.scan_env_tags)
+        export_tagged_pids();
     execv(o.program[0], o.program);
     die(CHILD_EXIT_EXEC, "cannot execute", o.program[0]);
 }

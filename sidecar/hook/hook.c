@@ -215,7 +215,7 @@ static int start_part(struct hook_run *run)
                                     .cgroup = run->cgroup,
                                     .record = run->kind == HOOK_PROMOTE ? record : NULL,
                                     .urgent = kinds[run->kind].urgent,
-                                    .scan_marked = run->scan_marked,
+                                    .scan_env_tags = run->scan_env_tags,
                                     .page_fd = run->page_fd,
                                     .epoch = run->epoch};
 
@@ -234,17 +234,17 @@ const char *hook_part_name(const struct hook_run *run)
 int hook_start(struct hook_run *run, const struct hook_spec *s, const struct hook_facts *f,
                hook_line_fn line_fn, void *userdata)
 {
-    *run =
-        (struct hook_run){.kind = s->kind,
-                          .page_fd = s->page_fd,
-                          .scan_marked = s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
-                          .epoch = f->epoch,
-                          .child = CHILD_NONE,
-                          .deadline_ns = clocks_boot_ns() + s->budget_ns,
-                          .output = {.line_fn = line_fn, .userdata = userdata},
-                          .run_dir = strdup(f->run_dir ? f->run_dir : ""),
-                          .launcher = strdup(s->launcher),
-                          .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
+    *run = (struct hook_run){.kind = s->kind,
+                             .page_fd = s->page_fd,
+                             .scan_env_tags =
+                                 s->kind == HOOK_CHECK && command_rogue_possible(f->role, f->reason),
+                             .epoch = f->epoch,
+                             .child = CHILD_NONE,
+                             .deadline_ns = clocks_boot_ns() + s->budget_ns,
+                             .output = {.line_fn = line_fn, .userdata = userdata},
+                             .run_dir = strdup(f->run_dir ? f->run_dir : ""),
+                             .launcher = strdup(s->launcher),
+                             .cgroup = s->cgroup ? strdup(s->cgroup) : NULL};
     hook_environment_fill(run, s, f);
     bool copied = run->run_dir && run->launcher && (run->cgroup || !s->cgroup);
     int r = copied ? list_parts(run, s) : -ENOMEM;

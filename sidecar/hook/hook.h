@@ -91,7 +91,7 @@ struct hook_run {
     char *env[HOOK_ENV_MAX + 1];
     char *launcher, *cgroup, *run_dir;
     int page_fd;
-    bool scan_marked; /* GALERA_LEASE_MARKED */
+    bool scan_env_tags; /* GALERA_LEASE_MARKED */
     uint64_t epoch, deadline_ns;
     uint64_t part_deadline_ns;          /* fence, notify: the end of this part's share of the budget */
     struct child child;                 /* pid 0: none */

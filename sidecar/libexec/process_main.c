@@ -95,7 +95,7 @@ static int fence(const struct command *c, uint64_t budget_ms)
 int main(int argc, char *argv[])
 {
     const char *hook = argc > 1 ? argv[1] : "", *budget = getenv_or_empty("GALERA_LEASE_BUDGET_MS");
-    const char *marked = getenv("GALERA_LEASE_MARKED");
+    const char *tagged = getenv("GALERA_LEASE_MARKED");
     struct command c = command_from_environment();
     uint64_t budget_ms;
 
@@ -104,7 +104,7 @@ int main(int argc, char *argv[])
         puts("GALERA_LEASE_NAME, _MEMBER, _RUNDIR and _STATEDIR must be set: see galera-lease.conf(5)");
         return EXIT_FAILURE;
     }
-    if (marked && !marked[0])
+    if (tagged && !tagged[0])
         c.scan_rogue = false; /* the launcher has just searched */
     if (strcmp(hook, "promote") == 0 && argc == 4)
         return process_hook_promote(&c, argv[2], argv[3]);

@@ -41,12 +41,12 @@ static bool scan_is_empty(const struct scan *scan)
 static bool may_start(const struct command *c, bool supervised)
 {
     struct command_start last = command_read_start(c->run_dir);
-    struct command_marks marks;
-    struct scan marked = command_make_scan(c, &marks);
+    struct command_env_tags tags;
+    struct scan tagged = command_make_scan(c, &tags);
 
     if (supervised && last.supervised)
         return true; /* our supervisor has made sure that the last tree has ended */
-    return scan_is_empty(&marked) && scan_is_empty(&(struct scan){.session = command_session(&last)});
+    return scan_is_empty(&tagged) && scan_is_empty(&(struct scan){.session = command_session(&last)});
 }
 
 static _Noreturn void exec_command(const char *line, int log_fd)

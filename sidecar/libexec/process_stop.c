@@ -3,7 +3,7 @@
  *
  * The supervisor's record decides where there is one. It is missing if the supervisors were killed, run_dir
  * was emptied, or the sidecar is older. Then we search the cgroup, the session that promote began, and the
- * marks in the environment. Each search alone can miss processes.
+ * tags in the environment. Each search alone can miss processes.
  */
 #include <poll.h>
 
@@ -29,13 +29,13 @@ static void add_matches(struct pids *set, struct scan scan)
 
 /*
  * Sends @signal, unless it is 0, once to each process: many programs exit at once on a second SIGTERM. The
- * marks come last, because that search can hang.
+ * tags come last, because that search can hang.
  */
 static enum controller_state find_and_signal(const struct command *c, const struct command_start *start,
                                              int signal)
 {
     _cleanup_(pids_deinit) struct pids found = {.signal_on_add = signal, .excluded_pid = getpid()};
-    struct command_marks marks;
+    struct command_env_tags tags;
 
     if (c->cgroup[0])
         pids_add_cgroup(&found, c->cgroup);
@@ -43,7 +43,7 @@ static enum controller_state find_and_signal(const struct command *c, const stru
         pids_add(&found, pidref_pid(start->first_pidref)); /* it may not have begun its session yet */
     if (start->state != TREE_STOPPED)
         add_matches(&found, (struct scan){.session = command_session(start)});
-    add_matches(&found, command_make_scan(c, &marks));
+    add_matches(&found, command_make_scan(c, &tags));
     return found.count > 0 ? CONTROLLER_RUNNING : found.incomplete ? CONTROLLER_UNKNOWN : CONTROLLER_STOPPED;
 }
 

@@ -86,7 +86,7 @@ static int report_probe(const struct unit_hook *h, enum controller_state state)
 }
 
 /* Also a timer or socket that waits. */
-static bool any_member_runs(const struct unit_hook *h)
+static bool any_unit_runs(const struct unit_hook *h)
 {
     for (size_t i = 0; i < h->set.count; i++) {
         const struct unit_info *u = &h->set.units[i];
@@ -102,7 +102,7 @@ static bool any_member_runs(const struct unit_hook *h)
 /* Promotes, checks and stops of one sidecar never run at once, so this closes no gate during a start. */
 static enum controller_state close_gate_and_probe(const struct unit_hook *h)
 {
-    if (any_member_runs(h))
+    if (any_unit_runs(h))
         return CONTROLLER_RUNNING;
     if (is_read_only_check(h))
         return unit_probe_processes(h->run_dir);

@@ -26,5 +26,5 @@ bool unit_hook_record_matches(const struct unit_hook *hook);
 /* Prints why the stop of the units cannot be confirmed. Returns 1. */
 int unit_hook_report_unknown(const struct unit_hook *hook);
 
-/* Stops all members, and waits for systemd until the manager's deadline. */
-void unit_hook_stop_members(struct unit_hook *hook);
+/* Stops all units, and waits for systemd until the manager's deadline. */
+void unit_hook_stop_units(struct unit_hook *hook);

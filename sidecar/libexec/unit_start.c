@@ -43,14 +43,14 @@ static bool may_start(struct unit_hook *h)
 }
 
 /* A fence can leave units active without a process. systemd would not start them again. */
-static int reset_members(struct unit_hook *h)
+static int reset_units(struct unit_hook *h)
 {
     bool any_active = false;
 
     UNIT_SET_FOREACH (u, &h->set)
         any_active = any_active || (!unit_info_inactive(u) && unit_set_role(&h->set, u) != UNIT_SLICE);
     if (any_active)
-        unit_hook_stop_members(h);
+        unit_hook_stop_units(h);
     UNIT_SET_FOREACH (u, &h->set)
         manager_reset_failed(&h->manager, u->id); /* also its limits on starts; fails if it is not loaded */
     return any_active ? unit_hook_refresh(h) : 0;
@@ -95,12 +95,12 @@ static int queue_selectively(struct unit_hook *h, const struct unit_info *u)
     char list[UNIT_SET_NAMES_SIZE], stopped[UNIT_NAME_SIZE];
 
     WORDLIST_FOREACH (name, list_dependencies(u, list)) {
-        const struct unit_info *member = unit_set_find(&h->set, name.word);
+        const struct unit_info *unit = unit_set_find(&h->set, name.word);
 
-        if (member ? unit_set_role(&h->set, member) != UNIT_JOB
-                   : has_stopped_dependency(h, name.word, DEPENDENCIES_REQUIRED, stopped))
+        if (unit ? unit_set_role(&h->set, unit) != UNIT_JOB
+                 : has_stopped_dependency(h, name.word, DEPENDENCIES_REQUIRED, stopped))
             continue;
-        bool skip_dependencies = member || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
+        bool skip_dependencies = unit || has_stopped_dependency(h, name.word, DEPENDENCIES_ALL, stopped);
 
         manager_start_unit(&h->manager, name.word, skip_dependencies ? "ignore-requirements" : "fail");
     }
@@ -135,7 +135,7 @@ static int await_start(struct unit_hook *h, const struct unit_info *u)
 }
 
 /* The mode "fail" never replaces a queued job, such as an administrator's stop. */
-static int start_members(struct unit_hook *h)
+static int start_units(struct unit_hook *h)
 {
     bool selective = wants_stopped_service(h);
     int r = 0;
@@ -185,11 +185,11 @@ int unit_hook_promote(struct unit_hook *h)
     /* The sidecar ends this hook. Only it knows for how long a write stall has paused the budget (R15). */
     h->manager.deadline_ns = h->started_ns + h->budget_ns + STALL_MAX_NS;
     if (r == 0)
-        r = reset_members(h);
+        r = reset_units(h);
     if (r == 0)
         r = write_files_and_open_gate(h);
     if (r == 0)
-        r = start_members(h);
+        r = start_units(h);
     if (r == 0)
         r = unit_hook_refresh(h);
     if (r == 0 && h->health.state == HEALTH_RUNNING) {

@@ -28,7 +28,7 @@ static bool await_empty(const struct unit_hook *h, uint64_t deadline_ns, void (*
 }
 
 /* A slice stops after the others, which may stop their containers in order. */
-void unit_hook_stop_members(struct unit_hook *h)
+void unit_hook_stop_units(struct unit_hook *h)
 {
     unit_set_sort_by_start_order(&h->set);
     for (int slices = 0; slices <= 1; slices++) {
@@ -122,7 +122,7 @@ int unit_hook_demote(struct unit_hook *h)
     unit_gate_close(h->run_dir);
     unit_track_escaped(h->run_dir);
     h->manager.deadline_ns = kill_ns;
-    unit_hook_stop_members(h);
+    unit_hook_stop_units(h);
     if (planned && clocks_boot_ns() < term_ns)
         await_leftover_children(h, term_ns);
     unit_terminate(h->run_dir);
@@ -137,6 +137,6 @@ int unit_hook_fence(struct unit_hook *h)
     unit_kill(h->run_dir);
     h->manager.deadline_ns = h->started_ns + h->budget_ns / 2;
     unit_hook_refresh(h);
-    unit_hook_stop_members(h);
+    unit_hook_stop_units(h);
     return kill_rest(h);
 }

@@ -111,7 +111,7 @@ static pid_t start_launcher(const struct child_request *request, const struct pi
                                       {"--page-fd", request->page_fd >= 0 ? page : NULL},
                                       {"--epoch", request->page_fd >= 0 ? epoch : NULL},
                                       {"--urgent", request->urgent ? "yes" : NULL},
-                                      {"--seek-marked", request->scan_marked ? "yes" : NULL},
+                                      {"--seek-marked", request->scan_env_tags ? "yes" : NULL},
                                       {"--nice", raised && !request->urgent ? nice_text : NULL}};
 
     for (unsigned i = 0; i < ARRAY_SIZE(options); i++)

@@ -39,7 +39,7 @@ struct child_request {
     const char *cgroup; /* directory to join; NULL: none */
     const char *record; /* of its tree (proc/tree.h); NULL: it is not supervised */
     bool urgent;        /* it stops a controller, or says whether one runs: see proc/priority.h */
-    bool scan_marked;   /* sets GALERA_LEASE_MARKED: see hook/hook.h */
+    bool scan_env_tags; /* sets GALERA_LEASE_MARKED: see hook/hook.h */
     int page_fd;        /* >= 0: check on this page first ... */
     uint64_t epoch;     /* ... whether this epoch may start */
 };

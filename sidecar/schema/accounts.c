@@ -32,7 +32,7 @@ static bool account_is_valid(const struct schema_account *account)
     if (!account->password)
         return true;
     size_t length = strlen(account->password);
-    if (length == 0 || length > ACCESS_PASSWORD_MAX)
+    if (length == 0 || length > ENDPOINT_PASSWORD_MAX)
         return false;
     for (size_t i = 0; i < length; i++)
         if ((unsigned char)account->password[i] < ' ' || (unsigned char)account->password[i] > '~')

@@ -40,11 +40,11 @@ enum login login_compare_priv(const char *priv, const char *password)
 enum login login_compare_account(struct blocking *db, const char *user, const char *host,
                                  const char *password)
 {
-    char quoted[2 * ACCESS_ENDPOINT_MAX + 3];
+    char quoted[2 * ENDPOINT_TEXT_MAX + 3];
     struct strbuf s;
 
     strbuf_init(&s, quoted, sizeof quoted);
-    statement_add_quoted(&s, host, ACCESS_ENDPOINT_MAX);
+    statement_add_quoted(&s, host, ENDPOINT_TEXT_MAX);
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(
         db, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s", user, quoted);
 

@@ -50,7 +50,7 @@ int schema_password_print_variables(struct sink *sink, const struct schema_accou
                        "SET @galera_lease_password = <password>");
     else {
         strbuf_add(&s, "SET @galera_lease_password = ");
-        statement_add_quoted(&s, account->password, ACCESS_PASSWORD_MAX);
+        statement_add_quoted(&s, account->password, ENDPOINT_PASSWORD_MAX);
     }
     int r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, "", sql);
 
@@ -100,7 +100,7 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
                   "      do: to avoid that, set a new password while strict_password_validation is OFF");
     sink->sent_password = true;
     strbuf_add(s, " IDENTIFIED BY ");
-    statement_add_quoted(s, password, ACCESS_PASSWORD_MAX);
+    statement_add_quoted(s, password, ENDPOINT_PASSWORD_MAX);
     strbuf_add(s, NO_EXPIRY);
     return 0;
 }

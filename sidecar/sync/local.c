@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "state/machine.h"
 #include "sync/problem.h"
 #include "sync/wire.h"
@@ -23,13 +23,14 @@
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
                                 struct sync_problem *problem)
 {
-    char secret[ACCESS_PASSWORD_MAX + 1] = "";
-    int r = access_password_read(path, secret);
-    bool derived = r == ACCESS_OK && strlen(secret) >= SEAL_SECRET_MIN && seal_derive_key(secret, lease, ret);
+    char secret[ENDPOINT_PASSWORD_MAX + 1] = "";
+    int r = endpoint_password_read(path, secret);
+    bool derived =
+        r == ENDPOINT_OK && strlen(secret) >= SEAL_SECRET_MIN && seal_derive_key(secret, lease, ret);
 
     explicit_bzero(secret, sizeof secret);
-    if (r != ACCESS_OK)
-        return sync_fail(problem, KEY_REMEDY, "The key file %s %s", path, access_result_text(r));
+    if (r != ENDPOINT_OK)
+        return sync_fail(problem, KEY_REMEDY, "The key file %s %s", path, endpoint_result_text(r));
     return derived
                ? SYNC_OK
                : sync_fail(problem, KEY_REMEDY, "The key in %s is unusable: it needs at least %d characters",

@@ -14,6 +14,6 @@ enum dependencies_kind { DEPENDENCIES_REQUIRED, DEPENDENCIES_ALL };
 int dependencies_find_stopped(struct manager *manager, const struct unit_set *set, const char *run_dir,
                               const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE]);
 
-/* The same, for all that the members require. */
+/* The same, for all that the units require. */
 int dependencies_find_stopped_required(struct manager *manager, const struct unit_set *set,
                                        const char *run_dir, char ret[UNIT_NAME_SIZE]);

@@ -27,7 +27,7 @@ struct drop_in_settings {
 
 void drop_in_format_path(const char *unit, char ret[PATH_MAX]);
 void drop_in_format_gate(const struct drop_in_settings *settings, const struct unit_set *set,
-                         const struct unit_info *member, char ret[DROP_IN_SIZE]);
+                         const struct unit_info *unit, char ret[DROP_IN_SIZE]);
 
 /* A block holds while the file @key exists. That is the block of the set's first unit. */
 void drop_in_format_block(const char *lease, const char *key, char ret[DROP_IN_SIZE]);
@@ -39,7 +39,7 @@ enum drop_in_file drop_in_probe_file(const char *unit, const char *lease);
 
 /* Does the file have the text of drop_in_format_gate()? */
 bool drop_in_up_to_date(const struct drop_in_settings *settings, const struct unit_set *set,
-                        const struct unit_info *member);
+                        const struct unit_info *unit);
 
 enum drop_in_state drop_in_state(const struct unit_info *unit);
 bool drop_in_any_legacy(const struct unit_set *set);
@@ -51,7 +51,7 @@ bool drop_in_has_credential(const struct unit_info *service);
 bool drop_in_accepts_risk(const struct unit_info *unit);
 
 /* Finds a later drop-in that undoes ours, or would. Returns the setting's name, or NULL. */
-const char *drop_in_find_override(const struct unit_set *set, const struct unit_info *member, char *ret_path,
+const char *drop_in_find_override(const struct unit_set *set, const struct unit_info *unit, char *ret_path,
                                   size_t size);
 
 /* Adds to the list @names the units that have a gate or a block of @lease. */

@@ -121,8 +121,8 @@ static bool needs_successful_stop(const struct unit_info *u)
 }
 
 /* @e holds the recorded entry, and is updated. */
-static enum health_state assess_member(const struct unit_set *set, const struct unit_info *u,
-                                       struct record_entry *e)
+static enum health_state assess_unit(const struct unit_set *set, const struct unit_info *u,
+                                     struct record_entry *e)
 {
     enum unit_role role = unit_set_role(set, u);
     bool stop_unproven = e->kind == RECORD_EXTERNAL && unit_info_has_failed(u) && needs_successful_stop(u);
@@ -163,7 +163,7 @@ static void describe_end(const struct unit_info *u, const struct record_entry *e
     snprintf(h->text, sizeof h->text, "%s: %s", u->id, how);
 }
 
-/* One entry for each member, as the record has it. */
+/* One entry for each unit, as the record has it. */
 static void load_entries(const struct unit_set *set, const char *run_dir, struct health *h)
 {
     _cleanup_(fclosep) FILE *record = NULL;
@@ -190,7 +190,7 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
 {
     load_entries(set, run_dir, h);
     h->state = HEALTH_RUNNING;
-    h->dead_members = 0;
+    h->dead_units = 0;
     for (size_t i = 0; i < set->count; i++) {
         const struct unit_info *u = &set->units[i];
         struct record_entry *e = &h->entries[i], before = *e;
@@ -200,10 +200,10 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
         if (r < 0)
             return r;
         snprintf(e->name, sizeof e->name, "%s", u->id);
-        enum health_state state = assess_member(set, u, e);
+        enum health_state state = assess_unit(set, u, e);
 
-        h->dead_members |= (uint64_t)(state != HEALTH_RUNNING) << i;
-        /* A failure is the cause; other members may have been stopped for it. */
+        h->dead_units |= (uint64_t)(state != HEALTH_RUNNING) << i;
+        /* A failure is the cause; other units may have been stopped for it. */
         if (state > h->state || (state == HEALTH_DEAD && h->stopped_cleanly && unit_info_has_failed(u))) {
             h->state = state;
             describe_end(u, e, h);

@@ -19,7 +19,7 @@ struct health {
     char text[HEALTH_TEXT_SIZE]; /* unless it runs: "cmon.service: exit status 1" */
     bool stopped_cleanly;        /* it ended without a failure, maybe stopped by hand */
     bool record_outdated;        /* the entries differ from the record */
-    uint64_t dead_members;       /* one bit for each member that does not run as it should */
+    uint64_t dead_units;         /* one bit for each unit that does not run as it should */
     size_t count;
     struct record_entry entries[UNIT_SET_MAX];
 };

@@ -29,7 +29,7 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *err
  * Only the daemon gets the match: sd-bus cannot match an argument that follows a number. Daemons differ in
  * how they read a backslash, so a name with one matches all jobs. The reference ends with the connection.
  */
-static int watch_member(struct job_watch *w, const struct unit_info *u)
+static int watch_one_unit(struct job_watch *w, const struct unit_info *u)
 {
     char match[UNIT_NAME_SIZE + 200];
     int length = snprintf(match, sizeof match,
@@ -56,7 +56,7 @@ void job_watch_open(struct job_watch *w, const struct unit_set *set)
         r = sd_bus_call_method_async(w->bus, NULL, SERVICE, OBJECT, MANAGER, "Subscribe", NULL, NULL, "");
     UNIT_SET_FOREACH (u, set)
         if (r >= 0 && unit_set_role(set, u) != UNIT_JOB)
-            r = watch_member(w, u);
+            r = watch_one_unit(w, u);
     if (r < 0)
         job_watch_close(w);
 }

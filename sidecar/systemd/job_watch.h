@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Hears of new jobs of the members, and keeps the members loaded. systemd unloads a disabled unit as soon as
+ * Hears of new jobs of the units, and keeps the units loaded. systemd unloads a disabled unit as soon as
  * it has stopped, and forgets how it stopped.
  *
  * This uses the D-Bus daemon, which queues the signals for a frozen sidecar. On systemd's private socket,
@@ -14,7 +14,7 @@
 struct job_watch {
     sd_bus *bus;
     const struct unit_set *set;
-    uint64_t had_job; /* one bit for each member; the caller clears them */
+    uint64_t had_job; /* one bit for each unit; the caller clears them */
 };
 
 /* Does nothing if it is open, or if there is no D-Bus. @set must keep its address and its order. */

@@ -18,7 +18,7 @@
 
 enum severity { REFUSED, RISK, ADVICE };
 
-struct member {
+struct unit_check {
     const struct shape *shape;
     const struct unit_info *unit;
     const struct shape_facts *facts;
@@ -27,8 +27,8 @@ struct member {
 };
 
 /* @format has two lines: the reason and the recipe. */
-__attribute__((format(printf, 3, 4))) static void add_problem(const struct member *m, enum severity severity,
-                                                              const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void add_problem(const struct unit_check *m,
+                                                              enum severity severity, const char *format, ...)
 {
     char text[2 * SHAPE_TEXT_SIZE];
     va_list args;
@@ -60,18 +60,18 @@ static bool any_matches(const char *patterns, const char *names)
     return false;
 }
 
-static const char *how_to_add(const struct member *m)
+static const char *how_to_add(const struct unit_check *m)
 {
     return m->shape->unit_arguments ? "with --unit" : "to controller_unit on every host";
 }
 
-static const char *how_to_exclude(const struct member *m)
+static const char *how_to_exclude(const struct unit_check *m)
 {
     return m->shape->unit_arguments ? "with --exclude-unit" : "in controller_exclude";
 }
 
 /* False: the other rules would add nothing. */
-static bool check_unit_is_eligible(const struct member *m)
+static bool check_unit_is_eligible(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
 
@@ -98,7 +98,7 @@ static bool check_unit_is_eligible(const struct member *m)
 }
 
 /* These may or may not do the controller's work. A unit that the gate skips still satisfies Requires=. */
-static void add_possible_members(const struct member *m, char missing[UNIT_SET_NAMES_SIZE])
+static void add_possible_units(const struct unit_check *m, char missing[UNIT_SET_NAMES_SIZE])
 {
     const char *const lists[] = {m->role == UNIT_SLICE ? "" : m->unit->required_by, m->unit->upholds,
                                  m->unit->on_success};
@@ -110,7 +110,7 @@ static void add_possible_members(const struct member *m, char missing[UNIT_SET_N
                 wordlist_add(missing, UNIT_SET_NAMES_SIZE, name.word);
 }
 
-static void check_related_units(const struct member *m)
+static void check_related_units(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
     const char *const wanted[] = {u->wants, u->requires_, u->binds_to, u->upholds};
@@ -118,7 +118,7 @@ static void check_related_units(const struct member *m)
 
     unit_set_list_missing(m->shape->set, u, m->shape->excluded, missing);
     if (!u->accept)
-        add_possible_members(m, missing);
+        add_possible_units(m, missing);
     for (size_t i = 0; i < ARRAY_SIZE(wanted); i++)
         WORDLIST_FOREACH (name, wanted[i]) {
             const struct unit_info *other = unit_set_find(m->shape->set, name.word);
@@ -146,7 +146,7 @@ static bool timer_repeats(const struct unit_info *timer)
     return timer->timers_calendar[0] || strstr(timer->timers_monotonic, "OnUnit");
 }
 
-static void check_job(const struct member *m)
+static void check_job(const struct unit_check *m)
 {
     const struct unit_set *set = m->shape->set;
     const struct unit_info *u = m->unit, *timer = unit_set_trigger_of(set, u, "timer");
@@ -172,7 +172,7 @@ static void check_job(const struct member *m)
 }
 
 /* A unit that does not run here has no processes to check. The first host and each start check them. */
-static void check_processes(const struct member *m)
+static void check_processes(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
 
@@ -209,7 +209,7 @@ static void check_processes(const struct member *m)
             "start the unit first, so that its processes can be seen");
 }
 
-static void check_gate(const struct member *m)
+static void check_gate(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
     const struct shape_facts *f = m->facts;
@@ -241,7 +241,7 @@ static const char *find_ungated_command(const struct unit_info *u, unsigned vers
     return u->exec_start_post[0] ? "ExecStartPost=" : NULL;
 }
 
-static void check_start_commands(const struct member *m)
+static void check_start_commands(const struct unit_check *m)
 {
     const struct unit_info *u = m->unit;
     unsigned version = m->shape->systemd_version;
@@ -264,7 +264,7 @@ static void check_start_commands(const struct member *m)
                 : "join the commands in one ExecStart=, with sh -c 'FIRST && exec SECOND'");
 }
 
-static void check_member(const struct member *m)
+static void check_one_unit(const struct unit_check *m)
 {
     if (!check_unit_is_eligible(m))
         return;
@@ -293,14 +293,14 @@ static void check_member(const struct member *m)
 
 void shape_check(const struct shape *s, struct shape_problems *ret)
 {
-    const struct member first = {.unit = &s->set->units[0], .problems = ret};
+    const struct unit_check first = {.unit = &s->set->units[0], .problems = ret};
     bool has_work = false;
 
     ret->count = 0;
     for (size_t i = 0; i < s->set->count; i++) {
         const struct unit_info *u = &s->set->units[i];
 
-        check_member(&(struct member){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
+        check_one_unit(&(struct unit_check){s, u, &s->facts[i], unit_set_role(s->set, u), ret});
         has_work = has_work || !unit_name_has_type(u->id, "target slice") || !unit_info_loaded(u);
     }
     if (!has_work && (ret->count == 0 || ret->list[0].is_acceptable_risk))

@@ -5,7 +5,7 @@
 #define SHAPE_PROBLEMS_MAX 16
 #define SHAPE_TEXT_SIZE    700
 
-/* What systemd's properties do not say about a member (inspect.h). */
+/* What systemd's properties do not say about a unit (inspect.h). */
 struct shape_facts {
     bool cgroup_populated;          /* its cgroup has a process */
     bool main_outside_cgroup;       /* its main process is in another cgroup */

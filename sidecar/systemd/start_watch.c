@@ -26,7 +26,7 @@ static uint64_t fingerprint_files(void)
     return sum;
 }
 
-/* One bit for each member whose program cannot be run. */
+/* One bit for each unit whose program cannot be run. */
 static uint64_t fingerprint_programs(const struct unit_set *set)
 {
     const char *program;

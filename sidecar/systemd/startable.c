@@ -64,10 +64,10 @@ static bool waits_for_inactive_unit(struct manager *m, const struct unit_set *se
     WORDLIST_FOREACH (name, u->after) {
         bool pulled_in = unit_set_find(set, name.word);
 
-        UNIT_SET_FOREACH (member, set)
-            pulled_in = pulled_in || wordlist_has(member->requires_, name.word) ||
-                        wordlist_has(member->wants, name.word) || wordlist_has(member->binds_to, name.word) ||
-                        wordlist_has(member->upholds, name.word);
+        UNIT_SET_FOREACH (unit, set)
+            pulled_in = pulled_in || wordlist_has(unit->requires_, name.word) ||
+                        wordlist_has(unit->wants, name.word) || wordlist_has(unit->binds_to, name.word) ||
+                        wordlist_has(unit->upholds, name.word);
         if (pulled_in && unit_name_has_type(name.word, "service target mount automount") &&
             would_start(m, name.word))
             return true;

@@ -50,10 +50,10 @@ static bool requires_failed_unit(struct manager *m, const struct unit_set *set, 
 enum stop_request stop_request_read(struct manager *m, const struct unit_set *set, const struct health *h,
                                     uint64_t had_job)
 {
-    enum stop_request worst = h->dead_members != 0 ? STOP_REQUESTED : STOP_UNREQUESTED;
+    enum stop_request worst = h->dead_units != 0 ? STOP_REQUESTED : STOP_UNREQUESTED;
 
     for (size_t i = 0; i < set->count && worst != STOP_UNREQUESTED; i++) {
-        if (!(h->dead_members >> i & 1))
+        if (!(h->dead_units >> i & 1))
             continue;
         enum stop_request request = stop_request_of(&set->units[i]);
 

@@ -16,9 +16,9 @@ enum stop_request {
     STOP_UNREQUESTED,
 };
 
-/* Of a member that no longer runs. Pure. */
-enum stop_request stop_request_of(const struct unit_info *member);
+/* Of a unit that no longer runs. Pure. */
+enum stop_request stop_request_of(const struct unit_info *unit);
 
-/* Of all members that @health finds dead. @had_job has one bit for each member. Asks about other units. */
+/* Of all units that @health finds dead. @had_job has one bit for each unit. Asks about other units. */
 enum stop_request stop_request_read(struct manager *manager, const struct unit_set *set,
                                     const struct health *health, uint64_t had_job);

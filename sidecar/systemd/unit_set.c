@@ -81,7 +81,7 @@ void unit_set_list_missing(const struct unit_set *set, const struct unit_info *u
     const char *const relatives[] = {u->triggered_by, u->consists_of, u->bound_by};
 
     ret[0] = '\0';
-    /* What a member triggers does its work, and cannot be excluded. Connections have no lasting name. */
+    /* What a unit triggers does its work, and cannot be excluded. Connections have no lasting name. */
     WORDLIST_FOREACH (name, u->accept ? "" : u->triggers)
         if (!unit_set_find(set, name.word))
             wordlist_add(ret, UNIT_SET_NAMES_SIZE, name.word);
@@ -101,11 +101,11 @@ bool unit_set_list_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZ
 }
 
 /* Reads the trigger's side: TriggeredBy= lacks the units that systemd has not loaded. */
-const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *member,
+const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *unit,
                                             const char *types)
 {
     UNIT_SET_FOREACH (u, set)
-        if (unit_name_has_type(u->id, types) && wordlist_has(u->triggers, member->id))
+        if (unit_name_has_type(u->id, types) && wordlist_has(u->triggers, unit->id))
             return u;
     return NULL;
 }
@@ -147,7 +147,7 @@ bool unit_set_has_role(const struct unit_set *set, enum unit_role role)
     return false;
 }
 
-/* Must @u wait for one of the members from index @first on? */
+/* Must @u wait for one of the units from index @first on? */
 static bool is_ordered_after_any(const struct unit_set *set, const struct unit_info *u, size_t first)
 {
     for (size_t i = first; i < set->count; i++)

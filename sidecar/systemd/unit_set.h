@@ -9,7 +9,7 @@
 
 enum unit_role {
     UNIT_DAEMON,  /* starts once in an epoch; its end is the controller's end */
-    UNIT_WORKER,  /* a part of another member, or a socket's service: may exit and start again */
+    UNIT_WORKER,  /* a part of another unit, or a socket's service: may exit and start again */
     UNIT_JOB,     /* runs now and then, and ends by itself */
     UNIT_TRIGGER, /* a timer, socket or path */
     UNIT_GROUP,   /* a target, or a service that only stands for its parts */
@@ -31,7 +31,7 @@ struct unit_set {
 /* Replaces the set by the units in the list @names. */
 int unit_set_read(struct unit_set *set, struct manager *manager, const char *names);
 
-/* Adds the units that belong to the members, except those in the list @excluded. */
+/* Adds the units that belong to those of the set, except those in the list @excluded. */
 int unit_set_expand(struct unit_set *set, struct manager *manager, const char *excluded);
 
 /* Replaces the set by units of which only the names are known. */
@@ -41,21 +41,21 @@ void unit_set_deinit(struct unit_set *set);
 
 /* The rest is pure. */
 
-/* The first member that the list @names has, also by an alias; NULL: none. */
+/* The first unit that the list @names has, also by an alias; NULL: none. */
 const struct unit_info *unit_set_find(const struct unit_set *set, const char *names);
 
-/* Writes the list of the units that belong to @member, but are neither members nor excluded. */
-void unit_set_list_missing(const struct unit_set *set, const struct unit_info *member, const char *excluded,
+/* Writes the list of the units that belong to @unit, but are neither in the set nor excluded. */
+void unit_set_list_missing(const struct unit_set *set, const struct unit_info *unit, const char *excluded,
                            char ret[UNIT_SET_NAMES_SIZE]);
 
-/* Writes the list of the members. False: it does not fit. */
+/* Writes the list of the set's units. False: it does not fit. */
 bool unit_set_list_names(const struct unit_set *set, char ret[UNIT_SET_NAMES_SIZE]);
 
-enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *member);
+enum unit_role unit_set_role(const struct unit_set *set, const struct unit_info *unit);
 bool unit_set_has_role(const struct unit_set *set, enum unit_role role);
 
-/* The member of one of @types that triggers @member; NULL: none. */
-const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *member,
+/* The unit of one of @types that triggers @unit; NULL: none. */
+const struct unit_info *unit_set_trigger_of(const struct unit_set *set, const struct unit_info *unit,
                                             const char *types);
 
 /* Sorts by After=. systemd orders only the jobs that are queued together, and we queue one by one. */

@@ -109,7 +109,7 @@ static bool detect_death(struct watch *w)
 
     if (w->set.count > 1 && !unit_gate_is_open(w->run_dir)) { /* jobs and workers could not start */
         w->health->stopped_cleanly = false;
-        w->health->dead_members = 0;
+        w->health->dead_units = 0;
         snprintf(w->health->text, sizeof w->health->text, "%s: its gate was removed", w->set.units[0].id);
         return true;
     }

@@ -2,7 +2,7 @@
 /*
  * Watches running units for their end, and follows the processes that leave their cgroups.
  *
- * A pidfd shows the end of a main process at once. Members without one are polled twice a second. systemd's
+ * A pidfd shows the end of a main process at once. Units without one are polled twice a second. systemd's
  * signals only help to tell a requested stop from a crash (job_watch.h).
  */
 #include "systemd/health.h"
@@ -21,7 +21,7 @@ struct watch_spec {
     const char *names; /* a list */
     const char *run_dir, *sidecar_unit;
     int cancel_fd;
-    /* A member that still runs has got a stop job, or none has one any more. */
+    /* A unit that still runs has got a stop job, or none has one any more. */
     void (*on_stopping)(const struct watch_spec *spec, bool stopping);
 };
 

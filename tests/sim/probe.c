@@ -17,7 +17,7 @@ static unsigned node_of(struct world *w, struct host *h, unsigned endpoint)
     return h->proxied[endpoint];
 }
 
-void probe_send(struct world *w, struct host *h, const struct lease_command *c)
+void pulse_sender_send(struct world *w, struct host *h, const struct lease_command *c)
 {
     if (c->probe.pulse)
         check_stall_timeout(w, h);

@@ -150,7 +150,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
             enable_claim_sent(w, h, &c->write.wanted);
         statement_send(w, h, c);
         break;
-    case LEASE_COMMAND_PROBE: probe_send(w, h, c); break;
+    case LEASE_COMMAND_PROBE: pulse_sender_send(w, h, c); break;
     case LEASE_COMMAND_CANCEL: statement_cancel(w, h); break;
     case LEASE_COMMAND_HOOK:
         check_hook(w, h, c);
@@ -289,8 +289,8 @@ static void poll_health(struct world *w, struct host *h)
 }
 
 /*
- * A member whose own database node is down is unfit (R11, db/reach.h). Only L4 relies on that. The other
- * profiles let such a member win, because the daemon notices a failure some seconds late.
+ * A member whose own database node is down is unfit (R11, db/controller_node.h). Only L4 relies on that. The
+ * other profiles let such a member win, because the daemon notices a failure some seconds late.
  */
 static void check_local_node(struct world *w, struct host *h)
 {

@@ -375,7 +375,7 @@ void statement_on_answer(struct world *w, unsigned id);
 void statement_cancel(struct world *w, struct host *h);
 
 /* probe.c */
-void probe_send(struct world *w, struct host *h, const struct lease_command *c);
+void pulse_sender_send(struct world *w, struct host *h, const struct lease_command *c);
 void probe_on_arrival(struct world *w, const struct event *e);
 void probe_on_answer(struct world *w, const struct event *e);
 

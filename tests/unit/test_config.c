@@ -221,7 +221,7 @@ static void test_missing_file_is_an_error(void **state)
 /* Too long for its field: refused, never cut. */
 static void test_overlong_value_is_refused(void **state)
 {
-    char text[2048] = BASE, user[ACCESS_USER_MAX + 2], expected[256];
+    char text[2048] = BASE, user[ENDPOINT_USER_MAX + 2], expected[256];
 
     (void)state;
     memset(user, 'u', sizeof user - 1);

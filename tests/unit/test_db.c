@@ -14,10 +14,10 @@
 
 #include <cmocka.h>
 
-#include "db/access.h"
+#include "db/endpoint.h"
 #include "db/answer.h"
 #include "db/client.h"
-#include "db/facts.h"
+#include "db/session.h"
 #include "db/rows.h"
 #include "db/statement.h"
 #include "db/table.h"
@@ -80,10 +80,10 @@ static void test_server_is_writable_only_with_read_only_off(void **state)
     static const char *const read_only[] = {"1", "ON", "NO_LOCK", "NO_LOCK_NO_ADMIN", "2", "3", "00", ""};
 
     (void)state;
-    assert_true(facts_parse_writable("0"));
-    assert_true(facts_parse_writable("OFF"));
+    assert_true(session_parse_writable("0"));
+    assert_true(session_parse_writable("OFF"));
     for (size_t i = 0; i < sizeof(read_only) / sizeof(read_only[0]); i++)
-        if (facts_parse_writable(read_only[i]))
+        if (session_parse_writable(read_only[i]))
             fail_msg("%s", read_only[i]);
 }
 
@@ -385,22 +385,22 @@ static void test_write_statement_needs_valid_next_version(void **state)
 
 static void test_malformed_endpoints_are_rejected(void **state)
 {
-    struct access_endpoint e;
+    struct endpoint e;
     static const char *const bad[] = {"",           "unix:relative", "unix:", "host:", "host:0",
                                       "host:65536", "host:1x",       ":3306", "a b:1", "[::1",
                                       "[::1]x",     "::1",           "h;ost"};
     (void)state;
 
-    assert_int_equal(access_endpoint_parse("unix:/run/x.sock", &e), ACCESS_OK);
+    assert_int_equal(endpoint_parse("unix:/run/x.sock", &e), ENDPOINT_OK);
     assert_string_equal(e.socket, "/run/x.sock");
-    assert_int_equal(access_endpoint_parse("db1.example:3307", &e), ACCESS_OK);
+    assert_int_equal(endpoint_parse("db1.example:3307", &e), ENDPOINT_OK);
     assert_true(e.port == 3307 && e.socket[0] == '\0' && strcmp(e.host, "db1.example") == 0);
-    assert_int_equal(access_endpoint_parse("10.0.0.1", &e), ACCESS_OK);
+    assert_int_equal(endpoint_parse("10.0.0.1", &e), ENDPOINT_OK);
     assert_int_equal(e.port, 3306);
-    assert_int_equal(access_endpoint_parse("[fe80::1]:4", &e), ACCESS_OK);
+    assert_int_equal(endpoint_parse("[fe80::1]:4", &e), ENDPOINT_OK);
     assert_string_equal(e.host, "fe80::1");
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_int_equal(access_endpoint_parse(bad[i], &e), ACCESS_MALFORMED);
+        assert_int_equal(endpoint_parse(bad[i], &e), ENDPOINT_MALFORMED);
 }
 
 static int read_password_file(const char *content, mode_t mode, char *ret_password)
@@ -411,7 +411,7 @@ static int read_password_file(const char *content, mode_t mode, char *ret_passwo
     assert_int_equal(write(fd, content, strlen(content)), (ssize_t)strlen(content));
     assert_int_equal(fchmod(fd, mode), 0);
     close(fd);
-    int r = access_password_read(path, ret_password);
+    int r = endpoint_password_read(path, ret_password);
     unlink(path);
     return r;
 }
@@ -428,23 +428,23 @@ static void test_password_needs_a_private_text_file(void **state)
                  {" s3cret\n", " s3cret"},
                  {"one\ntwo\n", "one"},
                  {"p\xc3\xa4ss\n", "p\xc3\xa4ss"}};
-    char password[ACCESS_PASSWORD_MAX + 1];
+    char password[ENDPOINT_PASSWORD_MAX + 1];
     (void)state;
 
-    assert_int_equal(read_password_file("s3cret\n", 0600, password), ACCESS_OK);
+    assert_int_equal(read_password_file("s3cret\n", 0600, password), ENDPOINT_OK);
     assert_string_equal(password, "s3cret");
-    assert_int_equal(read_password_file("s3cret\n", 0640, password), ACCESS_EXPOSED);
-    assert_int_equal(read_password_file("s3cret\n", 0604, password), ACCESS_EXPOSED);
-    assert_int_equal(read_password_file("", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(read_password_file("a\tb\n", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(read_password_file("\r\n", 0600, password), ACCESS_UNSUITABLE);
-    assert_int_equal(read_password_file("s3cret\rx\n", 0600, password), ACCESS_UNSUITABLE);
+    assert_int_equal(read_password_file("s3cret\n", 0640, password), ENDPOINT_EXPOSED);
+    assert_int_equal(read_password_file("s3cret\n", 0604, password), ENDPOINT_EXPOSED);
+    assert_int_equal(read_password_file("", 0600, password), ENDPOINT_UNSUITABLE);
+    assert_int_equal(read_password_file("a\tb\n", 0600, password), ENDPOINT_UNSUITABLE);
+    assert_int_equal(read_password_file("\r\n", 0600, password), ENDPOINT_UNSUITABLE);
+    assert_int_equal(read_password_file("s3cret\rx\n", 0600, password), ENDPOINT_UNSUITABLE);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(read_password_file(cases[i].file, 0600, password), ACCESS_OK);
+        assert_int_equal(read_password_file(cases[i].file, 0600, password), ENDPOINT_OK);
         assert_string_equal(password, cases[i].password);
     }
-    assert_int_equal(access_password_read("/nonexistent/x", password), ACCESS_UNREADABLE);
-    assert_int_equal(access_password_read("/tmp", password), ACCESS_EXPOSED);
+    assert_int_equal(endpoint_password_read("/nonexistent/x", password), ENDPOINT_UNREADABLE);
+    assert_int_equal(endpoint_password_read("/tmp", password), ENDPOINT_EXPOSED);
 }
 
 static void count_answer(const struct client_answer *answer, void *userdata)
@@ -464,7 +464,7 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
 
     (void)state;
     for (size_t i = 0; i < 3; i++)
-        assert_int_equal(access_endpoint_parse("unix:/nonexistent/socket", &config.endpoints[i]), ACCESS_OK);
+        assert_int_equal(endpoint_parse("unix:/nonexistent/socket", &config.endpoints[i]), ENDPOINT_OK);
     assert_int_equal(client_new(&config, count_answer, &answers, &client), 0);
     client_tick(client, LEASE_NS_PER_S);
     assert_int_equal(client_read_lease(client, 1, false, false), 0);

@@ -26,7 +26,7 @@
 static char name[64], similar_name[64],
     large_variables[3][60000]; /* the name is only ours: other tests run beside this one */
 static const char *const marks[] = {CONTROLLER, name, NULL};
-static const struct scan scan = {.marks = marks, .optional_mark = STATE_DIR};
+static const struct scan scan = {.env_tags = marks, .optional_env_tag = STATE_DIR};
 
 static bool has_environment(pid_t pid)
 {

@@ -20,7 +20,7 @@
 static char directory[64];
 static const char *server_user;
 pid_t server_pid;
-struct access_endpoint root_endpoint;
+struct endpoint root_endpoint;
 
 uint64_t now_ns(void)
 {
@@ -126,7 +126,7 @@ int fixture_setup(void **state)
         return -1;
     }
     snprintf(text, sizeof(text), "unix:%s/s", directory);
-    access_endpoint_parse(text, &root_endpoint);
+    endpoint_parse(text, &root_endpoint);
     for (int i = 0; i < 3; i++) /* a port that was free may be taken when the server wants it */
         if (start_server(""))
             return 0;

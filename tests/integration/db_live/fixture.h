@@ -19,7 +19,7 @@
 #include "db/worker.h"
 
 extern pid_t server_pid; /* 0: none runs */
-extern struct access_endpoint root_endpoint;
+extern struct endpoint root_endpoint;
 
 uint64_t now_ns(void);
 

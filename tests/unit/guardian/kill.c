@@ -173,7 +173,7 @@ static void test_process_is_killed_during_exec(void **state)
     for (int round = 0; round < 200; round++) {
         pid_t ours = start_marked_orphan("cmon", in_dir("again"));
 
-        scan_kill(&(struct scan){.marks = marks});
+        scan_kill(&(struct scan){.env_tags = marks});
         assert_process_exits(ours);
     }
 }

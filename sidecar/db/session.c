@@ -1,4 +1,4 @@
-#include "db/facts.h"
+#include "db/session.h"
 
 #include <string.h>
 #include <strings.h>
@@ -58,7 +58,7 @@ static bool read_status(struct link *link, struct worker_result *result)
     return true;
 }
 
-bool facts_parse_writable(const char *read_only)
+bool session_parse_writable(const char *read_only)
 {
     return strcmp(read_only, "0") == 0 || strcasecmp(read_only, "OFF") == 0;
 }
@@ -74,7 +74,7 @@ static bool read_identity(struct link *link, struct worker_result *result)
         return false;
     utf8_copy(f->version, sizeof(f->version), table_text(table, 0, 0));
     utf8_copy(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
-    f->writable = facts_parse_writable(table_text(table, 0, 3));
+    f->writable = session_parse_writable(table_text(table, 0, 3));
     bool on = table_equals(table, 0, 1, "1");
     const char *provider = table_text(table, 0, 4);
 
@@ -234,7 +234,7 @@ static bool check_galera(struct link *link, struct worker_result *result)
         "needs standalone = true");
 }
 
-bool facts_read(struct link *link, struct worker_result *result)
+bool session_start(struct link *link, struct worker_result *result)
 {
     if (!set_up_session(link, result) ||
         (link->config->dirty_reads &&

@@ -1,4 +1,4 @@
-#include "db/access.h"
+#include "db/endpoint.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -36,7 +36,7 @@ static bool parse_port(const char *text, uint16_t *ret_port)
     return true;
 }
 
-static bool parse_socket(const char *path, struct access_endpoint *endpoint)
+static bool parse_socket(const char *path, struct endpoint *endpoint)
 {
     if (path[0] != '/' || strlen(path) >= sizeof(endpoint->socket))
         return false;
@@ -47,7 +47,7 @@ static bool parse_socket(const char *path, struct access_endpoint *endpoint)
     return true;
 }
 
-static bool parse_tcp(const char *text, struct access_endpoint *endpoint)
+static bool parse_tcp(const char *text, struct endpoint *endpoint)
 {
     const char *host = text, *end, *port = NULL;
     bool v6 = text[0] == '[';
@@ -71,33 +71,33 @@ static bool parse_tcp(const char *text, struct access_endpoint *endpoint)
         return false;
     memcpy(endpoint->host, host, size);
     endpoint->host[size] = '\0';
-    endpoint->port = ACCESS_PORT_DEFAULT;
+    endpoint->port = ENDPOINT_PORT_DEFAULT;
     return !port || parse_port(port, &endpoint->port);
 }
 
-int access_endpoint_parse(const char *text, struct access_endpoint *ret_endpoint)
+int endpoint_parse(const char *text, struct endpoint *ret_endpoint)
 {
-    struct access_endpoint endpoint = {};
+    struct endpoint endpoint = {};
 
-    if (!text || strlen(text) > ACCESS_ENDPOINT_MAX)
-        return ACCESS_MALFORMED;
+    if (!text || strlen(text) > ENDPOINT_TEXT_MAX)
+        return ENDPOINT_MALFORMED;
     strcpy(endpoint.text, text);
     bool ok = strncmp(text, "unix:", 5) == 0 ? parse_socket(text + 5, &endpoint) : parse_tcp(text, &endpoint);
     if (!ok)
-        return ACCESS_MALFORMED;
+        return ENDPOINT_MALFORMED;
     *ret_endpoint = endpoint;
-    return ACCESS_OK;
+    return ENDPOINT_OK;
 }
 
-struct access_endpoint access_first_socket(const struct access_endpoint *endpoints, size_t count)
+struct endpoint endpoint_first_socket(const struct endpoint *endpoints, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (endpoints[i].socket[0])
             return endpoints[i];
-    return (struct access_endpoint){0};
+    return (struct endpoint){0};
 }
 
-bool access_endpoint_is_remote(const struct access_endpoint *endpoint)
+bool endpoint_is_remote(const struct endpoint *endpoint)
 {
     struct in6_addr v6;
     struct in_addr v4;
@@ -110,7 +110,7 @@ bool access_endpoint_is_remote(const struct access_endpoint *endpoint)
 }
 
 #define BOM        "\xef\xbb\xbf" /* the byte-order mark that some editors put before UTF-8 */
-#define BUFFER_MAX (sizeof BOM - 1 + ACCESS_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
+#define BUFFER_MAX (sizeof BOM - 1 + ENDPOINT_PASSWORD_MAX + 3) /* ... and a line end, and the NUL */
 
 /* Text copied from a website may have no-break spaces or zero-width marks. Old editors save Latin-1. */
 static bool has_invisible_char(const char *text)
@@ -158,64 +158,64 @@ static int read_password(int fd, char *buffer, char *ret_password, const char **
     struct stat st;
 
     if (fstat(fd, &st) < 0)
-        return ACCESS_UNREADABLE;
+        return ENDPOINT_UNREADABLE;
     if (!S_ISREG(st.st_mode) || (st.st_mode & (S_IRWXG | S_IRWXO)) ||
         (st.st_uid != 0 && st.st_uid != geteuid()))
-        return ACCESS_EXPOSED;
+        return ENDPOINT_EXPOSED;
 
     ssize_t size = read(fd, buffer, BUFFER_MAX - 1);
     if (size < 0)
-        return ACCESS_UNREADABLE;
+        return ENDPOINT_UNREADABLE;
     buffer[size] = '\0';
     if (memchr(buffer, '\0', (size_t)size))
-        return ACCESS_NOT_TEXT;
+        return ENDPOINT_NOT_TEXT;
     char *text = buffer + (starts_with(buffer, BOM) ? strlen(BOM) : 0);
     size_t length = strcspn(text, "\n"), end = length;
     if (length > 0 && text[length - 1] == '\r')
         length--;
-    if (length == 0 || length > ACCESS_PASSWORD_MAX)
-        return ACCESS_UNSUITABLE;
+    if (length == 0 || length > ENDPOINT_PASSWORD_MAX)
+        return ENDPOINT_UNSUITABLE;
     for (size_t i = 0; i < length; i++)
         if ((unsigned char)text[i] < ' ' || text[i] == 0x7f)
-            return ACCESS_UNSUITABLE;
+            return ENDPOINT_UNSUITABLE;
     memcpy(ret_password, text, length);
     ret_password[length] = '\0';
     *ret_warning = password_warning(ret_password, text + end);
-    return ACCESS_OK;
+    return ENDPOINT_OK;
 }
 
-int access_password_read_and_check(const char *path, char *ret_password, const char **ret_warning)
+int endpoint_password_read_and_check(const char *path, char *ret_password, const char **ret_warning)
 {
     char buffer[BUFFER_MAX];
     /* O_NONBLOCK: do not hang if the path is a FIFO. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     *ret_warning = NULL;
     if (fd < 0)
-        return ACCESS_UNREADABLE;
+        return ENDPOINT_UNREADABLE;
     int r = read_password(fd, buffer, ret_password, ret_warning);
     close(fd);
     explicit_bzero(buffer, sizeof(buffer));
     return r;
 }
 
-int access_password_read(const char *path, char *ret_password)
+int endpoint_password_read(const char *path, char *ret_password)
 {
     const char *ignored;
 
-    return access_password_read_and_check(path, ret_password, &ignored);
+    return endpoint_password_read_and_check(path, ret_password, &ignored);
 }
 
-const char *access_result_text(int result)
+const char *endpoint_result_text(int result)
 {
     switch (result) {
-    case ACCESS_OK: return "fine";
-    case ACCESS_MALFORMED: return "is not an endpoint: write unix:/path, host:port or [v6-address]:port";
-    case ACCESS_UNREADABLE: return "cannot be read: does it exist, and may this user read it?";
-    case ACCESS_EXPOSED:
+    case ENDPOINT_OK: return "fine";
+    case ENDPOINT_MALFORMED: return "is not an endpoint: write unix:/path, host:port or [v6-address]:port";
+    case ENDPOINT_UNREADABLE: return "cannot be read: does it exist, and may this user read it?";
+    case ENDPOINT_EXPOSED:
         return "is not private: it must be a regular file owned by root or this user, with no access for "
                "group or others (chmod 600)";
-    case ACCESS_NOT_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
-    case ACCESS_UNSUITABLE:
+    case ENDPOINT_NOT_TEXT: return "is not plain text, but UTF-16 or a binary file: save it as UTF-8";
+    case ENDPOINT_UNSUITABLE:
         return "contains no usable password: one line of at most 255 printable characters";
     default: return "is unusable";
     }

@@ -16,7 +16,7 @@
 
 #include "db/route.h"
 
-struct reach {
+struct controller_node {
     bool tested;    /* a read was answered or timed out */
     bool reachable; /* the endpoint answers causal reads */
     bool read_only; /* as of the last test or commit there */
@@ -25,11 +25,12 @@ struct reach {
 };
 
 /* Once a second. @in_use: the connection is needed for a statement of the lease. */
-void reach_tick(struct reach *reach, struct route *route, bool in_use);
+void controller_node_tick(struct controller_node *node, struct route *route, bool in_use);
 
 /* Handles a result from the connection to the controller's endpoint. */
-void reach_record_read(struct reach *reach, const struct route *route, const struct worker_result *result);
+void controller_node_record_read(struct controller_node *node, const struct route *route,
+                                 const struct worker_result *result);
 
 /* Handles a result from the background connection. */
-void reach_record_background_result(struct reach *reach, const struct route *route,
-                                    const struct worker_result *result);
+void controller_node_record_background_result(struct controller_node *node, const struct route *route,
+                                              const struct worker_result *result);

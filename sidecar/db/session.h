@@ -6,7 +6,7 @@
 #include "db/link.h"
 
 /* Interprets @@read_only: a number or, since MariaDB 12.0.1, the name of a level. */
-bool facts_parse_writable(const char *read_only);
+bool session_parse_writable(const char *read_only);
 
 /* Fills link->facts. Returns false if the connection is unusable; @result says why. */
-bool facts_read(struct link *link, struct worker_result *result);
+bool session_start(struct link *link, struct worker_result *result);

@@ -8,7 +8,7 @@
 #include "db/client.h"
 #include "db/route.h"
 
-struct probe {
+struct pulse_sender {
     struct route *route;
     client_callback callback;
     void *userdata;
@@ -18,16 +18,17 @@ struct probe {
     char sql[2048];
 };
 
-void probe_deinit(struct probe *probe);
+void pulse_sender_deinit(struct pulse_sender *sender);
 
 /* See route_renumber(). It ends the last probe. */
-void probe_renumber(struct probe *probe, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
+void pulse_sender_renumber(struct pulse_sender *sender, const size_t indexes[CLIENT_ENDPOINTS_MAX]);
 
 /* See client_probe(). */
-int probe_send(struct probe *probe, uint32_t id, uint32_t endpoints, const struct lease_nonce *nonce);
+int pulse_sender_send(struct pulse_sender *sender, uint32_t id, uint32_t endpoints,
+                      const struct lease_nonce *nonce);
 
 /* Passes the answers that have arrived to the callback. */
-void probe_dispatch(struct probe *probe);
+void pulse_sender_dispatch(struct pulse_sender *sender);
 
 /* Closes connections that are silent or unused. */
-void probe_tick(struct probe *probe);
+void pulse_sender_tick(struct pulse_sender *sender);

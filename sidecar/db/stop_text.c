@@ -1,4 +1,4 @@
-#include "db/bar.h"
+#include "db/stop_text.h"
 
 #include <stdio.h>
 
@@ -8,14 +8,14 @@ static const char *retired_by_name(const struct lease_row *row)
     return row->retired_by[0] ? row->retired_by : "the last member's host";
 }
 
-const char *bar_retired_text(const struct lease_row *row, char *buf, size_t size)
+const char *stop_text_retired(const struct lease_row *row, char *buf, size_t size)
 {
     snprintf(buf, size, "the lease is retired: the controller may run on %s, outside the lease's control",
              retired_by_name(row));
     return buf;
 }
 
-const char *bar_retired_advice(const struct lease_row *row, char *buf, size_t size)
+const char *stop_text_retired_advice(const struct lease_row *row, char *buf, size_t size)
 {
     snprintf(buf, size, "to use the lease again, run galera-lease enable on %s", retired_by_name(row));
     return buf;

@@ -2,7 +2,7 @@
 /* Tracks the lease row's mark, and lockouts, from the answers on the lease connection (R15). Pure. */
 #include "db/client.h"
 
-struct mark_state {
+struct pulse_mark {
     bool ever_marked;            /* the row has had a mark, so writes must set or clear it */
     bool held;                   /* the last answer was a read of a row that is not free */
     bool marked;                 /* the last answer was a read of a marked row ... */
@@ -11,13 +11,13 @@ struct mark_state {
     uint64_t last_accepted_ns;   /* when a statement last succeeded, or failed only because of a stall */
 };
 
-void mark_record_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns);
+void pulse_mark_record_answer(struct pulse_mark *mark, const struct client_answer *answer, uint64_t now_ns);
 
 /* True while a marked row stays unchanged. Switching servers would restart the wait for its expiry. */
-bool mark_is_stagnant(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
+bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);
 
 /*
  * All nodes reject our writes, as after a change of the password. That is no stall, and a leader must not
  * hide it by pulses on connections that are still logged in.
  */
-bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns);
+bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns);

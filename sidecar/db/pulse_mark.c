@@ -1,4 +1,4 @@
-#include "db/mark.h"
+#include "db/pulse_mark.h"
 
 #include "db/answer.h"
 
@@ -9,7 +9,7 @@ static bool is_stall_error(unsigned error)
            error == CR_SERVER_LOST || answer_server_full(error);
 }
 
-void mark_record_answer(struct mark_state *mark, const struct client_answer *answer, uint64_t now_ns)
+void pulse_mark_record_answer(struct pulse_mark *mark, const struct client_answer *answer, uint64_t now_ns)
 {
     if (!answer->error || is_stall_error(answer->error))
         mark->last_accepted_ns = now_ns;
@@ -25,13 +25,13 @@ void mark_record_answer(struct mark_state *mark, const struct client_answer *ans
     mark->ever_marked = mark->ever_marked || mark->marked;
 }
 
-bool mark_is_stagnant(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
+bool pulse_mark_is_stagnant(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns)
 {
     return mark->marked && now_ns - mark->counter_changed_ns > silence_ns / 2;
 }
 
 /* A statement that hangs counts when it is cancelled, after silence_ns. Our times are a tick early. */
-bool mark_locked_out(const struct mark_state *mark, uint64_t now_ns, uint64_t silence_ns)
+bool pulse_mark_locked_out(const struct pulse_mark *mark, uint64_t now_ns, uint64_t silence_ns)
 {
     return now_ns - mark->last_accepted_ns > 2 * silence_ns + 2 * LEASE_NS_PER_S;
 }

@@ -1,0 +1,61 @@
+#pragma once
+/*
+ * How to reach and enter a database: endpoints and the password file. Opens no connection.
+ *
+ * An endpoint is written "unix:/absolute/path", "host:port", "host" (port 3306) or "[v6-address]:port".
+ * Thread: any.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define ENDPOINT_TEXT_MAX     255 /* bytes of the text, without the NUL */
+#define ENDPOINT_PASSWORD_MAX 255
+#define ENDPOINT_USER_MAX     80
+#define ENDPOINT_PORT_DEFAULT 3306
+
+struct endpoint {
+    char text[ENDPOINT_TEXT_MAX + 1]; /* as written, for display */
+    char socket[108];                 /* path; empty: TCP */
+    char host[ENDPOINT_TEXT_MAX + 1];
+    uint16_t port;
+};
+
+/* TLS for connections to other hosts. Loopback uses it only with an old connector (link_open.c). */
+#define ENDPOINT_PATH_MAX 256
+struct endpoint_tls {
+    char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */
+    char cert[ENDPOINT_PATH_MAX], key[ENDPOINT_PATH_MAX]; /* client certificate; empty: none */
+};
+
+enum endpoint_result {
+    ENDPOINT_OK = 0,
+    ENDPOINT_MALFORMED,  /* endpoint: not one of the shapes above */
+    ENDPOINT_UNREADABLE, /* password file: does not exist, or may not be read by us; see errno */
+    ENDPOINT_EXPOSED,  /* password file: not a regular file of root's or ours, or group or others may read or
+                        write it */
+    ENDPOINT_NOT_TEXT, /* password file: UTF-16, or binary */
+    ENDPOINT_UNSUITABLE, /* password file: empty, too long, or holds control characters */
+};
+
+/* ENDPOINT_OK or ENDPOINT_MALFORMED. */
+int endpoint_parse(const char *text, struct endpoint *ret_endpoint);
+
+/* The first unix socket among @endpoints; all empty if there is none. */
+struct endpoint endpoint_first_socket(const struct endpoint *endpoints, size_t count);
+
+/* Does the text name another host? False for sockets, localhost, 127.0.0.0/8 and ::1. */
+bool endpoint_is_remote(const struct endpoint *endpoint);
+
+/*
+ * Reads the first line of @path into @ret_password (ENDPOINT_PASSWORD_MAX + 1 bytes). Strips a byte-order
+ * mark and the line end (LF or CRLF). Checks the mode after opening, so the file cannot be swapped in
+ * between. Positive: enum endpoint_result.
+ */
+int endpoint_password_read(const char *path, char *ret_password);
+
+/* The same, and sets @ret_warning to a warning about a likely typo, or to NULL. */
+int endpoint_password_read_and_check(const char *path, char *ret_password, const char **ret_warning);
+
+/* A sentence for an operator; never NULL. */
+const char *endpoint_result_text(int result);
