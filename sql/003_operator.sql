@@ -293,7 +293,7 @@ BEGIN
     RETURN IF(age >= -1000, GREATEST(0, age), NULL);
 END$$
 
--- The shared time (sidecar/db/shared_time.h): the newest heartbeat, plus the time since this node applied it.
+-- The shared time (sidecar/db/sql/shared_time.h): the newest heartbeat, plus the time since this node applied it.
 -- InnoDB gives that time in whole seconds. So the node's own clock is used, unless it disagrees.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 FUNCTION galera_lease.shared_now()
@@ -472,7 +472,7 @@ SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clo
                      TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms
 FROM galera_lease.member m JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) c;
 
--- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/freshness.c.
+-- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/report/freshness.c.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.write_stalls AS
 SELECT p.lease AS lease, CAST(IF(p.pulsing, p.renewal_ms, p.newest_ms) / 1000 AS DECIMAL(12,1)) AS age_s,
@@ -536,7 +536,7 @@ FROM galera_lease.lease l
 LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 
--- Internal: the table request with its restarts decoded (see ask). The same rules as sidecar/db/action.h.
+-- Internal: the table request with its restarts decoded (see ask). The same rules as sidecar/db/sql/action.h.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.decoded_requests AS
 SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,

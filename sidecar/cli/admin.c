@@ -6,7 +6,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "db/cluster.h"
+#include "db/blocking/cluster.h"
 
 static char password[ENDPOINT_PASSWORD_MAX + 1];
 

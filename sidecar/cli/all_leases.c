@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 
 #include "cli/service.h"
-#include "db/worker.h"
+#include "db/link/worker.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/utf8.h"

@@ -9,7 +9,7 @@
 
 #include "config/config.h"
 #include "cli/output.h"
-#include "db/blocking.h"
+#include "db/blocking/blocking.h"
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 

@@ -6,8 +6,8 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "cli/plan.h"
-#include "db/files_sql.h"
+#include "cli/service.h"
+#include "db/sql/files_sql.h"
 #include "sync/problem.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -223,7 +223,7 @@ int files_create_key(struct files *f)
         return output_fail(CLI_FAILED, "no random bytes for a key: %s", strerror(errno));
     format_hex(bytes, sizeof bytes, text);
     strcat(text, "\n");
-    int r = plan_write_now(f->settings.key_file, text, 0600);
+    int r = service_write_file(f->settings.key_file, text, 0600);
 
     explicit_bzero(bytes, sizeof bytes);
     explicit_bzero(text, sizeof text);

@@ -3,7 +3,7 @@
 #include <poll.h>
 
 #include "cli/verb_files.h"
-#include "db/files_sql.h"
+#include "db/sql/files_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

@@ -4,7 +4,7 @@
 
 #include "cli/listing.h"
 #include "cli/verb_files.h"
-#include "db/files_sql.h"
+#include "db/sql/files_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"

@@ -11,8 +11,8 @@
 #include "cli/output.h"
 #include "config/config.h"
 #include "http/view_json.h"
-#include "db/lease_warning.h"
-#include "db/member_status.h"
+#include "db/report/lease_warning.h"
+#include "db/report/member_status.h"
 #include "util/format.h"
 #include "util/utf8.h"
 

@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "db/crash_loop.h"
-#include "db/freshness.h"
-#include "db/rows.h"
+#include "db/report/crash_loop.h"
+#include "db/report/freshness.h"
+#include "db/sql/rows.h"
 
 struct config_list;
 struct libscols_table;
@@ -57,7 +57,8 @@ void listing_format_comment(const struct listing *listing, const struct rows_mem
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
-/* What the table does not show: the stored files, the warnings (db/lease_warning.h), and open alarms. */
+/* What the table does not show: the stored files, the warnings (db/report/lease_warning.h), and open alarms.
+ */
 void listing_print_notices(const struct listing *listing, FILE *file);
 
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */

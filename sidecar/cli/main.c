@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "daemon/http_protocol.h"
 #include "daemon/sync_messages.h"
-#include "db/worker.h"
+#include "db/link/worker.h"
 
 int main(int argc, char *argv[])
 {

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "db/verb_sql.h"
+#include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 

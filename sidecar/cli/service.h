@@ -1,10 +1,9 @@
 #pragma once
-/* The sidecar's service, and the files that belong to it. */
+/* The sidecar's service. */
 #include <jansson.h>
 
 #include "config/config.h"
 #include "cli/cli.h"
-#include "cli/plan.h"
 
 #define SERVICE_CONFIG_DIR "/etc/galera-lease/"
 
@@ -13,6 +12,9 @@ struct service {
     bool enabled, running; /* running: also while it starts, stops or waits for its restart */
     bool need_daemon_reload;
 };
+
+/* Also makes the directory. CLI_OK, or CLI_FAILED after a line on stderr. */
+int service_write_file(const char *path, const char *text, unsigned mode);
 
 /* CLI_OK for root and for a dry run, else CLI_FAILED after a line on stderr. */
 int service_require_root(const struct cli_options *options);
@@ -25,13 +27,6 @@ struct service service_read(const struct config *config);
 
 /* Refuses a sidecar of this lease that runs outside the service. CLI_OK or CLI_FAILED. */
 int service_refuse_other_sidecar(const struct config *config, const struct service *service);
-
-/*
- * Plans the service's files: a link to its unit, its sandbox, and an exemption from needrestart for it and
- * for the list @units. True: systemd must reload.
- */
-bool service_plan_files(struct plan *plan, const struct config *config, const char *units, bool dry_run);
-bool service_plan_remove_files(struct plan *plan, const struct config *config);
 
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);

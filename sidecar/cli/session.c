@@ -8,8 +8,9 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "db/advice.h"
-#include "db/freshness.h"
+#include "db/link/advice.h"
+#include "db/report/freshness.h"
+#include "db/blocking/report_read.h"
 #include "hook/hook.h"
 
 void session_find_config(struct cli_options *o)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/service.h"
+#include "db/blocking/report_read.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/listing.h"
+#include "db/blocking/report_read.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"

@@ -6,7 +6,7 @@
 
 #include "cli/membership.h"
 #include "cli/service.h"
-#include "db/files_sql.h"
+#include "db/sql/files_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"

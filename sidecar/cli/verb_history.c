@@ -6,8 +6,8 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "db/reason.h"
-#include "db/verb_sql.h"
+#include "db/report/reason.h"
+#include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/strbuf.h"

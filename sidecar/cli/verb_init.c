@@ -7,10 +7,10 @@
 #include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/restore.h"
-#include "db/advice.h"
-#include "db/cluster.h"
+#include "db/link/advice.h"
+#include "db/blocking/cluster.h"
 #include "schema/schema.h"
-#include "db/version.h"
+#include "db/sql/version.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 

@@ -8,7 +8,7 @@
 #include "cli/print_config.h"
 #include "config/watchdog.h"
 #include "cli/sandbox.h"
-#include "db/worker.h"
+#include "db/link/worker.h"
 
 /* Warns about settings that are allowed but risky. */
 static void warn_about_risks(const struct config *c)

@@ -6,9 +6,9 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "db/stop_text.h"
-#include "db/files_sql.h"
-#include "db/verb_sql.h"
+#include "db/report/stop_text.h"
+#include "db/sql/files_sql.h"
+#include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"

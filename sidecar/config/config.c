@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "config/reader.h"
-#include "db/blocking.h"
+#include "db/blocking/blocking.h"
 #include "util/parse.h"
 
 #define FIRST_LISTED_PRIORITY 2000

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
-#include "db/endpoint.h"
+#include "db/link/endpoint.h"
 #include "hook/hook.h"
 #include "monitor/drift.h"
 #include "net/floating_ip.h"

@@ -71,7 +71,7 @@ void crash_cleanup_report_fence(struct node *n)
 {
     const char *path = FSIO_PATH(n->config->run_dir, PAGE_FENCE_FILE);
     char text[128], reason[FENCE_REASON_MAX + 1];
-    struct client_event event = {.what = "fenced", .reason = reason};
+    struct statement_event event = {.what = "fenced", .reason = reason};
     uint64_t at_s;
 
     if (fsio_read(path, text, sizeof text, NULL) < 0)

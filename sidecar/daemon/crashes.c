@@ -30,7 +30,7 @@ static void report_crash(struct node *n, uint64_t at_ms)
 {
     const char *cause = lease_reason_name(n->crashes.failed_reason);
     char status[ROWS_TEXT_MAX + 1], reason[ROWS_TEXT_MAX + 1];
-    struct client_event event = {
+    struct statement_event event = {
         .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
 
     read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);

@@ -2,8 +2,8 @@
 /* Writes each crash of the controller into the history, and reads those of all members for the metrics. */
 #include <stdint.h>
 
-#include "db/client.h"
-#include "db/crash_loop.h"
+#include "db/client/client.h"
+#include "db/report/crash_loop.h"
 
 struct node;
 

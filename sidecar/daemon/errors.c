@@ -6,8 +6,8 @@
 #include <time.h>
 
 #include "daemon/node.h"
-#include "db/answer.h"
-#include "db/worker.h"
+#include "db/link/answer.h"
+#include "db/link/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
 #include "util/utf8.h"

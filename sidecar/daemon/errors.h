@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "db/client.h"
+#include "db/client/client.h"
 
 struct node;
 

@@ -1,7 +1,7 @@
 #pragma once
 /* With failback_after, a follower that ranks above the leader asks for a switchover to itself (R20). */
-#include "db/client.h"
-#include "db/failback.h"
+#include "db/client/client.h"
+#include "db/sql/failback.h"
 #include "http/view.h"
 
 struct node;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/advice.h"
-#include "db/answer.h"
+#include "db/link/advice.h"
+#include "db/link/answer.h"
 #include "util/log.h"
 #include "util/utf8.h"
 

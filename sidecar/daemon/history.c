@@ -7,7 +7,7 @@
 
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
 
-void history_add(struct node *n, struct client_event *event)
+void history_add(struct node *n, struct statement_event *event)
 {
     event->number = ++n->history.last_number;
     if (!event->what)

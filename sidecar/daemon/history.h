@@ -13,7 +13,7 @@ struct history {
     struct dashboard_events recent;
 };
 
-void history_add(struct node *node, struct client_event *event); /* sets its number */
+void history_add(struct node *node, struct statement_event *event); /* sets its number */
 void history_log_if_refused(struct node *node, const struct client_answer *answer);
 void history_prune_if_due(struct node *node); /* once a second */
 void history_continue_pruning(struct node *node, const struct client_answer *answer);

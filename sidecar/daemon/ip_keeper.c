@@ -288,7 +288,7 @@ static void run_pass(struct ip_keeper *k)
     struct ip_keeper_report *report = &k->report;
     bool all_present = true, probed = false;
 
-    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/verb_disable.c */
+    if (unit_is_detached(k->run_dir)) { /* the addresses stay with the units: see cli/setup/verb_disable.c */
         k->owned_count = 0;
         report->done = true;
         return;

@@ -17,22 +17,22 @@ void members_send_heartbeat(struct node *n)
     char reason[ROWS_TEXT_MAX + 1];
     enum lease_heartbeat_mode mode = lease_heartbeat_mode(&n->lease);
     bool ended = n->lease.exited;
-    struct client_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
-                                    .epoch_seen = n->lease.epoch_seen,
-                                    .priority = lease_effective_priority(&n->lease),
-                                    .takeover_ns = ended ? LEASE_NEVER : lease_takeover_ns(&n->lease),
-                                    .port = (uint16_t)n->config->controller_port,
-                                    .http_port = http_child_port(n),
-                                    .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
-                                    .ended = ended,
-                                    .address = n->config->address,
-                                    .role = ended ? "ended" : lease_role_name(n->lease.role),
-                                    .why_not = lease_controller_starting(&n->lease)
-                                                   ? ROWS_STARTING_TEXT
-                                                   : why_not_reason(n, reason, sizeof reason),
-                                    .version = n->config->controller_version,
-                                    .digest = n->monitors.digest,
-                                    .sidecar = build_version};
+    struct statement_heartbeat beat = {.heartbeat = ++n->members.heartbeat,
+                                       .epoch_seen = n->lease.epoch_seen,
+                                       .priority = lease_effective_priority(&n->lease),
+                                       .takeover_ns = ended ? LEASE_NEVER : lease_takeover_ns(&n->lease),
+                                       .port = (uint16_t)n->config->controller_port,
+                                       .http_port = http_child_port(n),
+                                       .take_over = mode == LEASE_HEARTBEAT_OVERWRITE && !ended,
+                                       .ended = ended,
+                                       .address = n->config->address,
+                                       .role = ended ? "ended" : lease_role_name(n->lease.role),
+                                       .why_not = lease_controller_starting(&n->lease)
+                                                      ? ROWS_STARTING_TEXT
+                                                      : why_not_reason(n, reason, sizeof reason),
+                                       .version = n->config->controller_version,
+                                       .digest = n->monitors.digest,
+                                       .sidecar = build_version};
 
     n->heartbeat_due = false;
     n->members.priority = beat.priority;

@@ -10,7 +10,7 @@
 
 #include "daemon/confinement.h"
 #include "daemon/endpoints.h"
-#include "db/worker.h"
+#include "db/link/worker.h"
 #include "util/clocks.h"
 #include "util/log.h"
 #include "util/service.h"

@@ -35,7 +35,7 @@
 #include "daemon/unit_watch.h"
 #include "daemon/warnings.h"
 #include "core/lease.h"
-#include "db/client.h"
+#include "db/client/client.h"
 #include "http/counters.h"
 #include "state/machine.h"
 #include "state/state.h"

@@ -226,7 +226,8 @@ static void queue_notice(const struct node *n, struct receiver *r, struct notice
                     n->config->name, NAME_OF(r), dropped);
 }
 
-void notifications_queue_note(struct node *n, const struct lease_command *c, const struct client_event *event)
+void notifications_queue_note(struct node *n, const struct lease_command *c,
+                              const struct statement_event *event)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = event->alarm};
@@ -243,7 +244,7 @@ void notifications_queue_note(struct node *n, const struct lease_command *c, con
     }
 }
 
-void notifications_queue_alarm(struct node *n, const struct client_event *event)
+void notifications_queue_alarm(struct node *n, const struct statement_event *event)
 {
     struct notice notice = {.at_ms = event->at_ms, .epoch = event->epoch, .alarm = true};
 

@@ -18,10 +18,10 @@ void notifications_start(struct node *node);
 
 /* Call for every note. Each receiver has its own event filter. */
 void notifications_queue_note(struct node *node, const struct lease_command *note,
-                              const struct client_event *event);
+                              const struct statement_event *event);
 
 /* For an alarm that is no note of the core. */
-void notifications_queue_alarm(struct node *node, const struct client_event *event);
+void notifications_queue_alarm(struct node *node, const struct statement_event *event);
 
 /* An unchanged webhook keeps its queue. A changed or removed one tries each of its notices once more. */
 void notifications_reload(struct node *node);

@@ -14,7 +14,7 @@
 #include "daemon/node.h"
 #include "config/running.h"
 #include "config/sandbox.h"
-#include "db/backoff.h"
+#include "db/link/backoff.h"
 #include "http/client.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -176,11 +176,11 @@ void report_note(struct node *n, const struct lease_command *c)
 {
     bool role = c->note.note == LEASE_NOTE_ROLE;
     char reason[ROWS_TEXT_MAX + 1];
-    struct client_event event = {.at_ms = clocks_wall_ms(),
-                                 .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
-                                 .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
-                                 .reason = reason,
-                                 .alarm = is_alarm(c)};
+    struct statement_event event = {.at_ms = clocks_wall_ms(),
+                                    .epoch = c->note.epoch != 0 ? c->note.epoch : n->lease.epoch_seen,
+                                    .what = role ? role_events[c->note.role] : lease_note_name(c->note.note),
+                                    .reason = reason,
+                                    .alarm = is_alarm(c)};
 
     crashes_detect_and_report(n, c, event.at_ms);
     log_note(n, c);

@@ -192,7 +192,7 @@ static bool refuse_if_silent(struct node *n, const char *target)
 
 /*
  * R11: might another member take the lease? A member that we see for the first time is judged by the shared
- * time (db/shared_time.h). The previous leader has priority 0 until it sees our epoch.
+ * time (db/sql/shared_time.h). The previous leader has priority 0 until it sees our epoch.
  */
 static bool has_successor(const struct node *n)
 {

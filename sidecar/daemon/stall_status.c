@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/answer.h"
-#include "db/worker.h"
+#include "db/link/answer.h"
+#include "db/link/worker.h"
 #include "util/log.h"
 
 bool stall_status_is_stall_error(unsigned error)

@@ -1,6 +1,6 @@
 #pragma once
 /* What this sidecar knows about a write stall, for its status, HTTP and the log. It decides nothing. */
-#include "db/freshness.h"
+#include "db/report/freshness.h"
 
 struct client_answer;
 struct node;

@@ -37,11 +37,12 @@ static const char *const note_texts[SYNC_NOTES] = {
 
 static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct sync_problem *text)
 {
-    struct client_event event = {.at_ms = clocks_wall_ms(),
-                                 .epoch = n->lease.own.epoch != 0 ? n->lease.own.epoch : n->lease.epoch_seen,
-                                 .what = sync_note_name(note),
-                                 .reason = text->reason,
-                                 .alarm = alarm};
+    struct statement_event event = {.at_ms = clocks_wall_ms(),
+                                    .epoch =
+                                        n->lease.own.epoch != 0 ? n->lease.own.epoch : n->lease.epoch_seen,
+                                    .what = sync_note_name(note),
+                                    .reason = text->reason,
+                                    .alarm = alarm};
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
              alarm ? "See remedy. Then run galera-lease alarm ack" : NULL,

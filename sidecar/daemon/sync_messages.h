@@ -5,7 +5,7 @@
  *
  * The sidecar sends a struct lease_files_order whenever that changes. The worker sends reports.
  */
-#include "db/files_summary.h"
+#include "db/report/files_summary.h"
 #include "sync/protocol.h"
 
 #define SYNC_PROGRAM "galera-lease-sync"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/version.h"
+#include "db/sql/version.h"
 #include "util/log.h"
 
 void warnings_check_config(const struct config *c)

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "config/config.h"
-#include "db/client.h"
+#include "db/client/client.h"
 
 struct node;
 

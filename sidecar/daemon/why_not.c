@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/advice.h"
-#include "db/stop_text.h"
-#include "db/files_summary.h"
+#include "db/link/advice.h"
+#include "db/report/stop_text.h"
+#include "db/report/files_summary.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 

@@ -1,12 +1,14 @@
 # Workers, statements, answer classes, the client of the loop, and the blocking helper of the verbs.
 db_deps = [dep_mariadb, dep_threads, util_dep]
 libdb = static_library('db',
-  'endpoint.c', 'admission.c', 'advice.c', 'answer.c', 'background_queue.c', 'backoff.c', 'stop_text.c', 'blocking.c',
-  'blocking_request.c', 'client.c', 'client_background.c', 'cluster.c', 'crash_loop.c', 'session.c', 'failback.c',
-  'files_summary.c', 'freshness.c', 'lease_warning.c', 'link.c', 'link_open.c', 'local_account.c', 'pulse_mark.c',
-  'member_status.c', 'pulse_sender.c', 'pulse.c', 'controller_node.c', 'reason.c', 'replication.c', 'route.c', 'route_slow.c',
-  'route_stall.c', 'route_status.c', 'rows.c',
-  'shared_time.c',
-  'sightings.c', 'statement.c', 'table.c', 'version.c', 'worker.c',
+  'blocking/blocking.c', 'blocking/blocking_request.c', 'blocking/cluster.c', 'blocking/report_read.c',
+  'client/background_queue.c', 'client/client.c', 'client/client_background.c', 'client/controller_node.c',
+  'client/pulse_mark.c', 'client/pulse_sender.c', 'client/route.c', 'client/route_slow.c',
+  'client/route_stall.c', 'client/route_status.c', 'link/admission.c', 'link/advice.c', 'link/answer.c',
+  'link/backoff.c', 'link/endpoint.c', 'link/link.c', 'link/link_open.c', 'link/local_account.c',
+  'link/replication.c', 'link/session.c', 'link/worker.c', 'report/crash_loop.c', 'report/files_summary.c',
+  'report/freshness.c', 'report/lease_warning.c', 'report/member_status.c', 'report/reason.c',
+  'report/sightings.c', 'report/stop_text.c', 'sql/failback.c', 'sql/pulse.c', 'sql/rows.c',
+  'sql/shared_time.c', 'sql/statement.c', 'sql/table.c', 'sql/version.c',
   include_directories: inc_sidecar, dependencies: db_deps)
 db_dep = declare_dependency(link_with: libdb, include_directories: inc_sidecar, dependencies: db_deps)

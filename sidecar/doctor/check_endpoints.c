@@ -2,10 +2,10 @@
 #include <mysqld_error.h>
 #include <string.h>
 
-#include "db/advice.h"
-#include "db/cluster.h"
+#include "db/link/advice.h"
+#include "db/blocking/cluster.h"
 #include "schema/schema.h"
-#include "db/version.h"
+#include "db/sql/version.h"
 #include "doctor/check.h"
 #include "util/format.h"
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/action.h"
-#include "db/advice.h"
-#include "db/version.h"
+#include "db/sql/action.h"
+#include "db/link/advice.h"
+#include "db/sql/version.h"
 #include "doctor/check.h"
 #include "schema/grants.h"
 #include "util/macro.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/advice.h"
+#include "db/link/advice.h"
 #include "schema/schema.h"
 #include "doctor/check.h"
 #include "util/macro.h"

@@ -1,8 +1,8 @@
 /* File sync (R18): would the next leader get the current files? */
 #include <stdlib.h>
 
-#include "db/lease_warning.h"
-#include "db/version.h"
+#include "db/report/lease_warning.h"
+#include "db/sql/version.h"
 #include "doctor/check.h"
 #include "util/format.h"
 

@@ -3,12 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "db/cluster.h"
-#include "db/node_sql.h"
-#include "db/pulse.h"
-#include "db/shared_time.h"
-#include "db/blocking.h"
-#include "db/verb_sql.h"
+#include "db/blocking/cluster.h"
+#include "db/sql/node_sql.h"
+#include "db/sql/pulse.h"
+#include "db/blocking/report_read.h"
+#include "db/sql/shared_time.h"
+#include "db/blocking/blocking.h"
+#include "db/sql/verb_sql.h"
 #include "doctor/collect.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"

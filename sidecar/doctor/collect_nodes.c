@@ -6,10 +6,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "db/blocking.h"
-#include "db/advice.h"
-#include "db/node_sql.h"
-#include "db/pulse.h"
+#include "db/blocking/blocking.h"
+#include "db/link/advice.h"
+#include "db/sql/node_sql.h"
+#include "db/sql/pulse.h"
+#include "db/blocking/report_read.h"
 #include "doctor/collect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -19,7 +20,7 @@
 /* Between two readings of a clock. With a round trip of 1 ms its rate is known to 0.35 %. */
 #define CLOCK_SAMPLE_GAP_NS (600 * LEASE_NS_PER_MS)
 
-/* Serialises the test writes to one server. In parallel, two could pass db/admission.h and then hang. */
+/* Serialises the test writes to one server. In parallel, two could pass db/link/admission.h and then hang. */
 struct server_mutex {
     _Atomic uint64_t instance; /* 0: unused */
     pthread_mutex_t lock;

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 
 #include "config/config.h"
-#include "db/files_summary.h"
+#include "db/report/files_summary.h"
 
 /*
  * Returns the status if its pid is alive, else NULL. The caller must json_decref() it. @ret_age_s: by the

@@ -42,7 +42,7 @@ void dashboard_post_table(struct double_buffer *b, enum double_buffer_part part,
 }
 
 void dashboard_post_event(struct double_buffer *b, struct dashboard_events *events,
-                          const struct client_event *e)
+                          const struct statement_event *e)
 {
     struct dashboard_event *newest = events->list;
 

@@ -6,7 +6,7 @@
  * history, alarms and holds from the database only while the dashboard is open. The data reaches the HTTP
  * process in the double buffer, and is decoded only on request.
  */
-#include "db/client.h"
+#include "db/client/client.h"
 #include "http/double_buffer.h"
 #include "http/handler.h"
 
@@ -55,7 +55,7 @@ struct dashboard_reader {
 void dashboard_post_table(struct double_buffer *buffer, enum double_buffer_part part,
                           const struct table *table, uint64_t now_fast_ns);
 void dashboard_post_event(struct double_buffer *buffer, struct dashboard_events *events,
-                          const struct client_event *event);
+                          const struct statement_event *event);
 
 /* For the HTTP process, on each request. True: the sidecar should read the history now. */
 bool dashboard_claim_history_read(struct dashboard_reader *reader);

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "db/member_status.h"
-#include "db/reason.h"
+#include "db/report/member_status.h"
+#include "db/report/reason.h"
 #include "http/dashboard.h"
 #include "http/view_json.h"
 #include "util/cleanup.h"
@@ -11,7 +11,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-#define EVENTS_MAX (CLIENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
+#define EVENTS_MAX (STATEMENT_HISTORY_MAX + DASHBOARD_EVENTS_MAX)
 
 /* Columns of statement_read_history(). */
 enum { KIND, AT, MEMBER, EPOCH, WHAT, REASON, WHO, ALARM, NUMBER, COLUMNS };
@@ -242,7 +242,7 @@ static bool event_is_stored(const struct context *s, const char *at, const char 
             return true;
         has_older = has_older || order < 0;
     }
-    return s->history_rows >= CLIENT_HISTORY_MAX && !has_older;
+    return s->history_rows >= STATEMENT_HISTORY_MAX && !has_older;
 }
 
 /* The events in the database, plus those that this member could not write yet. */
@@ -253,7 +253,7 @@ static json_t *events_json(const struct context *s)
     json_t *sorted = json_array();
     size_t count = 0;
 
-    for (size_t i = 0; list && i < s->history_rows && count < CLIENT_HISTORY_MAX; i++) {
+    for (size_t i = 0; list && i < s->history_rows && count < STATEMENT_HISTORY_MAX; i++) {
         if (!is_kind(t, i, "event"))
             continue;
         snprintf(list[count].at, FORMAT_TIME_SIZE, "%s", table_text(t, i, AT));

@@ -8,9 +8,9 @@
  */
 #include <sys/types.h>
 
-#include "db/client.h"
-#include "db/files_summary.h"
-#include "db/freshness.h"
+#include "db/client/client.h"
+#include "db/report/files_summary.h"
+#include "db/report/freshness.h"
 #include "http/counters.h"
 #include "sync/status.h"
 #include "util/clocks.h"

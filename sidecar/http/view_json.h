@@ -2,7 +2,7 @@
 /* Prints a view as JSON. Pure. Each function returns a new reference. */
 #include <jansson.h>
 
-#include "db/lease_warning.h"
+#include "db/report/lease_warning.h"
 #include "http/view.h"
 
 /* The content of status.json. */

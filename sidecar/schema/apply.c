@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/cluster.h"
+#include "db/blocking/cluster.h"
 #include "schema/work.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"

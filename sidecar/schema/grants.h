@@ -2,7 +2,7 @@
 /* Reads the output of SHOW GRANTS, which is in the first column of @lines. Pure. Thread: any. */
 #include <stdbool.h>
 
-#include "db/table.h"
+#include "db/sql/table.h"
 
 /* Does one line grant all that the GRANT statement @sql grants? */
 bool schema_grants_cover_statement(const char *sql, const struct table *lines);

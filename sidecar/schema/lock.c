@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "db/statement.h"
+#include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"

@@ -6,7 +6,7 @@
  * statement. A waiting init takes over if the counter is unchanged for SCHEMA_LOCK_TIMEOUT_NS on its own
  * clock: the holder then counts as dead.
  */
-#include "db/blocking.h"
+#include "db/blocking/blocking.h"
 
 /* With Galera's defaults, a node failure blocks all writes for 6.5 s, including the holder's. */
 #define SCHEMA_LOCK_TIMEOUT_NS (10 * LEASE_NS_PER_S)

@@ -3,7 +3,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "db/statement.h"
+#include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Compares the credentials of an existing account with the configured ones. Only reads. */
-#include "db/blocking.h"
+#include "db/blocking/blocking.h"
 
 enum login {
     LOGIN_NONE,         /* no such account, or no privilege to read it */

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "db/statement.h"
+#include "db/sql/statement.h"
 #include "schema/internal.h"
 #include "schema/login.h"
 #include "util/cleanup.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "db/replication.h"
+#include "db/link/replication.h"
 #include "schema/internal.h"
 #include "util/cleanup.h"
 

@@ -1,6 +1,6 @@
-/* Creates the pulse table of a lease (db/pulse.h). sql/ cannot: its name depends on the lease. */
+/* Creates the pulse table of a lease (db/sql/pulse.h). sql/ cannot: its name depends on the lease. */
 
-#include "db/pulse.h"
+#include "db/sql/pulse.h"
 #include "schema/internal.h"
 #include "util/cleanup.h"
 #include "util/macro.h"

@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "db/blocking.h"
-#include "db/version.h"
+#include "db/blocking/blocking.h"
+#include "db/sql/version.h"
 
 #define SCHEMA_STEP_SIZE 128
 

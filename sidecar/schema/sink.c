@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "db/statement.h"
+#include "db/sql/statement.h"
 #include "schema/internal.h"
 #include "util/utf8.h"
 

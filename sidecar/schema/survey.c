@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/statement.h"
+#include "db/sql/statement.h"
 #include "schema/grants.h"
 #include "schema/schema.h"
 #include "util/cleanup.h"

@@ -1,6 +1,6 @@
 #pragma once
 /* Compares the schema in a database with the schema that this program would create. */
-#include "db/blocking.h"
+#include "db/blocking/blocking.h"
 #include "schema/part.h"
 
 #define SCHEMA_NAME_SIZE 128

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
-#include "db/endpoint.h"
+#include "db/link/endpoint.h"
 #include "state/machine.h"
 #include "sync/problem.h"
 #include "sync/wire.h"

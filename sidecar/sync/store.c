@@ -1,9 +1,9 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
-#include "db/advice.h"
-#include "db/files_sql.h"
-#include "db/statement.h"
+#include "db/link/advice.h"
+#include "db/sql/files_sql.h"
+#include "db/sql/statement.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
 #include "util/cleanup.h"

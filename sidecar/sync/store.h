@@ -7,8 +7,8 @@
  * says whether the connection must be replaced.
  */
 
-#include "db/blocking.h"
-#include "db/files_summary.h"
+#include "db/blocking/blocking.h"
+#include "db/report/files_summary.h"
 #include "sync/manifest.h"
 #include "sync/retention.h"
 #include "sync/status.h"

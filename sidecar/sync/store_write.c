@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "db/files_sql.h"
-#include "db/node_sql.h"
+#include "db/sql/files_sql.h"
+#include "db/sql/node_sql.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
 #include "sync/wire.h"

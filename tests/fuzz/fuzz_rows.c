@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "db/rows.h"
+#include "db/sql/rows.h"
 #include "fuzz.h"
 #include "util/utf8.h"
 

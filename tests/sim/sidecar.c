@@ -289,8 +289,8 @@ static void poll_health(struct world *w, struct host *h)
 }
 
 /*
- * A member whose own database node is down is unfit (R11, db/controller_node.h). Only L4 relies on that. The
- * other profiles let such a member win, because the daemon notices a failure some seconds late.
+ * A member whose own database node is down is unfit (R11, db/client/controller_node.h). Only L4 relies on
+ * that. The other profiles let such a member win, because the daemon notices a failure some seconds late.
  */
 static void check_local_node(struct world *w, struct host *h)
 {

@@ -4,7 +4,7 @@
  */
 #include "world.h"
 
-#include "db/answer.h"
+#include "db/link/answer.h"
 
 uint64_t statement_hop_ns(struct world *w)
 {
@@ -64,7 +64,7 @@ static unsigned local_node(const struct world *w, const struct host *h)
     return h->index % w->db.count;
 }
 
-/* As in db/client.c: the next read will show the same held row as the last one. */
+/* As in db/client/client.c: the next read will show the same held row as the last one. */
 static bool watches_unchanged_row(struct world *w, const struct host *h)
 {
     const struct lease *l = &h->sidecar.lease;

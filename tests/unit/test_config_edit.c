@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "cli/config_edit.h"
+#include "cli/setup/config_edit.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "db/rows.h"
+#include "db/sql/rows.h"
 #include "http/dashboard.h"
 
 #define S            LEASE_NS_PER_S

@@ -14,14 +14,14 @@
 
 #include <cmocka.h>
 
-#include "db/endpoint.h"
-#include "db/answer.h"
-#include "db/client.h"
-#include "db/session.h"
-#include "db/rows.h"
-#include "db/statement.h"
-#include "db/table.h"
-#include "db/version.h"
+#include "db/link/endpoint.h"
+#include "db/link/answer.h"
+#include "db/client/client.h"
+#include "db/link/session.h"
+#include "db/sql/rows.h"
+#include "db/sql/statement.h"
+#include "db/sql/table.h"
+#include "db/sql/version.h"
 
 static void test_versions_below_minimum_are_too_old(void **state)
 {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/departure.h"
+#include "cli/setup/departure.h"
 
 /* It leads, and no other member can. */
 static struct departure_facts last_member(void)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/ca_file.h"
+#include "cli/setup/ca_file.h"
 #include "cli/exit_codes.h"
 #include "util/cleanup.h"
 #include "util/macro.h"

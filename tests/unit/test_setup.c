@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "config/config.h"
-#include "cli/setup.h"
+#include "cli/setup/setup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
 

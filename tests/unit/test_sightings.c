@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "db/member_status.h"
-#include "db/sightings.h"
+#include "db/report/member_status.h"
+#include "db/report/sightings.h"
 #include "util/fsio.h"
 
 #define HOUR_MS 3600000

@@ -169,7 +169,7 @@ static bool controller_probe_open(const struct client *client)
  */
 static void test_heartbeats_replace_the_controller_probe(void **state)
 {
-    struct client_heartbeat beat = {.role = "follower", .take_over = true};
+    struct statement_heartbeat beat = {.role = "follower", .take_over = true};
     struct answers answers = {};
     struct client *client = client_open(&answers, 1);
     struct client_status status;

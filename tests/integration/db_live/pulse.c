@@ -1,5 +1,5 @@
 /* The SQL of R15: pulse, mark and survey. */
-#include "db/pulse.h"
+#include "db/sql/pulse.h"
 
 #include "schema/schema.h"
 #include "fixture.h"

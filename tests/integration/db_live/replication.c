@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/cluster.h"
+#include "db/blocking/cluster.h"
 #include "schema/schema.h"
 #include "fixture.h"
 
@@ -193,8 +193,8 @@ static void assert_init_refused(void)
 static void test_binlog_filter_refuses_all_writes(void **state)
 {
     static const char *const options[] = {"--binlog-ignore-db=galera_lease", "--binlog-do-db=app"};
-    struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
-    struct client_event event = {.number = 77, .at_ms = 1764028800123, .what = "acquired"};
+    struct statement_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
+    struct statement_event event = {.number = 77, .at_ms = 1764028800123, .what = "acquired"};
     (void)state;
 
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {

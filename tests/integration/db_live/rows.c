@@ -32,7 +32,7 @@ static bool query_true(struct blocking *db, const char *sql)
 
 static void test_write_applies_only_to_the_expected_version(void **state)
 {
-    struct client_event acquired = {.number = 1, .at_ms = 1764028800123, .epoch = 43, .what = "acquired"};
+    struct statement_event acquired = {.number = 1, .at_ms = 1764028800123, .epoch = 43, .what = "acquired"};
     struct answers answers = {};
     struct client *client = client_open(&answers, 2);
     struct lease_version free_version = {};
@@ -60,7 +60,7 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     assert_true(answers.last.row.epoch_table == 43 && answers.last.row.state == LEASE_ROW_HELD);
 
     /* bookkeeping while held */
-    struct client_heartbeat beat = {.heartbeat = 1, .epoch_seen = 43, .priority = 100, .role = "leader"};
+    struct statement_heartbeat beat = {.heartbeat = 1, .epoch_seen = 43, .priority = 100, .role = "leader"};
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     beat.role = "follower";
     assert_int_equal(client_send_heartbeat(client, &beat), 0); /* replaces the first */
@@ -135,7 +135,7 @@ static void test_heartbeat_keeps_the_row_of_a_twin(void **state)
     struct blocking *db = open_as("root", NULL, true, &error);
     exec_expect(db, "UPDATE galera_lease.member SET incarnation = x'11111111111111111111111111111111'", 0);
     struct client *client = client_open(&answers, 1);
-    struct client_heartbeat beat = {.heartbeat = 9};
+    struct statement_heartbeat beat = {.heartbeat = 9};
     assert_int_equal(client_send_heartbeat(client, &beat), 0);
     wait_answer(client, &answers);
     assert_int_equal(answers.last.outcome, LEASE_RESULT_MISMATCH);
@@ -182,9 +182,9 @@ static void test_refused_history_does_not_block_heartbeats(void **state)
 {
     struct answers answers = {};
     struct blocking_error error;
-    struct client_event event = {
+    struct statement_event event = {
         .number = 10, .at_ms = (uint64_t)time(NULL) * 1000, .epoch = 43, .what = "acquired"};
-    struct client_heartbeat beat = {.heartbeat = 20, .take_over = true};
+    struct statement_heartbeat beat = {.heartbeat = 20, .take_over = true};
     struct client_status status;
     int pushed = 0;
     (void)state;

@@ -85,7 +85,7 @@ static void test_roles_have_no_extra_privileges(void **state)
 /* The bytes that one heartbeat replicates. */
 static uint64_t heartbeat_bytes(struct blocking *root)
 {
-    struct client_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
+    struct statement_heartbeat beat = {.heartbeat = 1, .role = "follower", .take_over = true};
     struct answers answers = {};
     struct blocking_error error;
     struct client *client = client_open(&answers, 1);

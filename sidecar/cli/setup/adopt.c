@@ -1,0 +1,107 @@
+#include "cli/setup/adopt.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/setup/plan.h"
+#include "cli/service.h"
+#include "state/adoption.h"
+#include "state/state.h"
+#include "util/cleanup.h"
+
+#define POLL_MS 100
+
+static bool sidecar_runs(const struct config *c)
+{
+    _cleanup_(closep) int lock = -1;
+
+    return state_lock(c->state_dir, &lock) == STATE_LOCKED;
+}
+
+/* False: the sidecar has not decided yet. */
+static bool print_outcome(const json_t *status, const char *name)
+{
+    const json_t *adoption = json_object_get(status, "adoption");
+    const char *refusal = json_string_value(json_object_get(adoption, "refusal"));
+
+    if (!adoption)
+        printf("%s is not taken over: an earlier sidecar has crashed. It is stopped, unless this host still "
+               "has the lease: galera-lease status shows that\n",
+               name);
+    else if (refusal)
+        printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will "
+               "start it\n",
+               refusal);
+    else if (json_is_true(json_object_get(adoption, "done")))
+        printf("%s keeps running, and the lease controls it now, with epoch %lld\n", name,
+               json_integer_value(json_object_get(status, "epoch")));
+    else
+        return false;
+    return true;
+}
+
+/* False: the sidecar does not wait for R4. */
+static bool print_watch_notice(const json_t *status)
+{
+    long long ms = json_integer_value(json_object_get(json_object_get(status, "adoption"), "watch_left_ms"));
+
+    if (ms <= 0)
+        return false;
+    printf("the database has just been started, or may have lost commits: waiting for %lld s before the "
+           "lease counts as free\n",
+           ms / 1000 + 1);
+    fflush(stdout);
+    return true;
+}
+
+static void await_outcome(const struct config *c, const char *name)
+{
+    /* The claim may take a ttl. The second ttl is for the sidecar's start. */
+    uint64_t until = clocks_boot_ns() + lease_adoption_timeout_ns(&c->timing) + 2 * c->timing.ttl_ns;
+    bool watch_printed = false;
+
+    while (clocks_boot_ns() < until) {
+        poll(NULL, 0, POLL_MS);
+        json_auto_t *status = service_read_fresh_status(c);
+
+        if (status) {
+            if (print_outcome(status, name))
+                return;
+            watch_printed = watch_printed || print_watch_notice(status);
+        } else if (!service_read(c).running) {
+            break;
+        }
+    }
+    printf("%s is not controlled by the lease yet: galera-lease status says why\n", name);
+}
+
+static int enable_service(const char *service)
+{
+    char line[CONFIG_PATH_MAX + 32];
+
+    snprintf(line, sizeof line, "systemctl enable --now %s", service);
+    return plan_run_command_now(line);
+}
+
+int adopt_and_start(const struct config *c, const char *service, const char *controller_name)
+{
+    if (sidecar_runs(c))
+        return enable_service(service);
+    int r = adoption_write_request(c->run_dir);
+
+    if (r < 0)
+        return output_fail(CLI_FAILED,
+                           "cannot write to %s: %s. The sidecar is not started, and %s runs without a lease. "
+                           "Fix run_dir, then enable again",
+                           c->run_dir, strerror(-r), controller_name);
+    r = enable_service(service);
+    if (r == CLI_OK)
+        await_outcome(c, controller_name);
+    else
+        output_error("the sidecar did not start, so %s is stopped or runs without a lease. Enable this host "
+                     "again before any other: journalctl -u %s says what failed",
+                     controller_name, service);
+    adoption_take_request(c->run_dir); /* withdraws a request that no sidecar took */
+    return r;
+}

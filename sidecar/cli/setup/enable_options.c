@@ -1,0 +1,135 @@
+#include "cli/setup/enable_options.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/admin.h"
+#include "cli/setup/ca_file.h"
+#include "cli/setup/setup.h"
+#include "db/blocking/cluster.h"
+#include "schema/login.h"
+#include "util/address.h"
+#include "util/wordlist.h"
+
+static bool is_refused_hook(const char *path, char ret_reason[CONFIG_MESSAGE_SIZE])
+{
+    int verdict = hook_verify(path, ret_reason, CONFIG_MESSAGE_SIZE);
+
+    return verdict == HOOK_VERDICT_REFUSED || verdict == HOOK_VERDICT_NO_PROGRAM;
+}
+
+int enable_options_check_usage(const struct cli_options *o)
+{
+    const char *problem = NULL;
+    char reason[CONFIG_MESSAGE_SIZE];
+
+    if (o->units[0] && o->command)
+        problem = "--unit or --command: give one of them";
+    else if (o->command && (o->excluded_units[0] || o->accept_risk))
+        problem = "--exclude-unit and --accept-risk are for units, not for --command";
+    else if (o->extra_hooks && o->extra_hooks[0] != '/')
+        problem = "--extra-hooks needs an absolute path";
+    else if (o->extra_hooks && is_refused_hook(o->extra_hooks, reason))
+        problem = reason;
+    else if (o->tls_ca && o->no_tls)
+        problem = "--tls-ca or --no-tls: give one of them";
+    else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)
+        problem = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
+                  "On the first host name the controller: galera-lease enable --unit NAME.service\n"
+                  "If another host has been enabled, copy its configuration first: scp -rp "
+                  "HOST:/etc/galera-lease /etc/";
+    WORDLIST_FOREACH (unit, o->excluded_units)
+        if (wordlist_has(o->units, unit.word))
+            problem = "--unit and --exclude-unit name the same unit";
+    if (problem)
+        fprintf(stderr, "galera-lease enable: %s\n", problem);
+    return problem ? CLI_USAGE : CLI_OK;
+}
+
+static int refuse_other_controller(const struct config *c, const char *key, const char *configured,
+                                   const char *option, const char *given)
+{
+    fprintf(stderr,
+            "%s: controller_%s = \"%s\", not \"%s\": change it there on every host, or leave out --%s. "
+            "Nothing was changed\n",
+            c->file, key, configured, given, option);
+    return CLI_USAGE;
+}
+
+static int refuse_other_setting(const struct config *c, const char *option, const char *setting)
+{
+    fprintf(stderr,
+            "%s: --%s does not change this file: %s in it, on every host, or leave the option out. Nothing "
+            "was changed\n",
+            c->file, option, setting);
+    return CLI_USAGE;
+}
+
+/* own_node_first replaces the address of this host's own node by its socket. */
+static bool has_endpoint(const struct config *c, const char *text)
+{
+    struct endpoint given, listed;
+
+    if (endpoint_parse(text, &given) != ENDPOINT_OK)
+        return false;
+    for (size_t i = 0; i < c->endpoint_count; i++)
+        if (endpoint_parse(c->endpoints[i], &listed) == ENDPOINT_OK &&
+            strcmp(given.socket, listed.socket) == 0 && strcmp(given.host, listed.host) == 0 &&
+            given.port == listed.port)
+            return true;
+    return c->own_node_first && !given.socket[0] && address_is_local(given.host);
+}
+
+int enable_options_match_config(const struct cli_options *o, const struct config *c,
+                                const struct units *units)
+{
+    if (o->command && strcmp(o->command, c->controller_command) != 0)
+        return refuse_other_controller(c, "command", c->controller_command, "command", o->command);
+    WORDLIST_FOREACH (unit, o->units)
+        if (!unit_set_find(&units->set, unit.word))
+            return refuse_other_controller(c, "unit", c->controller_unit, "unit", unit.word);
+    WORDLIST_FOREACH (unit, o->excluded_units)
+        if (!unit_name_is_listed(c->controller_exclude, unit.word))
+            return refuse_other_controller(c, "exclude", c->controller_exclude, "exclude-unit", unit.word);
+    if (o->accept_risk && !c->controller_accept_risk)
+        return refuse_other_setting(c, "accept-risk", "set controller_accept_risk = true");
+    if (o->endpoint && !has_endpoint(c, o->endpoint))
+        return refuse_other_setting(c, "endpoint", "add that node to endpoints");
+    if (o->no_tls && c->tls)
+        return refuse_other_setting(c, "no-tls", "set tls = false");
+    if (o->tls_ca && !(c->tls && ca_file_same(o->tls_ca, c->tls_ca)))
+        return refuse_other_setting(c, "tls-ca", "set tls_ca to a file with these certificates");
+    return CLI_OK;
+}
+
+static int run_init(void *context)
+{
+    return verb_init(context);
+}
+
+static bool needs_init(const struct cli_options *o, const struct config *c, struct blocking *db)
+{
+    struct setup_logins logins = setup_compare_logins(db, c->user, c->password_file);
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    return (o->change_password && (logins.total == 0 || logins.same_password < logins.total)) ||
+           (o->accept_cluster && cluster_is_other(db, accepted)) ||
+           (o->account_host && login_compare_account(db, c->user, o->account_host, NULL) == LOGIN_NONE);
+}
+
+int enable_options_plan_init(struct plan *plan, struct cli_options *o, const struct config *c,
+                             struct blocking **ret_admin)
+{
+    if (!o->socket && !o->user && !o->password_file && !o->account_host && !o->change_password &&
+        !o->accept_cluster)
+        return CLI_OK;
+    int r = admin_open(o, c, ret_admin);
+
+    if (r != CLI_OK)
+        return r;
+    if (needs_init(o, c, *ret_admin))
+        plan_call(plan, run_init, o, "galera-lease init");
+    else
+        *ret_admin = blocking_close(*ret_admin);
+    return CLI_OK;
+}

@@ -1,0 +1,22 @@
+#pragma once
+/* Gives the configuration and a new sandbox to a sidecar that already runs. Never stops a controller. */
+#include "cli/setup/plan.h"
+#include "cli/service.h"
+
+/* The caller sets the first block. The rest begins as zero. */
+struct enable_reload {
+    const struct config *config;
+    const struct service *service;
+
+    bool restarts; /* for its sandbox: now if it follows, else later by itself */
+    bool new_mark; /* this run has found that */
+};
+
+/* Comes before the sandbox is written. */
+void enable_reload_plan_mark(struct plan *plan, struct enable_reload *reload);
+
+/* Comes after all files. */
+void enable_reload_plan(struct plan *plan, struct enable_reload *reload);
+
+/* Names the options that wait for a restart. A sidecar of another build has not read those just @added. */
+void enable_reload_print_note(const struct enable_reload *reload, const char *added);

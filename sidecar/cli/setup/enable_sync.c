@@ -1,0 +1,197 @@
+#include "cli/setup/enable_sync.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "db/sql/version.h"
+#include "schema/survey.h"
+#include "sync/protocol.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/fsio.h"
+#include "util/macro.h"
+
+#define UNCHANGED "Nothing was changed"
+
+void enable_sync_deinit(struct enable_sync *s)
+{
+    files_deinit(&s->files);
+}
+
+/* ------------------------------------------------------------------ refusals */
+
+static int check_paths(struct enable_sync *s)
+{
+    const struct config_list *given = &s->options->sync;
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    struct sync_problem problem;
+    struct stat st;
+    enum sync_result r =
+        files_scan(&s->files, false, files_are_on(&s->files) ? 0 : DISK_ACCEPT, &scan, &problem);
+
+    for (size_t i = 0; r == SYNC_OK && s->seeds && i < given->count; i++)
+        if (lstat(given->text[i], &st) < 0)
+            output_error("warning: %s does not exist here. So it is removed on each host that takes over",
+                         given->text[i]);
+    return files_report(r, &problem, UNCHANGED);
+}
+
+static int check_seed(struct enable_sync *s, struct blocking *db)
+{
+    if (membership_other_holds(s->lease, s->config))
+        return output_fail(CLI_FAILED,
+                           "%s holds the lease, so its files count, and not this host's. " UNCHANGED "\n"
+                           "      do: run this on %s. Then copy its configuration here, and run galera-lease "
+                           "enable",
+                           s->lease->holder, s->lease->holder);
+    int r = files_require_whole(&s->files);
+
+    return r == CLI_OK && s->lease->exists ? files_check_versions(s->config, db, s->service->running) : r;
+}
+
+/* An adopted controller gets no files. So it must have the right ones already. */
+static int check_adoption(struct enable_sync *s)
+{
+    struct files *f = &s->files;
+    struct sync_seed seed = local_load_seed(s->config->state_dir);
+    _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
+    struct sync_problem problem;
+    int r = files_require_whole(f);
+
+    seed.present = seed.present || s->seeds;
+    enum sync_plan plan = protocol_plan(&f->record, &seed, &f->store.stored);
+
+    if (r == CLI_OK && plan == SYNC_PLAN_UNSEEDED && !s->lease->has_other_members)
+        return output_fail(CLI_FAILED,
+                           "no host has stored the synced files yet, so no member could lead, and the "
+                           "controller would be stopped. " UNCHANGED "\n"
+                           "      do: to store this host's files, add --sync %s",
+                           s->config->sync.text[0]);
+    if (r != CLI_OK || plan != SYNC_PLAN_APPLY || (r = files_load_head(f)) != CLI_OK)
+        return r;
+    r = files_report(files_scan(f, !seed.present, DISK_FINAL, &scan, &problem), &problem, UNCHANGED);
+    if (r != CLI_OK || sync_id_equal(&scan.manifest.root, &f->store.stored.head.root))
+        return r;
+    return output_fail(CLI_FAILED,
+                       "the controller runs here on files that differ from the stored ones. " UNCHANGED "\n"
+                       "      do: to get the stored files, stop the controller first. To keep this host's: "
+                       "galera-lease files seed. Then enable again");
+}
+
+/* ------------------------------------------------------------------ deciding */
+
+static int read_stored(struct enable_sync *s, struct blocking *db)
+{
+    struct schema_report schema;
+
+    schema_report_read(db, &schema);
+    s->needs_init = !schema.known || schema.revision < SCHEMA_REVISION_FOR_SYNC;
+    return s->needs_init || !s->lease->exists ? CLI_OK : files_read_through(&s->files, db);
+}
+
+static int decide_seed(struct enable_sync *s)
+{
+    const struct config_list *given = &s->options->sync;
+    struct files *f = &s->files;
+
+    s->was_seeded = f->store.stored.state != SYNC_HEAD_NONE;
+    if (!files_are_on(f)) {
+        s->seeds = given->count > 0 || membership_retired_here(s->lease, s->config);
+        s->needs_key = s->seeds && f->store.stored.state == SYNC_HEAD_NONE && files_key_is_missing(f);
+        return s->seeds && !s->needs_key ? files_require_key(f) : CLI_OK;
+    }
+    int r = files_require_key(f);
+
+    if (r != CLI_OK || given->count == 0 || (r = files_load_head(f)) != CLI_OK)
+        return r;
+    if (f->head.path_count == 0)
+        return output_fail(CLI_FAILED, "the newest snapshot of the files is damaged. " UNCHANGED "\n"
+                                       "      do: galera-lease files says how to repair it");
+    for (size_t i = 0; i < given->count; i++)
+        s->seeds = s->seeds || !manifest_has_path(&f->head, given->text[i]);
+    return CLI_OK;
+}
+
+int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
+{
+    const struct config *c = s->config;
+
+    if (c->sync.count == 0)
+        return CLI_OK;
+    files_init(&s->files, s->options, c);
+    blocking_set_timeout(db, s->options->timeout_ns);
+    int r = files_check_overlaps(c, db);
+
+    if (r == CLI_OK)
+        r = read_stored(s, db);
+    if (r == CLI_OK)
+        r = decide_seed(s);
+    if (r == CLI_OK && s->seeds)
+        r = check_seed(s, db);
+    if (r == CLI_OK && (s->seeds || s->edited))
+        r = check_paths(s);
+    if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
+        r = check_adoption(s);
+    s->files.store.db = blocking_close(s->files.store.db); /* init may follow */
+    return r;
+}
+
+/* ------------------------------------------------------------------ the steps */
+
+static int create_key(void *context)
+{
+    return files_create_key(context);
+}
+
+static int write_seed(void *context)
+{
+    return files_write_seed(context, false);
+}
+
+void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
+{
+    struct sync_seed seed = local_load_seed(s->config->state_dir);
+
+    if (s->needs_key)
+        plan_call(plan, create_key, &s->files, "write %s", s->files.settings.key_file);
+    if (s->seeds && (!seed.present || seed.epoch != s->files.store.stored.epoch))
+        plan_call(plan, write_seed, &s->files, "mark this host as the source of the synced files");
+}
+
+/* A worker with the old paths would use up the seed. So it is told only once it has the new ones. */
+static int await_stored(void *context)
+{
+    struct enable_sync *s = context;
+    struct files *f = &s->files;
+    int r = files_await_worker(f);
+
+    if (r != CLI_OK || !s->seeds)
+        return r;
+    if (!files_seed_is_due(f, s->lease)) {
+        local_tell_worker(s->config->run_dir, SYNC_FIFO_SEED);
+        printf("the files are stored when the controller next starts on this host\n");
+        return CLI_OK;
+    }
+    r = files_await_seed(f);
+    if (r == CLI_OK)
+        files_print_stored(f);
+    return r;
+}
+
+void enable_sync_plan_wait(struct plan *plan, struct enable_sync *s)
+{
+    if (s->config->sync.count > 0)
+        plan_call_quietly(plan, await_stored, s);
+}
+
+void enable_sync_print_note(const struct enable_sync *s)
+{
+    const struct config *c = s->config;
+
+    if (c->sync.count == 0 || s->seeds || files_are_on(&s->files) || local_load_seed(c->state_dir).present)
+        return;
+    printf("Note: %s\n      do: galera-lease files seed, on the leader, or on the host that has the files\n",
+           s->files.store.stored.closed
+               ? "file sync is turned off, so each member leads with its own files"
+               : "no host has stored the synced files yet, so this member cannot lead");
+}

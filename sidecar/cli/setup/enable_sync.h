@@ -1,0 +1,37 @@
+#pragma once
+/*
+ * What enable does for file sync (R18). Functions that return an int return CLI_OK, or an exit code after a
+ * message on stderr.
+ */
+#include "cli/files.h"
+#include "cli/membership.h"
+#include "cli/setup/plan.h"
+#include "cli/service.h"
+
+/* The caller sets the first block. The rest begins as zero. */
+struct enable_sync {
+    const struct cli_options *options;
+    struct config *config;
+    const struct membership *lease;
+    const struct service *service;
+    bool edited; /* enable adds to the options of file sync */
+
+    struct files files;
+    bool needs_init, needs_key, was_seeded;
+    bool seeds; /* this host's files are to be stored */
+};
+
+void enable_sync_deinit(struct enable_sync *sync);
+
+/* Reads the stored files, and refuses what cannot work. @adopts: the controller runs, and is to keep running.
+ */
+int enable_sync_check(struct enable_sync *sync, struct blocking *db, bool adopts);
+
+/* The key and the seed. They come before the sidecar starts or reloads. */
+void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);
+
+/* The last step. */
+void enable_sync_plan_wait(struct plan *plan, struct enable_sync *sync);
+
+/* Says so if the files do not move with the lease. */
+void enable_sync_print_note(const struct enable_sync *sync);

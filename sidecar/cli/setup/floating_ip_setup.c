@@ -1,0 +1,293 @@
+#include "cli/setup/floating_ip_setup.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "config/running.h"
+#include "doctor/status_file.h"
+#include "net/neighbour.h"
+#include "net/owned.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/wordlist.h"
+
+#define PROBE_NS NS_PER_S
+#define WAIT_NS  (2 * NS_PER_S) /* for each address */
+#define POLL_MS  20
+
+static int refuse(const struct start_problem *problem)
+{
+    return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", problem->reason, problem->remedy);
+}
+
+static void warn(const struct start_problem *problem, const char *consequence)
+{
+    output_error("warning: %s. %s\n      do: %s", problem->reason, consequence, problem->remedy);
+}
+
+/* ---------------------------------------------------------------- enable */
+
+/* A member may have published a name, or nothing. */
+static bool is_published(const struct membership_rows *members, const struct address *wanted)
+{
+    struct address address;
+
+    for (size_t i = 0; i < members->count; i++)
+        if (address_parse(members->list[i].address, &address) && address_equal(&address, wanted))
+            return true;
+    return false;
+}
+
+/* False: the holder has published no address that answers on @interface. */
+static bool find_holder_mac(const struct floating_ip_setup *s, const struct membership_rows *members,
+                            const struct interface *interface, char ret[NEIGHBOUR_MAC_TEXT_SIZE])
+{
+    struct address address;
+
+    for (size_t i = 0; i < members->count; i++)
+        if (strcmp(members->list[i].member.name, s->lease->holder) == 0 &&
+            address_parse(members->list[i].address, &address))
+            return neighbour_probe(interface, &address, PROBE_NS, "", ret) > 0;
+    return false;
+}
+
+/* The leader may have the address already. All members may have published it, but not the leader alone. */
+static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *db,
+                            const struct interface *interface, const struct address *address, bool is_new)
+{
+    _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
+    char holder_mac[NEIGHBOUR_MAC_TEXT_SIZE] = "", mac[NEIGHBOUR_MAC_TEXT_SIZE];
+    bool holder_may_answer =
+        membership_other_holds(s->lease, s->config) &&
+        session_read_members(db, false, s->config->name, &members.list, &members.count) == CLI_OK &&
+        (!is_published(&members, address) || strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
+    bool holder_unknown = holder_may_answer && !find_holder_mac(s, &members, interface, holder_mac);
+    int r = neighbour_probe(interface, address, PROBE_NS, holder_mac, mac);
+    struct start_problem problem = {0};
+
+    if (r > 0 && !holder_unknown) {
+        floating_ip_explain_conflict(address, mac, &problem);
+        return refuse(&problem);
+    }
+    if (r == 0 && is_new && holder_mac[0])
+        r = neighbour_probe(interface, address, PROBE_NS, "", mac);
+    if (r < 0)
+        output_error("warning: cannot ask whether another machine has %s: %s", ADDRESS_TEXT(address),
+                     strerror(-r));
+    if (r > 0)
+        output_error(
+            "warning: %s answers for %s. Make sure that galera-lease status on the leader, %s, shows that "
+            "address. Otherwise two hosts have it after a handover",
+            mac, ADDRESS_TEXT(address), s->lease->holder);
+    return CLI_OK;
+}
+
+static int refuse_if_of_other_lease(const struct config *c, const struct floating_ip_list *ips)
+{
+    static struct config other;
+    static struct config_errors errors;
+    _cleanup_(globfree) glob_t found = {0};
+
+    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (config_load(found.gl_pathv[i], NULL, &other, &errors) != 0 || strcmp(other.name, c->name) == 0)
+            continue;
+        const struct floating_ip_list taken = config_floating_ips(&other.floating_ip);
+
+        for (const struct floating_ip *ip = taken.list; ip < taken.list + taken.count; ip++)
+            if (floating_ip_find(ips, &ip->address))
+                return output_fail(
+                    CLI_USAGE,
+                    "%s has the floating IP %s already: each lease needs its own. Nothing was changed",
+                    other.file, ADDRESS_TEXT(&ip->address));
+    }
+    return CLI_OK;
+}
+
+static bool holds_lease(const struct floating_ip_setup *s)
+{
+    return s->service->running && s->lease->held && !membership_other_holds(s->lease, s->config);
+}
+
+/* A sidecar of an earlier version, or without the right, could never remove the address. */
+static bool may_take_over(const struct floating_ip_setup *s)
+{
+    struct config_changes changes;
+
+    if (!s->service->running)
+        return !membership_other_holds(s->lease, s->config);
+    return holds_lease(s) && config_running_compare(s->config, &changes) &&
+           !service_lacks_network_rights(s->config);
+}
+
+static bool sidecar_has_them(const struct floating_ip_setup *s)
+{
+    struct config_changes changes;
+
+    return s->service->running && config_running_compare(s->config, &changes) &&
+           !strstr(changes.need_reload, "floating_ip") && !strstr(changes.need_restart, "floating_ip");
+}
+
+int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bool is_new)
+{
+    const struct floating_ip_list ips = config_floating_ips(&s->config->floating_ip);
+    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+
+    if (ips.count == 0)
+        return CLI_OK;
+    int r = interfaces_read(&host);
+
+    if (r < 0)
+        return output_fail(CLI_FAILED, "this host's addresses cannot be read: %s", strerror(-r));
+    r = refuse_if_of_other_lease(s->config, &ips);
+    for (const struct floating_ip *ip = ips.list; r == CLI_OK && ip < ips.list + ips.count; ip++) {
+        struct start_problem problem = {0};
+        const struct interface *interface = floating_ip_choose_interface(ip, &ips, &host, &problem);
+        const struct interface_address *found = interfaces_find_address(&host, &ip->address);
+        bool foreign = found && !owned_has(s->config->run_dir, &ip->address);
+
+        if (geteuid() == 0 && !interfaces_may_change())
+            start_problem_set(&problem,
+                              "root may not add a floating IP here\ngive this container CAP_NET_ADMIN");
+        else if (foreign && floating_ip_is_main_address(found, &ips, &host))
+            start_problem_set(&problem,
+                              "%s is this host's own address on %s\nchoose a free address as the floating IP",
+                              ADDRESS_TEXT(&ip->address), found->interface->name);
+        else if (foreign && interface && may_take_over(s))
+            s->taken_over.list[s->taken_over.count++] = *ip;
+        else if (foreign && interface)
+            floating_ip_explain_foreign(found, &problem);
+        bool would_stay = foreign && !membership_other_holds(s->lease, s->config); /* at a handover */
+
+        if (problem.reason[0] && (is_new || would_stay || (holds_lease(s) && !sidecar_has_them(s))))
+            r = refuse(&problem);
+        else if (problem.reason[0])
+            warn(&problem, "This member cannot be elected");
+        else if (!sidecar_has_them(s))
+            r = refuse_if_in_use(s, db, interface, &ip->address, is_new);
+    }
+    return r;
+}
+
+static int take_over(void *context)
+{
+    const struct floating_ip_setup *s = context;
+    const char *run_dir = s->config->run_dir;
+    int r = fsio_mkdir_p(run_dir, 0755);
+
+    for (size_t i = 0; r == 0 && i < s->taken_over.count; i++)
+        r = owned_add(run_dir, &s->taken_over.list[i].address);
+    if (r < 0)
+        return output_fail(CLI_FAILED, "%s cannot be written: %s", run_dir, strerror(-r));
+    output_error(
+        "warning: if keepalived or this host's network configuration has added that address, remove it "
+        "there. Otherwise it comes back while another member leads");
+    return CLI_OK;
+}
+
+void floating_ip_setup_plan_takeover(struct plan *plan, struct floating_ip_setup *s)
+{
+    char list[FLOATING_IPS_MAX * ADDRESS_TEXT_SIZE] = "";
+
+    for (size_t i = 0; i < s->taken_over.count; i++)
+        wordlist_add(list, sizeof list, ADDRESS_TEXT(&s->taken_over.list[i].address));
+    if (list[0])
+        plan_call(plan, take_over, s, "take over the address that this host already has: %s", list);
+}
+
+static bool leader_lacks_address(const struct config *c)
+{
+    json_auto_t *status = service_read_fresh_status(c);
+    const json_t *list = json_object_get(json_object_get(status, "floating_ip"), "addresses");
+    size_t present = 0;
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        present += json_is_true(json_object_get(json_array_get(list, i), "present"));
+    return strcmp(status_file_text(status, "role"), "leader") == 0 && present < c->floating_ip.count;
+}
+
+static int await_addresses(void *context)
+{
+    const struct floating_ip_setup *s = context;
+    uint64_t until_ns = clocks_boot_ns() + (s->config->floating_ip.count + 1) * WAIT_NS;
+
+    while (leader_lacks_address(s->config) && clocks_boot_ns() < until_ns)
+        poll(NULL, 0, POLL_MS);
+    if (leader_lacks_address(s->config))
+        output_error("warning: this member leads, but lacks a floating IP: galera-lease status says why");
+    return CLI_OK;
+}
+
+void floating_ip_setup_plan_wait(struct plan *plan, struct floating_ip_setup *s)
+{
+    plan_call_quietly(plan, await_addresses, s);
+}
+
+/* ---------------------------------------------------------------- disable */
+
+/* @ret stays empty on success. */
+static void make_permanent(const struct config *c, const struct interface_address *place, bool present,
+                           struct start_problem *ret)
+{
+    _cleanup_(closep) int fd = neighbour_open();
+    char mac[NEIGHBOUR_MAC_TEXT_SIZE];
+
+    if (!present && neighbour_probe(place->interface, &place->address, PROBE_NS, "", mac) > 0) {
+        floating_ip_explain_conflict(&place->address, mac, ret);
+        return;
+    }
+    int r = owned_add(c->run_dir, &place->address);
+
+    if (r == 0)
+        r = interfaces_set_address(place, INTERFACES_FOREVER);
+    if (r == 0)
+        neighbour_announce(fd, place->interface, &place->address);
+    else
+        start_problem_set(ret, "the floating IP %s cannot be kept: %s\nadd it with ip address add",
+                          ADDRESS_TEXT(&place->address), strerror(-r));
+}
+
+int floating_ip_setup_make_permanent(void *config)
+{
+    const struct config *c = config;
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+    _cleanup_(interfaces_deinit) struct interfaces host = {0};
+
+    interfaces_read(&host);
+    for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++) {
+        struct start_problem problem = {0};
+        const struct interface_address place = {floating_ip_choose_interface(ip, &ips, &host, &problem),
+                                                ip->address, ip->bits};
+        bool present = interfaces_find_address(&host, &ip->address) != NULL;
+
+        if (place.interface && (!present || owned_has(c->run_dir, &ip->address)))
+            make_permanent(c, &place, present, &problem);
+        if (problem.reason[0])
+            warn(&problem, "The controller runs without it");
+    }
+    return CLI_OK;
+}
+
+int floating_ip_setup_remove(void *config)
+{
+    const struct config *c = config;
+    int r = owned_remove_from_host(c->run_dir);
+
+    if (r < 0)
+        output_error("warning: a floating IP cannot be removed: %s. Remove it with ip address del",
+                     strerror(-r));
+    else
+        owned_forget_all(c->run_dir);
+    return CLI_OK;
+}
+
+void floating_ip_setup_print_kept(const struct config *c)
+{
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+
+    for (size_t i = 0; i < ips.count; i++)
+        if (address_is_local(ADDRESS_TEXT(&ips.list[i].address)))
+            printf("%s stays on this host until its next boot. To keep it longer, add it to the network "
+                   "configuration\n",
+                   ADDRESS_TEXT(&ips.list[i].address));
+}

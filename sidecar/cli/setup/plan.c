@@ -1,0 +1,214 @@
+#include "cli/setup/plan.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/output.h"
+#include "cli/service.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/subprocess.h"
+
+struct plan_step {
+    enum { STEP_CALL, STEP_CALL_WITH_PATH, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
+    char *line; /* NULL: the step is quiet */
+    char *path, *text;
+    plan_fn fn;
+    void (*path_fn)(const char *path);
+    void *context;
+};
+
+static void step_deinit(struct plan_step *step)
+{
+    free(step->line);
+    free(step->path);
+    free(step->text);
+}
+
+void plan_deinit(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        step_deinit(&plan->steps[i]);
+    free(plan->steps);
+    *plan = (struct plan){0};
+}
+
+/* Takes ownership of the strings in @step. @complete: all of them could be allocated. */
+static void add_step(struct plan *plan, struct plan_step step, bool complete)
+{
+    struct plan_step *steps = complete ? reallocarray(plan->steps, plan->count + 1, sizeof step) : NULL;
+
+    if (!steps) {
+        output_error("out of memory. Nothing was changed");
+        step_deinit(&step);
+        plan->refused = true;
+        return;
+    }
+    plan->steps = steps;
+    steps[plan->count++] = step;
+}
+
+static char *join_words(const char *first, const char *second)
+{
+    char *text;
+
+    return second && asprintf(&text, "%s %s", first, second) >= 0 ? text : NULL;
+}
+
+__attribute__((format(printf, 1, 0))) static char *format_line(const char *format, va_list arguments)
+{
+    char *line;
+
+    return vasprintf(&line, format, arguments) >= 0 ? line : NULL;
+}
+
+void plan_call(struct plan *plan, plan_fn fn, void *context, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    char *line = format_line(format, arguments);
+
+    va_end(arguments);
+    add_step(plan, (struct plan_step){STEP_CALL, line, .fn = fn, .context = context}, line != NULL);
+}
+
+void plan_call_quietly(struct plan *plan, plan_fn fn, void *context)
+{
+    add_step(plan, (struct plan_step){STEP_CALL, .fn = fn, .context = context}, true);
+}
+
+void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const char *path)
+{
+    add_step(plan, (struct plan_step){STEP_CALL_WITH_PATH, .path_fn = fn, .context = (void *)path}, true);
+}
+
+void plan_systemctl(struct plan *plan, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    _cleanup_(freep) char *words = format_line(format, arguments);
+
+    va_end(arguments);
+    char *line = join_words("systemctl", words);
+
+    add_step(plan, (struct plan_step){STEP_COMMAND, line}, line != NULL);
+}
+
+static bool is_absent(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) < 0 && errno == ENOENT;
+}
+
+static bool has_our_header(const char *path)
+{
+    struct stat st;
+    char head[sizeof PLAN_FILE_HEADER];
+    _cleanup_(fclosep) FILE *f = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
+
+    return f && fgets(head, sizeof head, f) && strcmp(head, PLAN_FILE_HEADER) == 0;
+}
+
+static bool has_content(const char *path, const char *text)
+{
+    size_t size = strlen(text) + 1;
+    _cleanup_(freep) char *content = malloc(size);
+
+    return content && fsio_read(path, content, size, NULL) == 0 && strcmp(content, text) == 0;
+}
+
+bool plan_write(struct plan *plan, const char *path, const char *text)
+{
+    if (has_content(path, text))
+        return false;
+    if (!is_absent(path) && !has_our_header(path)) {
+        output_error("%s exists, and galera-lease did not write it. Give it another name, then try again. "
+                     "Nothing was changed",
+                     path);
+        plan->refused = true;
+        return false;
+    }
+    struct plan_step step = {STEP_WRITE, join_words("write", path), strdup(path), strdup(text)};
+
+    add_step(plan, step, step.line && step.path && step.text);
+    return true;
+}
+
+bool plan_remove(struct plan *plan, const char *path)
+{
+    if (!has_our_header(path))
+        return false;
+    struct plan_step step = {STEP_REMOVE, join_words("remove", path), strdup(path)};
+
+    add_step(plan, step, step.line && step.path);
+    return true;
+}
+
+bool plan_has_changes(const struct plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->steps[i].line)
+            return true;
+    return false;
+}
+
+static const char *directory_of(const char *path, char ret[PATH_MAX])
+{
+    snprintf(ret, PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path);
+    return ret;
+}
+
+static int remove_now(const char *path)
+{
+    char directory[PATH_MAX];
+
+    if (unlink(path) < 0 && errno != ENOENT)
+        return output_fail(CLI_FAILED, "%s cannot be removed: %s", path, strerror(errno));
+    (void)rmdir(directory_of(path, directory)); /* unless others' files are in it */
+    return CLI_OK;
+}
+
+int plan_run_command_now(const char *line)
+{
+    int status = subprocess_run(line);
+
+    if (status < 0)
+        return output_fail(CLI_FAILED, "%s cannot be run: %s", line, strerror(-status));
+    if (status == 0)
+        return CLI_OK;
+    return output_fail(CLI_FAILED, "%s has failed. The earlier steps stay; a second run does the rest", line);
+}
+
+static int run_step(const struct plan_step *step)
+{
+    switch (step->kind) {
+    case STEP_COMMAND: return plan_run_command_now(step->line);
+    case STEP_WRITE: return service_write_file(step->path, step->text, 0644);
+    case STEP_REMOVE: return remove_now(step->path);
+    case STEP_CALL_WITH_PATH: step->path_fn(step->context); return CLI_OK;
+    case STEP_CALL: break;
+    }
+    return step->fn(step->context);
+}
+
+int plan_run(const struct plan *plan, bool dry_run)
+{
+    int r = plan->refused ? CLI_FAILED : CLI_OK;
+
+    for (size_t i = 0; r == CLI_OK && i < plan->count; i++) {
+        if (plan->steps[i].line)
+            puts(plan->steps[i].line);
+        if (plan->steps[i].line && plan->lines)
+            json_array_append_new(plan->lines, json_string(plan->steps[i].line));
+        fflush(stdout); /* before the output of the step */
+        if (!dry_run)
+            r = run_step(&plan->steps[i]);
+    }
+    return r;
+}

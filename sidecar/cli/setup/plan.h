@@ -1,0 +1,49 @@
+#pragma once
+/*
+ * The changes that enable or disable will make, in their order. A verb reads the state, adds a step for each
+ * difference, and then runs the plan. Nothing changes before that. A dry run prints the same lines.
+ */
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Each file that we write begins with this. A plan overwrites and removes no other file. */
+#define PLAN_FILE_HEADER "# Written by galera-lease "
+
+/* Returns CLI_OK, or an exit code after a message on stderr. Any other result also ends the plan. */
+typedef int (*plan_fn)(void *context);
+
+/* Begins as zero. */
+struct plan {
+    struct plan_step *steps;
+    size_t count;
+    bool refused;  /* a step could not be planned, and stderr says why */
+    json_t *lines; /* if it is set, this array gets each line that plan_run() prints */
+};
+
+void plan_deinit(struct plan *plan);
+
+__attribute__((format(printf, 4, 5))) void plan_call(struct plan *plan, plan_fn fn, void *context,
+                                                     const char *format, ...);
+
+/* A step that is not printed, and does not count as a change: a check, a wait, or a record in run_dir. */
+void plan_call_quietly(struct plan *plan, plan_fn fn, void *context);
+
+/* The same for a function that cannot fail. @path must outlive the plan. */
+void plan_call_with_path(struct plan *plan, void (*fn)(const char *path), const char *path);
+
+/* @format gives the arguments, with blanks between them. */
+__attribute__((format(printf, 2, 3))) void plan_systemctl(struct plan *plan, const char *format, ...);
+
+/* These add no step if the file is already as wanted. True: they have added one. */
+bool plan_write(struct plan *plan, const char *path, const char *text);
+bool plan_remove(struct plan *plan, const char *path); /* also its directory, if that is empty then */
+
+bool plan_has_changes(const struct plan *plan);
+
+/* Prints each step, and applies it unless @dry_run. Returns CLI_OK, or the result of the step that ends it.
+ */
+int plan_run(const struct plan *plan, bool dry_run);
+
+/* For use in a step. CLI_OK, or CLI_FAILED after a line on stderr. */
+int plan_run_command_now(const char *line);

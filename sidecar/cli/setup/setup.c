@@ -1,0 +1,260 @@
+#include "cli/setup/setup.h"
+
+#include <ctype.h>
+#include <errmsg.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "cli/setup/ca_file.h"
+#include "cli/setup/config_edit.h"
+#include "cli/service.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/parse.h"
+
+#define TEXT_MAX         131072
+#define PROBE_TIMEOUT_NS (5 * LEASE_NS_PER_S)
+#define LOGIN_TRIES      25
+#define LOGIN_PAUSE_MS   200
+#define INIT_TIMEOUT_NS  (60 * LEASE_NS_PER_S)
+
+void setup_extract_program(const char *command, char *buf, size_t size)
+{
+    size_t length = strcspn(command, " ");
+
+    if (command[length] == ' ' && command[length + 1] == '/') {
+        command += length + 1;
+        length = strcspn(command, " ");
+    }
+    snprintf(buf, size, "%.*s", (int)length, command);
+}
+
+void setup_derive_lease_name(const struct cli_options *o, char *buf, size_t size)
+{
+    char program[CONFIG_TEXT_MAX];
+
+    if (o->units[0])
+        snprintf(program, sizeof program, "%.*s", (int)strcspn(o->units, " "), o->units);
+    else
+        setup_extract_program(o->command, program, sizeof program);
+    const char *slash = strrchr(program, '/');
+
+    snprintf(buf, size, "%s", slash ? slash + 1 : program);
+    char *suffix = o->units[0] ? strrchr(buf, '.') : NULL;
+
+    if (suffix)
+        *suffix = '\0';
+    for (char *c = buf; *c; c++)
+        if (!isalnum((unsigned char)*c) && !strchr("._-", *c))
+            *c = '-';
+}
+
+/* /etc/galera-lease/NAME.conf */
+static bool name_from_path(const struct cli_options *o, char *buf, size_t size)
+{
+    snprintf(buf, size, "%s", strrchr(o->config_path, '/') + 1);
+    char *end = strrchr(buf, '.');
+
+    if (end)
+        *end = '\0';
+    return parse_name_valid(buf);
+}
+
+/*
+ * The password meets the server's rules: upper and lower case, digits, and a special character. A package
+ * purge recognises it by this form.
+ */
+static int make_password(void *context)
+{
+    struct first_host *f = context;
+    uint8_t bytes[16];
+    char text[2 * sizeof bytes + 8] = "Gl-";
+
+    if (getrandom(bytes, sizeof bytes, 0) != sizeof bytes)
+        return output_fail(CLI_FAILED, "no random bytes for a password: %s", strerror(errno));
+    format_hex(bytes, sizeof bytes, text + strlen(text));
+    strcat(text, "\n");
+    f->made_password = true;
+    return service_write_file(SETUP_PASSWORD_FILE, text, 0600);
+}
+
+static bool format_config_or_report(const struct setup *s, const char *path, char ret[TEXT_MAX])
+{
+    bool fits = setup_format_config(s, ret, TEXT_MAX);
+
+    if (!fits)
+        output_error("%s would be too long", path);
+    return fits;
+}
+
+static int write_config(const struct setup *s, const char *path)
+{
+    char text[TEXT_MAX];
+
+    return format_config_or_report(s, path, text) ? service_write_file(path, text, 0644) : CLI_FAILED;
+}
+
+/* Connects as the sidecar would. Retries, because the changes of init may not have reached this node yet. */
+static int open_node(const struct blocking_config *k, struct blocking **ret, struct blocking_error *error)
+{
+    int r;
+
+    for (unsigned tries = 0; (r = blocking_open(k, ret, error)) != BLOCKING_OK && tries < LOGIN_TRIES;
+         tries++) {
+        if (error->error >= CR_MIN_ERROR) /* a connection error */
+            break;
+        poll(NULL, 0, LOGIN_PAUSE_MS);
+    }
+    return r;
+}
+
+/* True if the node answers, has a valid certificate, and is in the same cluster. */
+static bool probe_node(const struct config *c, const char *text, const char *cluster)
+{
+    static char password[ENDPOINT_PASSWORD_MAX + 1];
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct blocking_error error = {0};
+    struct blocking_config k;
+
+    config_get_connection(c, text, &k);
+    k.password = password;
+    k.limit_ns = PROBE_TIMEOUT_NS;
+    k.run_dir = NULL; /* no back-off between the tries */
+    if (endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
+        return false;
+    int r = open_node(&k, &db, &error);
+
+    if (r == BLOCKING_OK && strcmp(blocking_facts(db)->cluster, cluster) == 0)
+        return true;
+    printf("%s is left out: %s\n", text, r == BLOCKING_OK ? "it is in another cluster" : error.text);
+    return false;
+}
+
+static int keep_usable_nodes(struct setup *s, const struct cli_options *o, const char *cluster)
+{
+    static struct config config;
+    size_t count = 0;
+    int r = session_load_config(o, false, &config);
+
+    if (r != CLI_OK)
+        return r;
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        if (starts_with(s->endpoints[i], "unix:") || probe_node(&config, s->endpoints[i], cluster))
+            memmove(s->endpoints[count++], s->endpoints[i], sizeof s->endpoints[0]);
+    s->endpoint_count = count;
+    if (count == 0)
+        return output_fail(CLI_UNREACHABLE, "no node of the cluster is left");
+    if (count == 1 && starts_with(s->endpoints[0], "unix:") && !o->tls_ca)
+        s->tls_ca = NULL;
+    return CLI_OK;
+}
+
+static void warn_about_single_node(const struct setup *s)
+{
+    if (s->endpoint_count == 1)
+        printf("Each host uses its own database server only: when that server is stopped, the controller "
+               "moves to another host. A long schema change stops it. To avoid this, use TLS between the "
+               "hosts (--tls-ca FILE).\n");
+}
+
+/* Two hosts were enabled at the same time, and the other one has made the account. */
+static int handle_init_failure(const struct first_host *f)
+{
+    blocking_set_timeout(f->db, PROBE_TIMEOUT_NS);
+    struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD_FILE);
+
+    if (logins.other_password == 0)
+        return CLI_FAILED; /* init has printed the reason */
+    if (f->made_password && logins.same_password == 0)
+        unlink(SETUP_PASSWORD_FILE);
+    return setup_refuse_second_host(f->db);
+}
+
+static int run_init(void *context)
+{
+    struct first_host *f = context;
+    struct cli_options init = *f->options;
+
+    /* Use a temporary name, so that the service and verbs without --lease do not find the file yet. */
+    if (snprintf(init.config_path, sizeof init.config_path, "%s.new", f->options->config_path) >=
+        (int)sizeof init.config_path)
+        return CLI_USAGE;
+    if (!init.timeout_given)
+        init.timeout_ns = INIT_TIMEOUT_NS;
+    int r = write_config(&f->setup, init.config_path);
+
+    if (r == CLI_OK)
+        r = verb_init(&init);
+    if (r == CLI_FAILED)
+        r = handle_init_failure(f);
+    if (r == CLI_OK)
+        r = keep_usable_nodes(&f->setup, &init, f->cluster);
+    unlink(init.config_path);
+    return r;
+}
+
+static int install_config(void *context)
+{
+    struct first_host *f = context;
+    int r = write_config(&f->setup, f->options->config_path);
+
+    warn_about_single_node(&f->setup);
+    return r == CLI_OK ? service_load_config(f->options, true, f->config) : r;
+}
+
+/* The rest of the plan depends on the configuration, which is not written yet. */
+static int load_planned_config(const struct first_host *f, const char *text)
+{
+    static struct config_errors errors;
+    int r = config_edit_load(text, f->options->config_path, f->config, &errors);
+
+    if (r < 0)
+        return output_fail(CLI_FAILED, "cannot check the configuration: %s", strerror(-r));
+    for (size_t i = 0; i < errors.count; i++)
+        fprintf(stderr, "%s\n", errors.list[i]);
+    return r == 0 ? CLI_OK : CLI_USAGE;
+}
+
+int setup_plan(struct plan *plan, struct first_host *f, const struct units *units)
+{
+    const struct cli_options *o = f->options;
+    struct setup *s = &f->setup;
+    char ca[CONFIG_PATH_MAX] = "", text[TEXT_MAX];
+
+    if (!name_from_path(o, f->name, sizeof f->name))
+        return output_fail(CLI_USAGE, "\"%s\" is not a valid lease name: give one with --lease NAME",
+                           f->name);
+    *s = (struct setup){.name = f->name,
+                        .unit = o->units[0] ? units->names : NULL,
+                        .excluded_units = o->excluded_units,
+                        .accept_risk = o->accept_risk,
+                        .extra_hooks = o->extra_hooks,
+                        .floating_ip = &o->floating_ip,
+                        .sync = &o->sync,
+                        .sync_exclude = &o->sync_exclude,
+                        .command = o->command};
+    int r = setup_probe(o, s, &f->db, ca, sizeof ca);
+
+    if (r != CLI_OK)
+        return r;
+    strcpy(f->cluster, blocking_facts(f->db)->cluster);
+    if (access(SETUP_PASSWORD_FILE, F_OK) < 0)
+        plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
+    if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
+        r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);
+        s->tls_ca = f->ca_path;
+    }
+    if (r != CLI_OK || !format_config_or_report(s, o->config_path, text))
+        return CLI_FAILED;
+    plan_call(plan, run_init, f, "galera-lease init");
+    if (o->dry_run)
+        plan_call(plan, install_config, f, "write %s:\n%.*s", o->config_path, (int)strlen(text) - 1, text);
+    else
+        plan_call(plan, install_config, f, "write %s", o->config_path);
+    return load_planned_config(f, text);
+}

@@ -1,0 +1,75 @@
+#pragma once
+/*
+ * Creates the configuration on the first host, from the settings of the database server.
+ *
+ * One configuration serves all hosts. The file is put in place only after init has run, so it is never
+ * incomplete. An interrupted setup starts again from the beginning, and keeps the existing password.
+ */
+#include "config/config.h"
+#include "cli/cli.h"
+#include "cli/setup/units.h"
+
+#define SETUP_USER          "galera_lease"
+#define SETUP_PASSWORD_FILE "/etc/galera-lease/password"
+
+/* The program of a command: its first word, or a path after it, such as a script after its interpreter. */
+void setup_extract_program(const char *command, char *buf, size_t size);
+
+/* The default lease name for --unit or --command: "cmon.service" and "/usr/sbin/cmon -d" give cmon. */
+void setup_derive_lease_name(const struct cli_options *options, char *buf, size_t size);
+
+/* The values for a new configuration. */
+struct setup {
+    const char *name, *unit, *command; /* one of the last two is NULL */
+    const char *excluded_units;        /* a list, like unit */
+    bool accept_risk;
+    const char *extra_hooks;                                     /* may be NULL */
+    const struct config_list *sync, *sync_exclude, *floating_ip; /* may be NULL */
+    char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
+    size_t endpoint_count;
+    bool unencrypted;              /* connect to other hosts without TLS */
+    const char *tls_ca;            /* NULL: none */
+    char network[CONFIG_TEXT_MAX]; /* of the members' addresses; empty: not known */
+    uint64_t ttl_s;
+};
+
+/* The text of the file; false: it does not fit. */
+bool setup_format_config(const struct setup *setup, char *buf, size_t size);
+
+/* The state of the steps. The caller sets the first two fields, and closes @db. */
+struct first_host {
+    const struct cli_options *options;
+    struct config *config;
+    struct blocking *db; /* as the administrator */
+    struct setup setup;
+    char name[LEASE_NAME_MAX + 1], ca_path[CONFIG_PATH_MAX], cluster[WORKER_CLUSTER_UUID_SIZE];
+    bool made_password;
+};
+
+/*
+ * Plans the steps that make options->config_path and prepare the database. Fills in @first->config as it will
+ * be. CLI_OK, or an exit code after a line on stderr.
+ */
+int setup_plan(struct plan *plan, struct first_host *first, const struct units *units);
+
+/* The rest is in setup_probe.c. */
+
+/* Finds the server, and fills in endpoints, network and ttl. @ca: the file with the servers' CA; "": none. */
+int setup_probe(const struct cli_options *options, struct setup *setup, struct blocking **ret_db, char *ca,
+                size_t size);
+
+/* The accounts of @user: how many log in with the password on this host, and how many with another one. */
+struct setup_logins {
+    size_t total, same_password, other_password;
+};
+
+struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file);
+
+/* Prints how to copy the configuration of the first host. Returns CLI_FAILED. */
+int setup_refuse_second_host(struct blocking *db);
+
+/* @address as the host in a command line, or "HOST" if it is no plain name or address. Returns @ret. */
+const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2]);
+
+/* Does it belong to root or to the server's user? Otherwise its owner would get the administrator's login. */
+bool setup_socket_is_trusted(const char *path);

@@ -1,0 +1,258 @@
+/* What the first host learns from the database server. Changes nothing. */
+#include <ctype.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/admin.h"
+#include "cli/setup/setup.h"
+#include "db/blocking/cluster.h"
+#include "db/sql/node_sql.h"
+#include "db/sql/verb_sql.h"
+#include "schema/login.h"
+#include "doctor/check.h"
+#include "util/address.h"
+#include "util/cleanup.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+#define TTL_MIN_S     4 /* measured on tuned clusters */
+#define TTL_DEFAULT_S 20
+
+bool setup_socket_is_trusted(const char *path)
+{
+    const struct passwd *server = getpwnam("mysql");
+    struct stat st;
+
+    return lstat(path, &st) == 0 && (st.st_uid == 0 || (server && st.st_uid == server->pw_uid));
+}
+
+/* Uses --endpoint or --socket, or else the first usual socket path that exists on this host. */
+static bool find_server(const struct cli_options *o, char *buf, size_t size)
+{
+    static const char *const sockets[] = {"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock",
+                                          "/tmp/mysql.sock"};
+
+    if (o->endpoint || o->socket) {
+        snprintf(buf, size, "%s%s", o->endpoint ? "" : "unix:", o->endpoint ? o->endpoint : o->socket);
+        return true;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
+        if (access(sockets[i], F_OK) < 0)
+            continue;
+        snprintf(buf, size, "unix:%s", sockets[i]);
+        if (!starts_with(sockets[i], "/tmp/") || setup_socket_is_trusted(sockets[i]))
+            return true;
+        output_error("%s belongs neither to root nor to mysql, and any user can create it. If it is your "
+                     "server's, add --socket %s",
+                     sockets[i], sockets[i]);
+        return false;
+    }
+    output_error("no MariaDB server runs on this host: start it, or name a node of the Galera cluster: "
+                 "--endpoint HOST:3306 --tls-ca FILE");
+    return false;
+}
+
+static int query_text(struct blocking *db, const char *sql, size_t column, char *buf, size_t size)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = session_query(db, "cannot query the database", &t, "%s", sql);
+
+    utf8_copy(buf, size, r == CLI_OK ? table_text(t, 0, column) : "");
+    return r;
+}
+
+struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    char password[ENDPOINT_PASSWORD_MAX + 1], sql[256];
+    struct blocking_error error;
+    struct setup_logins logins = {0};
+
+    snprintf(sql, sizeof sql, ACCOUNT_HOSTS_SQL, user);
+    if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
+        return logins; /* init reports the error */
+    logins.total = t->rows;
+    if (password_file[0] && endpoint_password_read(password_file, password) != ENDPOINT_OK)
+        return logins;
+    for (size_t i = 0; i < t->rows; i++) {
+        enum login login =
+            login_compare_account(db, user, table_text(t, i, 0), password_file[0] ? password : NULL);
+
+        logins.same_password += login == LOGIN_SAME;
+        logins.other_password += login == LOGIN_DIFFERS;
+    }
+    explicit_bzero(password, sizeof password);
+    return logins;
+}
+
+/* The address is untrusted: any member can write it, and root pastes the printed command. */
+const char *setup_format_scp_host(const char *address, char ret[CONFIG_TEXT_MAX + 2])
+{
+    bool plain = isalnum((unsigned char)address[0]) || address[0] == ':';
+
+    for (const char *c = address; *c; c++)
+        plain = plain && (isalnum((unsigned char)*c) || strchr(".:_-", *c));
+    if (plain && strchr(address, ':'))
+        snprintf(ret, CONFIG_TEXT_MAX + 2, "[%s]", address);
+    else
+        snprintf(ret, CONFIG_TEXT_MAX + 2, "%s", plain ? address : "HOST");
+    return ret;
+}
+
+int setup_refuse_second_host(struct blocking *db)
+{
+    char address[CONFIG_TEXT_MAX] = "", host[CONFIG_TEXT_MAX + 2];
+
+    query_text(db, NEWEST_MEMBER_ADDRESS_SQL, 0, address, sizeof address);
+    return output_fail(CLI_FAILED,
+                       "another host of this cluster has been enabled, and has the sidecars' password. Copy "
+                       "its configuration and enable this host with it:\n"
+                       "  scp -rp %s:/etc/galera-lease /etc/\n"
+                       "  galera-lease enable\n"
+                       "If no host uses that password any more, add --change-password here",
+                       setup_format_scp_host(address, host));
+}
+
+/* Checks whether another host was enabled already. Then the sidecars' password exists and must be reused. */
+static int check_is_first_host(const struct cli_options *o, struct blocking *db)
+{
+    struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD_FILE);
+
+    if (logins.total == 0 || o->change_password)
+        return CLI_OK;
+    return access(SETUP_PASSWORD_FILE, F_OK) == 0 && (logins.same_password > 0 || logins.other_password == 0)
+               ? CLI_OK
+               : setup_refuse_second_host(db);
+}
+
+/* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */
+static int check_cluster(const struct cli_options *o, struct blocking *db)
+{
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    return o->accept_cluster || !cluster_is_other(db, accepted) ? CLI_OK : admin_refuse_cluster(db, accepted);
+}
+
+static void add_endpoint(struct setup *s, const char *text)
+{
+    struct endpoint e;
+
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        if (strcmp(s->endpoints[i], text) == 0)
+            return;
+    if (s->endpoint_count < CONFIG_ENDPOINTS_MAX && endpoint_parse(text, &e) == ENDPOINT_OK)
+        strcpy(s->endpoints[s->endpoint_count++], text);
+}
+
+/* If all nodes are in one network, each member finds its own address by that network. */
+static void find_network(struct setup *s)
+{
+    struct endpoint e;
+    struct address network, node;
+    unsigned bits = 0;
+
+    for (size_t i = 0; i < s->endpoint_count && !s->network[0]; i++) {
+        endpoint_parse(s->endpoints[i], &e);
+        if (!e.socket[0])
+            address_format_network(e.host, s->network, sizeof s->network);
+    }
+    if (!address_parse_network(s->network, &network, &bits))
+        return;
+    for (size_t i = 0; i < s->endpoint_count; i++) {
+        endpoint_parse(s->endpoints[i], &e);
+        if (!e.socket[0] && !(address_parse(e.host, &node) && address_in_network(&node, &network, bits)))
+            s->network[0] = '\0';
+    }
+}
+
+/* The CA that the server trusts has usually signed the certificates of the other nodes too. */
+static int find_ca(const struct cli_options *o, struct blocking *db, char *buf, size_t size)
+{
+    if (o->tls_ca) {
+        snprintf(buf, size, "%s", o->tls_ca);
+        return CLI_OK;
+    }
+    return query_text(db, NODE_CA_FILE_SQL, 0, buf, size);
+}
+
+static int find_endpoints(const struct cli_options *o, struct blocking *db, struct setup *s, char *ca,
+                          size_t size)
+{
+    char addresses[TABLE_CELL_MAX], port[16], text[CONFIG_TEXT_MAX];
+    int r = query_text(db, NODE_ADDRESSES_SQL, 1, addresses, sizeof addresses);
+
+    if (r == CLI_OK)
+        r = query_text(db, NODE_PORT_SQL, 0, port, sizeof port);
+    if (r == CLI_OK)
+        r = find_ca(o, db, ca, size);
+    if (r != CLI_OK)
+        return r;
+    if (!ca[0] && !o->no_tls)
+        return CLI_OK;
+    if (o->no_tls && !blocking_facts(db)->auth_restricted)
+        return output_fail(CLI_FAILED,
+                           "--no-tls needs Connector/C 3.3 or later: an older one would give the password to "
+                           "a fake server. Nothing was changed\n"
+                           "      do: give the database servers certificates, or leave out --no-tls");
+    s->unencrypted = o->no_tls;
+    for (char *rest = addresses, *address; (address = strsep(&rest, ", "));) {
+        char *end = strrchr(address, ':');
+
+        /* With wsrep_node_incoming_address = AUTO the port is unknown. */
+        if (end && strcmp(end, ":0") == 0) {
+            snprintf(text, sizeof text, "%.*s:%s", (int)(end - address), address, port);
+            address = text;
+        }
+        if (address[0] && strcmp(address, "AUTO") != 0)
+            add_endpoint(s, address);
+    }
+    find_network(s);
+    return CLI_OK;
+}
+
+static int find_ttl(struct blocking *db, struct setup *s)
+{
+    static const struct config defaults;
+    char options[2 * TABLE_CELL_MAX];
+    uint64_t stall_ns = 0;
+    int r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 0, options, TABLE_CELL_MAX);
+
+    if (r == CLI_OK)
+        r = query_text(db, NODE_PROVIDER_OPTIONS_SQL, 1, options + strlen(options), TABLE_CELL_MAX);
+
+    s->ttl_s = doctor_node_death_stall_ns(options, &stall_ns) ? doctor_ttl_needed_s(&defaults, stall_ns) : 0;
+    s->ttl_s = s->ttl_s == 0 ? TTL_DEFAULT_S : max_u64(s->ttl_s, TTL_MIN_S);
+    return r;
+}
+
+int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **ret_db, char *ca, size_t size)
+{
+    static struct config login;
+
+    if (!find_server(o, s->endpoints[0], sizeof s->endpoints[0]))
+        return CLI_USAGE;
+    s->endpoint_count = 1;
+    strcpy(login.endpoints[0], s->endpoints[0]);
+    login.tls = !o->no_tls;
+    snprintf(login.tls_ca, sizeof login.tls_ca, "%s", o->tls_ca ? o->tls_ca : "");
+    int r = admin_open(o, &login, ret_db);
+
+    if (r != CLI_OK)
+        return r;
+    struct blocking *db = *ret_db;
+
+    if (!blocking_facts(db)->galera)
+        return output_fail(
+            CLI_FAILED,
+            "%s is not a member of a Galera cluster. Nothing was changed. The controller's own database must "
+            "be in the cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
+            blocking_endpoint(db));
+    r = check_cluster(o, db);
+    if (r == CLI_OK)
+        r = check_is_first_host(o, db);
+    if (r == CLI_OK)
+        r = find_endpoints(o, db, s, ca, size);
+    return r == CLI_OK ? find_ttl(db, s) : r;
+}

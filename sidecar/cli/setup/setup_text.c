@@ -1,0 +1,58 @@
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/setup/config_edit.h"
+#include "cli/setup/setup.h"
+#include "util/cleanup.h"
+#include "util/wordlist.h"
+
+static void add_units(FILE *f, const struct setup *s)
+{
+    char text[3 * CONFIG_UNITS_SIZE];
+
+    fprintf(f, "controller_unit = %s;\n", wordlist_quote(s->unit, text, sizeof text));
+    if (s->excluded_units[0])
+        fprintf(f, "controller_exclude = %s;\n", wordlist_quote(s->excluded_units, text, sizeof text));
+    if (s->accept_risk)
+        fprintf(f, "controller_accept_risk = true;\n");
+}
+
+bool setup_format_config(const struct setup *s, char *buf, size_t size)
+{
+    _cleanup_(fclosep) FILE *f = fmemopen(buf, size, "w");
+
+    if (!f)
+        return false;
+    fprintf(f, "# Written by galera-lease enable. The same file serves every host. All options: "
+               "galera-lease.conf(5)\n");
+    config_edit_print_string(f, "name", s->name);
+    if (s->unit)
+        add_units(f, s);
+    else
+        config_edit_print_string(f, "controller_command", s->command);
+    if (s->extra_hooks)
+        config_edit_print_string(f, "extra_hooks", s->extra_hooks);
+    if (s->floating_ip && s->floating_ip->count > 0)
+        config_edit_print_list(f, "floating_ip", s->floating_ip);
+    if (s->sync && s->sync->count > 0)
+        config_edit_print_list(f, "sync", s->sync);
+    if (s->sync_exclude && s->sync_exclude->count > 0)
+        config_edit_print_list(f, "sync_exclude", s->sync_exclude);
+    fprintf(f, "endpoints = (");
+    for (size_t i = 0; i < s->endpoint_count; i++)
+        fprintf(f, "%s\"%s\"", i > 0 ? ", " : "", s->endpoints[i]);
+    fprintf(f, ");\n");
+    if (s->endpoint_count > 1)
+        fprintf(f, "own_node_first = true;\n");
+    fprintf(f, "user = \"" SETUP_USER "\";\n"
+               "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
+    if (s->tls_ca)
+        config_edit_print_string(f, "tls_ca", s->tls_ca);
+    if (s->unencrypted)
+        fprintf(f, "tls = false;\n");
+    if (s->network[0])
+        config_edit_print_string(f, "address", s->network);
+    fprintf(f, "ttl = \"%" PRIu64 "s\";\n", s->ttl_s);
+    return fflush(f) == 0;
+}

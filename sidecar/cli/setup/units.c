@@ -1,0 +1,179 @@
+/* Which units are the controller, and may we control them? Changes nothing. */
+#include "cli/setup/units.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+
+#include "cli/service.h"
+#include "systemd/drop_in.h"
+#include "systemd/inspect.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/wordlist.h"
+
+#define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
+
+static_assert(CONFIG_UNITS_SIZE == UNIT_SET_NAMES_SIZE && CONFIG_UNITS_MAX == UNIT_SET_MAX,
+              "a configuration holds every set");
+
+void units_deinit(struct units *units)
+{
+    unit_set_deinit(&units->set);
+}
+
+static struct manager new_manager(void)
+{
+    return (struct manager){.deadline_ns = clocks_boot_ns() + SYSTEMD_TIMEOUT_NS};
+}
+
+/* Call this after a change of the set. @r: the result of that change. */
+static int update_names(struct units *units, const struct manager *m, int r)
+{
+    if (r == 0 && unit_set_list_names(&units->set, units->names))
+        return CLI_OK;
+    output_error("cannot read the controller's units: %s. Nothing was changed",
+                 r == 0 ? "their names are too long" : m->error);
+    return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
+}
+
+int units_read(const struct cli_options *o, const char *names, struct units *ret)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+    int r = unit_set_read(&ret->set, &m, names);
+
+    if (r < 0 && r != -EINVAL && o->dry_run) {
+        printf("%s cannot be examined: %s\n", names, m.error);
+        unit_set_from_names(&ret->set, names);
+        r = 0;
+    }
+    return update_names(ret, &m, r);
+}
+
+static void find_problems(struct shape *shape, const char *run_dir, struct shape_problems *ret)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+
+    ret->count = 0;
+    if (!shape->set->units[0].load_state[0]) /* a dry run without systemd */
+        return;
+    inspect_shape(shape, &m, run_dir);
+    shape_check(shape, ret);
+}
+
+static void warn_about_problems(const struct shape_problems *problems)
+{
+    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
+        output_error("warning: %s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
+}
+
+/* @override says how to accept the risk. */
+static int refuse_problems(const struct shape_problems *problems, bool accept_risk, const char *override)
+{
+    bool refused = false, acceptable = true;
+
+    for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
+        if (p->is_advice || (p->is_acceptable_risk && accept_risk))
+            continue;
+        output_error("%s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
+        refused = true;
+        acceptable = acceptable && p->is_acceptable_risk;
+    }
+    if (!refused)
+        return CLI_OK;
+    if (acceptable)
+        fprintf(stderr, "To accept the risk that the work runs twice, %s.\n", override);
+    fprintf(stderr, "Nothing was changed. docs/controllers.md lists the units that work.\n");
+    return CLI_FAILED;
+}
+
+int units_expand_and_check(const struct cli_options *o, struct units *units)
+{
+    _cleanup_(manager_close) struct manager m = new_manager();
+    char named[UNIT_SET_NAMES_SIZE];
+    struct shape shape = {.set = &units->set, .excluded = o->excluded_units, .unit_arguments = named};
+    struct shape_problems problems;
+
+    strcpy(named, units->names);
+    int r = update_names(units, &m, unit_set_expand(&units->set, &m, o->excluded_units));
+
+    if (r != CLI_OK)
+        return r;
+    printf("the controller is: %s\n", units->names);
+    fflush(stdout);
+    find_problems(&shape, "/run/galera-lease", &problems);
+    r = refuse_problems(&problems, o->accept_risk, "add --accept-risk");
+    if (r == CLI_OK)
+        warn_about_problems(&problems);
+    return r;
+}
+
+int units_check_configured(const struct config *c, struct units *units, bool quiet)
+{
+    struct shape shape = {.set = &units->set, .excluded = c->controller_exclude};
+    struct shape_problems problems;
+    int r = CLI_OK;
+
+    find_problems(&shape, c->run_dir, &problems);
+    if (!drop_in_any_legacy(&units->set))
+        r = refuse_problems(&problems, c->controller_accept_risk,
+                            "set controller_accept_risk = true on every host");
+    else
+        for (size_t i = 0; i < problems.count; i++)
+            units->legacy_risk_accepted |=
+                !problems.list[i].is_advice &&
+                (!problems.list[i].is_acceptable_risk || !c->controller_accept_risk);
+    if (r == CLI_OK && !quiet)
+        warn_about_problems(&problems);
+    return r;
+}
+
+const struct unit_info *units_find_in_configs(const struct units *units, const char *except,
+                                              char ret_path[CONFIG_PATH_MAX])
+{
+    static struct config c;
+    static struct config_errors errors;
+    _cleanup_(globfree) glob_t found = {0};
+
+    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (strcmp(found.gl_pathv[i], except) == 0)
+            continue;
+        config_load(found.gl_pathv[i], NULL, &c, &errors);
+        UNIT_SET_FOREACH (u, &units->set)
+            WORDLIST_FOREACH (name, u->names)
+                if (unit_name_is_listed(c.controller_unit, name.word)) {
+                    snprintf(ret_path, CONFIG_PATH_MAX, "%s", found.gl_pathv[i]);
+                    return u;
+                }
+    }
+    return NULL;
+}
+
+bool units_any_active(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && unit_set_role(&units->set, u) != UNIT_SLICE)
+            return true;
+    return false;
+}
+
+bool units_all_running(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set) {
+        enum unit_role role = unit_set_role(&units->set, u);
+
+        if (role != UNIT_JOB && role != UNIT_WORKER && role != UNIT_SLICE && !unit_info_active(u))
+            return false;
+    }
+    return units_any_active(units);
+}
+
+bool units_all_loaded(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (!unit_info_loaded(u))
+            return false;
+    return true;
+}

@@ -1,0 +1,208 @@
+/* Plans the drop-ins. Nothing else keeps a second controller from starting on this host. */
+#include <string.h>
+
+#include "cli/service.h"
+#include "cli/setup/units.h"
+#include "controller/unit.h"
+#include "state/state.h"
+#include "systemd/drop_in.h"
+#include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/wordlist.h"
+
+static bool takes_drop_in(const struct unit_info *u)
+{
+    return !unit_name_has_type(u->id, "slice");
+}
+
+static const char *first_with_drop_in(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (takes_drop_in(u))
+            return u->id;
+    return "";
+}
+
+const char *units_block_path(const struct units *units, char ret[PATH_MAX])
+{
+    drop_in_format_path(first_with_drop_in(units), ret);
+    return ret;
+}
+
+bool units_any_gated(const struct config *c, const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_GATE)
+            return true;
+    return false;
+}
+
+bool units_are_blocked(const struct config *c, const struct units *units)
+{
+    return drop_in_probe_file(first_with_drop_in(units), c->name) == DROP_IN_FILE_BLOCK;
+}
+
+/* An earlier run may have ended before its reload. */
+static bool needs_reload(const struct unit_info *u, enum drop_in_state wanted)
+{
+    return unit_info_loaded(u) && (u->need_daemon_reload || drop_in_state(u) != wanted);
+}
+
+/*
+ * Units that run without a lease must still start their jobs, and reload. The starting sidecar adopts them,
+ * or closes the gate. The lock proves that no sidecar or guardian relies on a closed gate.
+ */
+static int open_gate_for_adoption(void *context)
+{
+    const struct units *units = context;
+    const struct config *c = units->config;
+    _cleanup_(closep) int lock = -1;
+    int r = fsio_mkdir_p(c->state_dir, 0700);
+
+    if (r == 0 && state_lock(c->state_dir, &lock) != STATE_OK)
+        return CLI_OK;
+    if (r == 0)
+        r = fsio_mkdir_p(c->run_dir, 0755);
+    if (r == 0)
+        r = unit_gate_open(c->run_dir, 0);
+    if (r < 0)
+        return output_fail(CLI_FAILED, "%s or %s cannot be written: %s", c->state_dir, c->run_dir,
+                           strerror(-r));
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && unit_set_role(&units->set, u) == UNIT_DAEMON)
+            unit_gate_mark_started(c->run_dir, u->id);
+    return CLI_OK;
+}
+
+static bool any_runs_ungated(const struct units *units)
+{
+    UNIT_SET_FOREACH (u, &units->set)
+        if (unit_info_active(u) && takes_drop_in(u) && drop_in_state(u) == DROP_IN_NONE)
+            return true;
+    return false;
+}
+
+static void refuse_other_lease(struct plan *plan, const char *unit, const char *path)
+{
+    output_error("%s belongs to another lease, so another host may run %s. If none does, remove that file, "
+                 "and enable again. Nothing was changed",
+                 path, unit);
+    plan->refused = true;
+}
+
+static bool plan_gate_files(struct plan *plan, const struct config *c, const struct units *units)
+{
+    const struct drop_in_settings settings = {c->name, c->run_dir,
+                                              c->controller_accept_risk || units->legacy_risk_accepted};
+    char path[PATH_MAX], text[DROP_IN_SIZE];
+    bool reload = false;
+
+    UNIT_SET_FOREACH (u, &units->set) {
+        if (!takes_drop_in(u))
+            continue;
+        if (strcmp(u->load_state, "not-found") == 0)
+            printf("%s is not installed here. This host cannot run the controller until you install it\n",
+                   u->id);
+        drop_in_format_path(u->id, path);
+        drop_in_format_gate(&settings, &units->set, u, text);
+        if (drop_in_probe_file(u->id, c->name) == DROP_IN_FILE_OTHER_LEASE)
+            refuse_other_lease(plan, u->id, path);
+        reload = plan_write(plan, path, text) || needs_reload(u, DROP_IN_CURRENT) || reload;
+    }
+    return reload;
+}
+
+/* Only the administrator knows whether a former unit may run on every host. */
+static void report_former_units(const struct config *c, const struct unit_set *set)
+{
+    char names[UNIT_SET_NAMES_SIZE] = "", path[PATH_MAX];
+
+    drop_in_list_units(c->name, names);
+    WORDLIST_FOREACH (name, names)
+        if (!unit_set_find(set, name.word)) {
+            drop_in_format_path(name.word, path);
+            output_error(
+                "warning: %s is not in controller_unit, so nothing stops it. Add it there, or remove %s",
+                name.word, path);
+        }
+}
+
+/* True: the drop-in of 0.1.0 must stay for now. */
+static bool keeps_legacy_drop_in(const struct config *c, const struct units *units, bool legacy_sidecar)
+{
+    if (units->legacy_risk_accepted && units->set.count == 1) {
+        printf("the drop-in of the earlier version stays until these warnings are fixed\n");
+        return true;
+    }
+    if (legacy_sidecar && drop_in_any_legacy(&units->set)) {
+        printf("the sidecar of the earlier version still runs, so its drop-in stays. To finish the upgrade: "
+               "systemctl restart galera-lease@%s, then enable again\n",
+               c->name);
+        return true;
+    }
+    return false;
+}
+
+void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
+{
+    json_auto_t *status = service_read_last_status(c);
+    const char *sidecar_units = json_string_value(json_object_get(status, "units"));
+    bool write_gates = !keeps_legacy_drop_in(c, units, status && !sidecar_units);
+
+    units->config = c;
+    if (write_gates && any_runs_ungated(units))
+        plan_call_quietly(plan, open_gate_for_adoption, units);
+    if ((write_gates && plan_gate_files(plan, c, units)) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    if (!write_gates)
+        return;
+    if (sidecar_units)
+        plan_call_with_path(plan, unit_gate_resume, c->run_dir);
+    report_former_units(c, &units->set);
+    if (status && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
+        printf(
+            "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
+            c->name);
+}
+
+void units_list_for_lease(const struct config *c, const struct units *units, char ret[UNIT_SET_NAMES_SIZE])
+{
+    ret[0] = '\0';
+    UNIT_SET_FOREACH (u, &units->set)
+        if (takes_drop_in(u) && drop_in_probe_file(u->id, c->name) != DROP_IN_FILE_OTHER_LEASE)
+            wordlist_add(ret, UNIT_SET_NAMES_SIZE, u->id);
+    drop_in_list_units(c->name, ret);
+}
+
+/* Writes @text to each drop-in of this lease; NULL removes them. */
+static bool plan_own_drop_ins(struct plan *plan, const struct config *c, const struct units *units,
+                              const char *text)
+{
+    char names[UNIT_SET_NAMES_SIZE], path[PATH_MAX];
+    bool reload = false;
+
+    units_list_for_lease(c, units, names);
+    WORDLIST_FOREACH (name, names) {
+        const struct unit_info *u = unit_set_find(&units->set, name.word);
+
+        drop_in_format_path(name.word, path);
+        bool changes = text ? plan_write(plan, path, text) : plan_remove(plan, path);
+
+        reload = reload || changes || (u && needs_reload(u, DROP_IN_NONE));
+    }
+    return reload;
+}
+
+/* The first unit's drop-in is written first: it blocks all units (units_block_path()). */
+bool units_plan_block(struct plan *plan, const struct config *c, const struct units *units)
+{
+    char path[PATH_MAX], text[DROP_IN_SIZE];
+
+    drop_in_format_block(c->name, units_block_path(units, path), text);
+    return plan_own_drop_ins(plan, c, units, text);
+}
+
+bool units_plan_remove_drop_ins(struct plan *plan, const struct config *c, const struct units *units)
+{
+    return plan_own_drop_ins(plan, c, units, NULL);
+}

@@ -1,0 +1,389 @@
+/*
+ * disable: this host no longer competes for the lease. While another member may lead, the controller's units
+ * are stopped and blocked here. The last member retires the lease, and its units run on without it.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/admin.h"
+#include "cli/setup/departure.h"
+#include "cli/files.h"
+#include "cli/setup/floating_ip_setup.h"
+#include "cli/setup/plan_json.h"
+#include "cli/service.h"
+#include "cli/setup/service_files.h"
+#include "cli/setup/units.h"
+#include "controller/unit.h"
+#include "doctor/status_file.h"
+#include "net/owned.h"
+#include "schema/schema.h"
+#include "util/cleanup.h"
+#include "util/utf8.h"
+#include "util/wordlist.h"
+
+#define PLAN_AGAIN        (-1) /* a step has found that the state has changed */
+#define SCHEMA_TIMEOUT_NS (60 * LEASE_NS_PER_S)
+
+struct disable {
+    const struct cli_options *options;
+    struct config config;
+    struct units units;
+    struct service service;
+    struct departure_facts facts;
+    enum departure departure;
+    struct membership_rows silent_members;
+    struct lease_version watched_row; /* zero: none, or a row that was never held */
+    bool sidecar_can_detach;          /* it is new enough to leave the units alone */
+    bool self_unelectable;            /* the sidecar reported that before its end */
+    bool retire_failed;
+    bool had_files; /* its sidecar led with synced files */
+};
+
+static int read_host(struct disable *d)
+{
+    const struct config *c = &d->config;
+    char role[ROWS_WORD_MAX + 1];
+    json_auto_t *status = service_read_last_status(c);
+
+    units_deinit(&d->units);
+    int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
+
+    if (r != CLI_OK)
+        return r;
+    d->service = service_read(c);
+    d->sidecar_can_detach = !status || json_object_get(status, "units");
+    d->facts = (struct departure_facts){
+        .member = c->member,
+        .has_units = d->units.set.count > 0,
+        .service_enabled = d->service.enabled || d->service.running,
+        .units_gated = units_any_gated(c, &d->units),
+        .units_blocked = units_are_blocked(c, &d->units),
+        .units_detached = unit_is_detached(c->run_dir),
+        .leads = wordlist_has("promoting leader demoting", service_read_role(c, role)),
+        .may_lead = c->priority > 0 && !d->self_unelectable && units_all_loaded(&d->units)};
+    return service_refuse_other_sidecar(c, &d->service);
+}
+
+/* Without an answer from the database, disable still works: another member may lead then. */
+static int decide(struct disable *d, bool *ret_row_was_taken)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct departure_facts *f = &d->facts;
+    int r = read_host(d);
+
+    if (r != CLI_OK)
+        return r;
+    f->db_answered = f->has_units && !f->units_blocked &&
+                     session_open(d->options, &d->config, true, &db) == CLI_OK &&
+                     session_require_fresh(db, &d->config, "The other members count as alive") == CLI_OK &&
+                     membership_read(db, &d->config, &f->lease) == CLI_OK;
+    if (!f->db_answered)
+        f->lease = (struct membership){0};
+    d->self_unelectable =
+        d->self_unelectable || (f->lease.self_unelectable && d->service.running && !f->leads);
+    f->lease.self_unelectable =
+        d->self_unelectable; /* the row of a sidecar that has crashed is out of date */
+    if (departure_decide(f) == DEPARTURE_UNDECIDED)
+        f->successors = membership_watch_successors(db, d->options, &d->config, &d->silent_members);
+    if (departure_decide(f) == DEPARTURE_UNDECIDED)
+        f->forgotten_holder = d->options->dry_run
+                                  ? LIVENESS_NONE_ALIVE
+                                  : membership_watch_free_row(db, d->options, &d->config, &d->watched_row);
+    *ret_row_was_taken = f->forgotten_holder == LIVENESS_ALIVE;
+    d->departure = departure_decide(f);
+    if (d->departure == DEPARTURE_LAST_MEMBER && d->retire_failed)
+        d->departure = DEPARTURE_OTHER_MAY_LEAD;
+    return CLI_OK;
+}
+
+static int read_state_and_decide(struct disable *d)
+{
+    bool row_was_taken = false;
+    int r = decide(d, &row_was_taken);
+
+    return r == CLI_OK && row_was_taken ? decide(d, &row_was_taken) : r;
+}
+
+/* Changes no account. */
+static int upgrade_schema(void *context)
+{
+    const struct disable *d = context;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    const struct schema_plan plan = {.standalone = d->config.standalone};
+    struct blocking_error error = {0};
+    char step[128] = "";
+    int r = admin_open(d->options, &d->config, &db);
+
+    if (r == CLI_OK) {
+        blocking_set_timeout(db, SCHEMA_TIMEOUT_NS);
+        if (schema_apply(db, &plan, step, &error) == SCHEMA_OK)
+            return CLI_OK;
+    }
+    output_error(
+        "this is the last member, but the schema is too old to retire the lease, and cannot be upgraded%s%s. "
+        "Give an administrator's --user and --password-file, or run galera-lease init. Then disable again",
+        error.text[0] ? ": " : "", error.text);
+    return r == CLI_OK ? CLI_FAILED : r;
+}
+
+static int retire_lease(void *context)
+{
+    struct disable *d = context;
+    bool retired = false;
+    int r = membership_retire(d->options, &d->config, &retired);
+
+    if (r != CLI_OK) {
+        output_error("the lease may be retired or not, and this host is as it was. Run disable again, or "
+                     "enable to stay a member");
+        return r;
+    }
+    d->retire_failed = !retired;
+    return retired ? CLI_OK : PLAN_AGAIN;
+}
+
+static int detach_units(void *context)
+{
+    const struct disable *d = context;
+    int r = unit_detach(d->config.run_dir);
+
+    if (r < 0)
+        output_error("warning: %s cannot be written: %s. The controller is restarted", d->config.run_dir,
+                     strerror(-r));
+    return CLI_OK;
+}
+
+/* Hosts that are disabled at the same time have seen each other alive. One of them must be the last. */
+static int replan_if_last(void *context)
+{
+    struct disable *d = context;
+    int r = read_state_and_decide(d);
+
+    return r == CLI_OK && d->departure == DEPARTURE_LAST_MEMBER ? PLAN_AGAIN : r;
+}
+
+/* The sidecar of an earlier version stops the units, and so may a demote hook of the user. */
+static int replan_if_stopped(void *context)
+{
+    const struct disable *d = context;
+    _cleanup_(units_deinit) struct units now = {0};
+    int r = units_read(d->options, d->config.controller_unit, &now);
+
+    return r == CLI_OK && units_all_running(&d->units) && !units_all_running(&now) ? PLAN_AGAIN : r;
+}
+
+/* ------------------------------------------------------------------ synced files (R18) */
+
+static int push_files(void *context)
+{
+    const struct disable *d = context;
+
+    if (files_push(&d->config, LEASE_FLUSH_NS, false) == CLI_OK)
+        return CLI_OK;
+    return output_fail(
+        CLI_FAILED, "nothing was changed: the next leader would lack this host's changes\n"
+                    "      do: fix that. Or give them up: galera-lease step-down --force hands over with the "
+                    "last snapshot, and galera-lease files off lets each member use its own files");
+}
+
+/* The problem may be a limit on the rate, or may be over. So a push decides. */
+static void plan_push_if_failing(struct plan *plan, struct disable *d)
+{
+    json_auto_t *status = service_read_fresh_status(&d->config);
+    const json_t *sync = json_object_get(status, "sync");
+    char problem[SYNC_TEXT_SIZE];
+
+    d->had_files = d->had_files || (sync && d->facts.leads);
+    if (utf8_copy(problem, sizeof problem, status_file_text(sync, "problem")) > 0 &&
+        strcmp(status_file_text(sync, "state"), "unstored") == 0 &&
+        (d->facts.leads || json_is_true(json_object_get(sync, "owner"))))
+        plan_call(plan, push_files, d, "store the files first: %s", problem);
+}
+
+/* The controller is going to run on this host's files. */
+static int check_files_of_last_member(const struct disable *d)
+{
+    static struct files f;
+
+    if (d->config.sync.count == 0)
+        return CLI_OK;
+    files_init(&f, d->options, &d->config);
+    int r = files_require_whole(&f);
+
+    if (r == CLI_OK && d->facts.db_answered && files_read(&f) == CLI_OK && files_are_on(&f) &&
+        !files_owned_here(&f))
+        output_error(
+            "warning: another host has stored the newest files, and this host's may be older. galera-lease "
+            "files lists the snapshots, and galera-lease files export N DIRECTORY writes one out");
+    files_deinit(&f);
+    return r;
+}
+
+static int report_unstored_files(const struct disable *d)
+{
+    if (!d->had_files || d->options->dry_run || d->departure == DEPARTURE_LAST_MEMBER ||
+        !files_flush_was_missed(&d->config))
+        return CLI_OK;
+    return output_fail(
+        CLI_FAILED,
+        "this host is disabled, but its last changes of the synced files are not stored. The next "
+        "leader starts without them\n"
+        "      do: they are still on this host: copy what is needed to the leader. galera-lease "
+        "history says why they were not stored");
+}
+
+/* ------------------------------------------------------------------ the plans */
+
+static void plan_disable_sidecar(struct plan *plan, const struct disable *d)
+{
+    if (d->facts.service_enabled)
+        plan_systemctl(plan, "disable --now %s", d->service.name);
+}
+
+/* The mark of detach_units() stays until the last step. So a second run knows that the first one did not
+ * finish. */
+static void plan_leave_as_last(struct plan *plan, struct disable *d)
+{
+    const struct membership *lease = &d->facts.lease;
+
+    if (d->facts.db_answered && !lease->can_retire)
+        plan_call(plan, upgrade_schema, d, "upgrade the schema");
+    if (lease->retired)
+        plan_call_quietly(plan, retire_lease, d); /* undoes an enable that did not finish */
+    else if (d->facts.db_answered)
+        plan_call(plan, retire_lease, d, "retire the lease %s: no other member can lead", d->config.name);
+    if (d->sidecar_can_detach)
+        plan_call_quietly(plan, detach_units, d);
+    if (d->facts.leads) /* they could expire while the sidecar ends */
+        plan_call_quietly(plan, floating_ip_setup_make_permanent, &d->config);
+    plan_disable_sidecar(plan, d);
+    plan_call_quietly(plan, detach_units, d);
+    if (d->config.floating_ip.count > 0)
+        plan_call(plan, floating_ip_setup_make_permanent, &d->config, "keep the floating IPs on this host");
+    plan_call_quietly(plan, replan_if_stopped, d);
+    units_plan_enable(plan, &d->units);
+    bool reload = service_plan_remove_files(plan, &d->config);
+
+    if (units_plan_remove_drop_ins(plan, &d->config, &d->units) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    units_plan_start(plan, &d->units);
+    plan_call_with_path(plan, owned_forget_all, d->config.run_dir);
+    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
+}
+
+static void plan_leave_to_others(struct plan *plan, struct disable *d)
+{
+    bool blocks = d->departure != DEPARTURE_NOT_UNDER_LEASE;
+
+    plan_push_if_failing(plan, d);
+    plan_call_with_path(plan, unit_attach, d->config.run_dir);
+    plan_disable_sidecar(plan, d);
+    plan_call_quietly(plan, floating_ip_setup_remove, &d->config);
+    if (blocks && d->facts.service_enabled)
+        plan_call_quietly(plan, replan_if_last, d);
+    bool reload = service_plan_remove_files(plan, &d->config) || d->service.need_daemon_reload;
+
+    if ((blocks && units_plan_block(plan, &d->config, &d->units)) || reload)
+        plan_systemctl(plan, "daemon-reload");
+    if (!blocks)
+        return;
+    units_plan_stop(plan, &d->config, &d->units, d->facts.service_enabled);
+    plan_call_with_path(plan, unit_remove_records, d->config.run_dir);
+}
+
+static const char *departure_text(enum departure departure)
+{
+    switch (departure) {
+    case DEPARTURE_HAS_SUCCESSOR: return " Another member can run it.";
+    case DEPARTURE_LEASE_STOPPED:
+        return " The lease is stopped, so no host runs it until galera-lease start.";
+    case DEPARTURE_RETIRED_BY_OTHER: return " The last member may run it without the lease.";
+    case DEPARTURE_CANNOT_LEAD:
+        return " This host could not lead: galera-lease list shows whether another does.";
+    case DEPARTURE_OTHER_MAY_LEAD:
+        return " It is not known whether another member runs it: see galera-lease list.";
+    case DEPARTURE_UNDECIDED:
+    case DEPARTURE_NOT_UNDER_LEASE:
+    case DEPARTURE_LAST_MEMBER:
+    case DEPARTURE_ALREADY_BLOCKED: break;
+    }
+    return "";
+}
+
+static void print_result(const struct disable *d, bool changed)
+{
+    const char *unit = d->units.set.units[0].id, *lease = d->config.name;
+    char path[PATH_MAX];
+
+    if (!changed)
+        printf("Nothing to change: this host does not compete for the lease %s\n", lease);
+    if (changed && d->options->dry_run)
+        return;
+    if (d->departure == DEPARTURE_LAST_MEMBER)
+        printf("%s keeps running here without a lease: no other member was there to take it. No member can "
+               "lead until galera-lease enable is run on this host\n",
+               unit);
+    else if (d->departure != DEPARTURE_NOT_UNDER_LEASE)
+        printf("%s is stopped and disabled here: nothing can start it, also after a boot or a purge.%s\n"
+               "To run it without the lease, make sure that no other host does, and remove %s\n",
+               unit, departure_text(d->departure), units_block_path(&d->units, path));
+    else if (changed)
+        printf("This host no longer competes for the lease %s%s\n", lease,
+               d->facts.has_units ? "" : ", and its controller is stopped here");
+    if (d->departure == DEPARTURE_LAST_MEMBER)
+        floating_ip_setup_print_kept(&d->config);
+}
+
+/* The administrator is needed only for an old schema. An error in these options is refused in any case. */
+static int check_admin_login(const struct cli_options *o, const struct config *c)
+{
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    int r = o->socket || o->user || o->password_file ? admin_open(o, c, &db) : CLI_OK;
+
+    if (r == CLI_OK || (r != CLI_USAGE && session_open(o, c, false, &db) != CLI_OK))
+        return CLI_OK; /* without a database they cannot be checked */
+    output_error("nothing was changed. Correct --socket, --user and --password-file, or leave them out");
+    return r;
+}
+
+static int disable(const struct cli_options *o, json_t *lines, const struct config **ret_config)
+{
+    static struct disable d;
+    bool changed = false;
+
+    *ret_config = &d.config;
+    d = (struct disable){.options = o};
+    int r = service_load_config(o, false, &d.config);
+
+    if (r == CLI_OK)
+        r = check_admin_login(o, &d.config);
+    /* This ends: the sidecar stops only once, and a refused retirement is not tried again. */
+    while (r == CLI_OK && (r = read_state_and_decide(&d)) == CLI_OK) {
+        _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
+
+        if (d.departure == DEPARTURE_LAST_MEMBER && (r = check_files_of_last_member(&d)) != CLI_OK)
+            break;
+        if (d.departure == DEPARTURE_LAST_MEMBER)
+            plan_leave_as_last(&plan, &d);
+        else
+            plan_leave_to_others(&plan, &d);
+        changed = changed || plan_has_changes(&plan);
+        r = plan_run(&plan, o->dry_run);
+        if (r != PLAN_AGAIN)
+            break;
+        puts("the state has changed meanwhile, so the plan changes");
+        r = CLI_OK;
+    }
+    if (r == CLI_OK) {
+        print_result(&d, changed);
+        fflush(stdout);
+        r = report_unstored_files(&d);
+    }
+    units_deinit(&d.units);
+    membership_rows_deinit(&d.silent_members);
+    return r;
+}
+
+int verb_disable(const struct cli_options *o)
+{
+    return plan_json_run_verb(o, disable);
+}

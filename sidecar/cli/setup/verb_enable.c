@@ -1,0 +1,426 @@
+/* enable: this host competes for the lease from now on, after each boot, too. */
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/setup/adopt.h"
+#include "cli/setup/enable_config.h"
+#include "cli/setup/enable_options.h"
+#include "cli/setup/enable_reload.h"
+#include "cli/setup/enable_sync.h"
+#include "cli/setup/floating_ip_setup.h"
+#include "cli/membership.h"
+#include "cli/setup/plan_json.h"
+#include "cli/service.h"
+#include "cli/setup/service_files.h"
+#include "cli/setup/setup.h"
+#include "cli/setup/stray_command.h"
+#include "controller/unit.h"
+#include "doctor/check.h"
+#include "doctor/collect.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/macro.h"
+#include "util/wordlist.h"
+
+#define POLL_MS          100
+#define PROBE_TIMEOUT_NS (3 * LEASE_NS_PER_S)
+
+struct enable {
+    struct cli_options options;
+    struct config config;
+    struct units requested_units; /* by --unit */
+    struct units units;           /* by the configuration */
+    struct first_host first_host;
+    struct service service;
+    struct membership lease;
+    struct enable_config edit;
+    struct enable_sync sync;
+    struct enable_reload reload;
+    struct floating_ip_setup floating_ips;
+    bool is_first_host; /* there is no configuration yet */
+};
+
+static int check_other_leases(const struct cli_options *o, const struct units *units)
+{
+    char other[CONFIG_PATH_MAX];
+    const struct unit_info *unit = units_find_in_configs(units, o->config_path, other);
+
+    if (unit)
+        fprintf(stderr,
+                "galera-lease enable: %s has the controller_unit %s already: a second lease would start it "
+                "twice\n",
+                other, unit->id);
+    return unit ? CLI_USAGE : CLI_OK;
+}
+
+/* Sets the path of the configuration. On the first host also completes the set of units. */
+static int choose_config(struct enable *e)
+{
+    struct cli_options *o = &e->options;
+    char name[CONFIG_TEXT_MAX];
+    int r = enable_options_check_usage(o);
+
+    if (r == CLI_OK && o->units[0])
+        r = units_read(o, o->units, &e->requested_units);
+    if (r != CLI_OK)
+        return r;
+    if (o->config_path[0] == '\0' && !units_find_in_configs(&e->requested_units, "", o->config_path)) {
+        setup_derive_lease_name(o, name, sizeof name);
+        snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
+    }
+    e->is_first_host = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
+                       starts_with(o->config_path, SERVICE_CONFIG_DIR);
+    if (e->is_first_host && o->units[0])
+        r = units_expand_and_check(o, &e->requested_units);
+    return r == CLI_OK ? check_other_leases(o, &e->requested_units) : r;
+}
+
+static int read_and_check_host(struct enable *e)
+{
+    const struct cli_options *o = &e->options;
+    const struct config *c = &e->config;
+    int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
+
+    e->service = service_read(c);
+    if (r == CLI_OK && !e->is_first_host)
+        r = enable_options_match_config(o, c, &e->units);
+    if (r == CLI_OK && !e->is_first_host)
+        r = enable_config_edit(&e->edit);
+    e->sync.edited = wordlist_has(e->edit.added, "sync") || wordlist_has(e->edit.added, "sync_exclude");
+    if (r == CLI_OK)
+        r = check_other_leases(o, &e->units);
+    if (r == CLI_OK && c->controller_unit[0])
+        r = units_check_configured(c, &e->units, e->is_first_host);
+    if (r == CLI_OK)
+        r = service_refuse_other_sidecar(c, &e->service);
+    if (r == CLI_OK && c->controller_command[0] && !e->service.running)
+        r = stray_command_refuse(c->controller_command);
+    return r;
+}
+
+static bool retired_here(const struct enable *e)
+{
+    return membership_retired_here(&e->lease, &e->config);
+}
+
+static int check_retirement(const struct enable *e)
+{
+    if (!e->lease.retired || retired_here(e) || e->options.stopped_it)
+        return CLI_OK;
+    return output_fail(
+        CLI_FAILED,
+        "the lease %s is retired: its last member, %s, may run the controller without it. Nothing was "
+        "changed\n"
+        "      do: run galera-lease enable on that host first. If that host is gone, or you have stopped and "
+        "disabled the controller there, add --i-stopped-it here",
+        e->config.name, e->lease.retired_by);
+}
+
+/* The sidecar would exit (R10), but only after it has stopped a controller that runs here. */
+static int check_duplicate_name(const struct enable *e, struct blocking *db)
+{
+    const struct config *c = &e->config;
+
+    if (e->service.running || !e->lease.exists ||
+        membership_watch_own_name(db, &e->options, c) != LIVENESS_ALIVE)
+        return CLI_OK;
+    return output_fail(CLI_DUPLICATE_NAME,
+                       "a sidecar on another host has this member's name, %s. Nothing was changed\n"
+                       "      do: set member to another name in %s",
+                       c->member, c->file);
+}
+
+/* A sidecar whose units are detached is stopped first. */
+static bool will_adopt(const struct enable *e)
+{
+    return (!e->service.running || unit_is_detached(e->config.run_dir)) && !e->lease.stopped &&
+           units_any_active(&e->units);
+}
+
+static int run_init(void *context)
+{
+    return verb_init(context);
+}
+
+/* If the sidecar cannot read the lease, it stops a running controller, and no member starts it. */
+static int read_and_check_lease(struct enable *e, struct plan *plan)
+{
+    _cleanup_(blocking_closep) struct blocking *own_db = NULL;
+    struct lease_row row;
+    int r = e->is_first_host ? CLI_OK : enable_options_plan_init(plan, &e->options, &e->config, &own_db);
+
+    if (r == CLI_OK && !e->is_first_host && !own_db)
+        r = session_open_and_read_lease(&e->options, &e->config, false, true, &own_db, &row);
+    struct blocking *db = e->is_first_host ? e->first_host.db : own_db;
+
+    if (r == CLI_OK)
+        r = membership_read(db, &e->config, &e->lease);
+    if (r == CLI_OK)
+        r = check_retirement(e);
+    if (r == CLI_OK)
+        r = check_duplicate_name(e, db);
+    if (r == CLI_OK)
+        r = floating_ip_setup_check(&e->floating_ips, db,
+                                    e->is_first_host || wordlist_has(e->edit.added, "floating_ip"));
+    if (r == CLI_OK)
+        r = enable_sync_check(&e->sync, db, will_adopt(e));
+    if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) /* else the plan has init already */
+        plan_call(plan, run_init, &e->options, "galera-lease init");
+    return r;
+}
+
+/* After init: the administrator could read the lease, but the sidecar must. */
+static int require_lease(void *context)
+{
+    const struct enable *e = context;
+    _cleanup_(blocking_closep) struct blocking *db = NULL;
+    struct lease_row row;
+
+    return session_open_and_read_lease(&e->options, &e->config, false, true, &db, &row);
+}
+
+static int adopt_controller(void *context)
+{
+    const struct enable *e = context;
+
+    return adopt_and_start(&e->config, e->service.name, e->units.set.units[0].id);
+}
+
+static int await_start(void *context)
+{
+    const struct enable *e = context;
+
+    return service_await_start(&e->config);
+}
+
+static int revive_for_this_member(void *context)
+{
+    const struct enable *e = context;
+
+    return membership_revive(&e->options, &e->config, false);
+}
+
+static int revive_for_all(void *context)
+{
+    const struct enable *e = context;
+
+    return membership_revive(&e->options, &e->config, true);
+}
+
+/* Other members may claim only once this sidecar has adopted the controller, or has confirmed its stop. */
+static int revive_when_controlled(void *context)
+{
+    const struct enable *e = context;
+    const struct config *c = &e->config;
+    uint64_t until = clocks_boot_ns() + c->stop_timeout_ns + c->timing.ttl_ns;
+    char role[ROWS_WORD_MAX + 1];
+
+    for (; clocks_boot_ns() < until; poll(NULL, 0, POLL_MS))
+        if (wordlist_has("follower promoting leader", service_read_role(c, role)))
+            return revive_for_all(context);
+    return output_fail(CLI_TIMEOUT,
+                       "the sidecar has neither taken over nor stopped the controller, so no other member "
+                       "may lead yet. galera-lease status says why. Then enable again");
+}
+
+static void plan_files(struct plan *plan, struct enable *e)
+{
+    const struct config *c = &e->config;
+
+    enable_sync_plan_files(plan, &e->sync);
+    enable_config_plan(plan, &e->edit);
+    enable_reload_plan_mark(plan, &e->reload);
+    bool reload = service_plan_files(plan, c, e->units.names, e->options.dry_run);
+
+    reload = reload || e->service.need_daemon_reload;
+    if (c->controller_unit[0])
+        units_plan_gate(plan, c, &e->units, reload);
+    else if (reload)
+        plan_systemctl(plan, "daemon-reload");
+}
+
+static void plan_host(struct plan *plan, struct enable *e)
+{
+    const struct config *c = &e->config;
+
+    if (plan_has_changes(plan))
+        plan_call_quietly(plan, require_lease, e);
+    if (e->service.running && unit_is_detached(c->run_dir)) { /* a disable did not finish */
+        plan_systemctl(plan, "stop %s", e->service.name);
+        e->service.running = false;
+    }
+    plan_call_with_path(plan, unit_attach, c->run_dir);
+    plan_files(plan, e);
+    enable_reload_plan(plan, &e->reload);
+    floating_ip_setup_plan_takeover(plan, &e->floating_ips);
+    bool adopts = will_adopt(e);
+
+    if (retired_here(e) && adopts)
+        plan_call_quietly(plan, revive_for_this_member, e);
+    if (e->lease.retired && !retired_here(e))
+        plan_call(plan, revive_for_all, e, "revive the lease %s", c->name);
+    if (adopts)
+        plan_call(plan, adopt_controller, e, "systemctl enable --now %s", e->service.name);
+    else if (!e->service.running || !e->service.enabled)
+        plan_systemctl(plan, "enable --now %s", e->service.name);
+    plan_call_quietly(plan, await_start, e);
+    if (retired_here(e))
+        plan_call(plan, revive_when_controlled, e, "revive the lease %s", c->name);
+    enable_sync_plan_wait(plan, &e->sync);
+    floating_ip_setup_plan_wait(plan, &e->floating_ips);
+}
+
+/* What the plan does to the controller, if the operator may not expect it. */
+static void warn_about_side_effects(const struct enable *e)
+{
+    const struct config *c = &e->config;
+    const char *controller = c->controller_unit[0] ? e->units.set.units[0].id : "the controller";
+
+    if (e->service.running)
+        return;
+    if (e->lease.stopped)
+        output_error("warning: the lease %s is stopped, so %s %s until galera-lease start", c->name,
+                     controller, units_any_active(&e->units) ? "is stopped here, too," : "does not run");
+    else if (!e->lease.held && !e->lease.has_other_members && !units_any_active(&e->units) && c->priority > 0)
+        output_error("warning: %s does not run here, and no other host is enabled. This host will start it. "
+                     "If it runs on another host, two run until you enable that host, too",
+                     controller);
+}
+
+/* @units: as they were before the plan. */
+static void warn_about_two_controllers(const struct enable *e, const struct units *units)
+{
+    _cleanup_(units_deinit) struct units now = {0};
+    char role[ROWS_WORD_MAX + 1];
+
+    if (!units_any_active(units) || retired_here(e) ||
+        (e->config.name[0] && service_read_role(&e->config, role)[0]) ||
+        units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
+        return;
+    output_error(
+        "WARNING: %s runs on this host, and the lease does not control it. If another host is enabled, TWO "
+        "CONTROLLERS MAY RUN NOW. Fix the above and enable again at once, or: systemctl stop %s",
+        now.set.units[0].id, now.names);
+}
+
+/* Prints what `check` would report about write stalls. */
+static void warn_about_stalls(const struct config *c)
+{
+    static struct doctor_facts facts;
+    static struct findings findings;
+    char password[ENDPOINT_PASSWORD_MAX + 1] = "";
+    const struct doctor_login login = {.config = c, .password = password, .limit_ns = PROBE_TIMEOUT_NS};
+
+    if (c->password_file[0] && endpoint_password_read(c->password_file, password) != ENDPOINT_OK)
+        return;
+    facts.config = c;
+    doctor_collect_nodes(&login, &facts);
+    doctor_collect_database(&login, &facts);
+    explicit_bzero(password, sizeof password);
+    doctor_check_stall_setup(&facts, &findings);
+    doctor_facts_deinit(&facts);
+    for (size_t i = 0; i < findings.count; i++) {
+        const struct finding *one = &findings.list[i];
+
+        printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text, one->fix);
+    }
+}
+
+static void print_next_steps(const struct enable *e)
+{
+    const struct config *c = &e->config;
+    const char *key = e->sync.files.settings.key_file;
+    bool new_paths = e->sync.seeds && (e->options.sync.count > 0 || !e->sync.was_seeded);
+
+    printf("This host competes for the lease %s from now on, and after each boot. Who leads: galera-lease "
+           "list --lease %s\n",
+           c->name, c->name);
+    if (e->is_first_host)
+        printf("\n"
+               "Next, on each other host that may run the controller:\n"
+               "  1. Stop it there, and switch off its own high availability, if it has one.\n"
+               "  2. %s\n"
+               "  3. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
+               "  4. There: galera-lease enable\n",
+               c->sync.count > 0 ? "Copy the files that it needs, if any are outside the synced paths."
+                                 : "Copy its files and keys, if it needs any. Or let them move with the "
+                                   "lease: enable --sync PATH");
+    else if (new_paths)
+        printf("\n"
+               "Next, for each other member. Until then it cannot take over:\n"
+               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
+               "     If that host has a configuration of its own, copy only %s.\n"
+               "  2. There: galera-lease enable, with the same --sync and --sync-exclude\n",
+               key);
+    else if (e->edit.added[0] && e->lease.has_other_members && !membership_other_holds(&e->lease, c))
+        printf("\n"
+               "Next, for each other member. Until then it takes over without %s:\n"
+               "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
+               "  2. There: galera-lease enable\n",
+               e->edit.added);
+    if (new_paths && !starts_with(key, SERVICE_CONFIG_DIR))
+        printf("Each host also needs the key: scp -p %s HOST:%s\n", key, key);
+}
+
+static int plan_and_run(struct enable *e, json_t *lines)
+{
+    _cleanup_(plan_deinit) struct plan plan = {.lines = lines};
+    const struct cli_options *o = &e->options;
+    int r = e->is_first_host ? setup_plan(&plan, &e->first_host, &e->requested_units)
+                             : service_load_config(o, true, &e->config);
+
+    if (r == CLI_OK)
+        r = read_and_check_host(e);
+    if (r == CLI_OK)
+        r = read_and_check_lease(e, &plan);
+    if (r != CLI_OK)
+        return r;
+    plan_host(&plan, e);
+    if (!plan.refused)
+        warn_about_side_effects(e);
+    r = plan_run(&plan, o->dry_run);
+    if (r == CLI_OK && !(e->is_first_host && o->dry_run))
+        warn_about_stalls(&e->config);
+    if (r == CLI_OK && !plan_has_changes(&plan))
+        printf("Nothing to change: this host competes for the lease %s\n", e->config.name);
+    else if (r == CLI_OK && !o->dry_run)
+        print_next_steps(e);
+    if (r == CLI_OK) {
+        enable_sync_print_note(&e->sync);
+        enable_reload_print_note(&e->reload, e->edit.added);
+    }
+    return r;
+}
+
+static int enable(const struct cli_options *given, json_t *lines, const struct config **ret_config)
+{
+    static struct enable e;
+
+    *ret_config = &e.config;
+    if (service_require_root(given) != CLI_OK)
+        return CLI_FAILED;
+    e = (struct enable){
+        .options = *given,
+        .first_host = {.options = &e.options, .config = &e.config},
+        .edit = {.options = &e.options, .config = &e.config},
+        .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
+        .reload = {.config = &e.config, .service = &e.service},
+        .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
+    int r = choose_config(&e);
+
+    if (r == CLI_OK && (r = plan_and_run(&e, lines)) != CLI_OK)
+        warn_about_two_controllers(&e, e.units.set.count > 0 ? &e.units : &e.requested_units);
+    blocking_close(e.first_host.db);
+    free(e.edit.text);
+    enable_sync_deinit(&e.sync);
+    units_deinit(&e.requested_units);
+    units_deinit(&e.units);
+    return r;
+}
+
+int verb_enable(const struct cli_options *o)
+{
+    return plan_json_run_verb(o, enable);
+}

@@ -1,0 +1,126 @@
+/* The calls of blocking.h that file an operator's request, and follow it. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "db/blocking/blocking.h"
+#include "db/sql/statement.h"
+#include "util/cleanup.h"
+#include "util/utf8.h"
+
+int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
+                            uint64_t *ret_request, struct blocking_error *ret_error)
+{
+    const struct action_spec *a = &action_specs[args->action];
+    struct strbuf s;
+    char sql[1024];
+
+    if (!rows_name_ok(args->lease) || (a->target && !rows_name_ok(args->target)))
+        return -EINVAL;
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", a->procedure, args->lease);
+    if (a->target)
+        strbuf_add(&s, ", '%s'", args->target);
+    if (a->duration)
+        strbuf_add(&s, ", %" PRIu64, args->hold_s);
+    if (a->epoch)
+        strbuf_add(&s, ", %" PRIu64, args->epoch);
+    if (a->reason) {
+        strbuf_add(&s, ", ");
+        statement_add_quoted(&s, args->reason, ROWS_TEXT_MAX);
+    }
+    strbuf_add(&s, ")");
+    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
+}
+
+int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
+                           uint64_t *ret_changed, struct blocking_error *ret_error)
+{
+    struct strbuf s;
+    char sql[1024];
+    int r;
+
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "CALL galera_lease.%s('%s'", procedure, lease);
+    if (reason) {
+        strbuf_add(&s, ", ");
+        statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
+    }
+    strbuf_add(&s, ")");
+    do /* renewals write the same row */
+        r = statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_changed, ret_error);
+    while (r == BLOCKING_FAILED && blocking_is_conflict(ret_error));
+    return r;
+}
+
+int blocking_forget_member(struct blocking *db, const char *lease, const char *member, const char *reason,
+                           struct blocking_error *ret_error)
+{
+    struct strbuf s;
+    char sql[1024];
+    uint64_t forgotten;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    strbuf_init(&s, sql, sizeof(sql));
+    strbuf_add(&s, "CALL galera_lease.forget_member('%s', '%s', ", lease, member);
+    statement_add_quoted(&s, reason, ROWS_TEXT_MAX);
+    strbuf_add(&s, ")");
+    return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, &forgotten, ret_error);
+}
+
+int blocking_read_outcome(struct blocking *db, uint64_t request, uint64_t limit_ns, char *ret_claimed_by,
+                          char *ret_outcome, struct blocking_error *ret_error)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char sql[512];
+
+    snprintf(sql, sizeof sql,
+             "SELECT claimed_by, " ACTION_OUTCOME_SQL " FROM galera_lease.request WHERE id = %" PRIu64,
+             request);
+    int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
+    if (r != BLOCKING_OK)
+        return r;
+    if (table->rows != 1)
+        return BLOCKING_MALFORMED;
+    utf8_copy(ret_claimed_by, ROWS_WORD_MAX + 1, table_text(table, 0, 0));
+    utf8_copy(ret_outcome, ROWS_TEXT_MAX + 1, table_text(table, 0, 1));
+    return BLOCKING_OK;
+}
+
+/*
+ * The gap is -1 if the old epoch never led because its start was aborted. Earlier leaders are not searched.
+ * The history is read only once a member leads, and only its newest events, because epoch has no index.
+ */
+#define SUCCESSOR_SQL                                                                                        \
+    "SELECT l.holder, l.epoch, (SELECT IF(SUM(e.epoch = r.epoch AND e.what = 'promoting') > "                \
+    "SUM(e.epoch = r.epoch AND e.what = 'leading'), -1, TIMESTAMPDIFF(MICROSECOND, "                         \
+    "MAX(IF(e.epoch = r.epoch AND e.what = 'stopped', e.at, NULL)), "                                        \
+    "MIN(IF(e.epoch > r.epoch AND e.what = 'leading', e.at, NULL))) DIV 1000) "                              \
+    "FROM (SELECT epoch, what, at FROM galera_lease.event WHERE lease = "                                    \
+    "(SELECT lease FROM galera_lease.request WHERE id = %" PRIu64 ") ORDER BY at DESC LIMIT 1000) e) "       \
+    "FROM (SELECT id, lease, " ACTION_EPOCH_SQL " AS epoch FROM galera_lease.request) r "                    \
+    "JOIN galera_lease.lease l ON l.name = r.lease AND l.epoch > r.epoch AND l.state <> 'free' "             \
+    "JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND m.role = 'leader' "            \
+    "AND m.epoch_seen >= l.epoch WHERE r.id = %" PRIu64
+
+int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
+                            struct blocking_successor *ret, struct blocking_error *ret_error)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char sql[sizeof SUCCESSOR_SQL + 64];
+
+    *ret = (struct blocking_successor){0};
+    snprintf(sql, sizeof sql, SUCCESSOR_SQL, request, request);
+    int r = blocking_query_once(db, limit_ns, sql, &table, ret_error);
+    if (r != BLOCKING_OK || table->rows == 0)
+        return r;
+    const char *member = table_text(table, 0, 0);
+
+    if (!rows_name_ok(member) || !table_u64(table, 0, 1, &ret->epoch))
+        return BLOCKING_MALFORMED;
+    snprintf(ret->member, sizeof ret->member, "%s", member);
+    ret->in_history = table_cell(table, 0, 2) != NULL;
+    ret->gap_known = table_u64(table, 0, 2, &ret->gap_ms);
+    return BLOCKING_OK;
+}

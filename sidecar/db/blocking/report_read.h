@@ -1,0 +1,22 @@
+#pragma once
+/* Reads the input of db/report. All reads are plain, so they answer during a write stall. */
+#include "db/blocking/blocking.h"
+#include "db/report/files_summary.h"
+#include "db/report/freshness.h"
+
+/* The mode stays unknown if the schema is too old, or if the database does not answer. */
+void files_summary_read(struct blocking *db, const char *lease, struct files_summary *ret);
+
+/* Works with every schema revision. A query that fails gives no evidence. */
+struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,
+                                uint64_t ttl_ms);
+
+/*
+ * Waits until each member has sent a heartbeat or missed two, at most for @limit_ns. False: it did not wait.
+ * That is normal where a sidecar runs, because its sightings are used.
+ */
+bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
+
+/* Both. If it has waited, it reads @row again. */
+struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
+                                        uint64_t ttl_ms, uint64_t limit_ns);

@@ -1,0 +1,41 @@
+#pragma once
+/* The state of a client, for client.c and client_background.c. */
+#include <sys/eventfd.h>
+
+#include "db/client/background_queue.h"
+#include "db/client/pulse_mark.h"
+#include "db/client/pulse_sender.h"
+#include "db/client/controller_node.h"
+#include "db/client/route.h"
+
+/* The lease statement under way. */
+struct client_lease_op {
+    bool active;
+    bool sent;          /* false: waits for its connection */
+    bool submit_failed; /* submitting failed: client_dispatch() reports it */
+    bool is_write, causal;
+    enum { HEDGE_NONE, HEDGE_ARMED, HEDGE_SENT } hedge;
+    uint32_t id;
+    enum client_connection_role role;
+    char sql[WORKER_SQL_MAX + 1];
+};
+
+struct client {
+    struct client_config config;
+    client_callback callback;
+    void *userdata;
+    int epoll_fd, wake_fd, hedge_fd;
+    struct route route;
+    struct controller_node controller_node;
+    struct client_lease_op op;
+    bool outcome_unknown; /* the outcome of the last lease statement is unknown */
+    struct background_queue background;
+    struct pulse_sender pulse_sender;
+    struct pulse_mark pulse_mark;
+    bool has_all_columns; /* the last read found all its columns */
+};
+
+static inline void client_wake(struct client *client)
+{
+    eventfd_write(client->wake_fd, 1);
+}

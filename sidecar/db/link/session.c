@@ -1,0 +1,248 @@
+#include "db/link/session.h"
+
+#include <string.h>
+#include <strings.h>
+#include <sys/random.h>
+
+#include "db/link/cluster_uuid.h"
+#include "db/link/replication.h"
+#include "db/sql/version.h"
+#include "util/cleanup.h"
+#include "util/hash.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+/*
+ * A lower bound of the server's age. Uptime follows the wall clock. InnoDB's master timer loops once at the
+ * start, then about once a second (measured: at most age + 1 loops). It re-arms from "now", so a clock jump
+ * adds only one loop. We subtract 10 %, because a slewed clock may run up to 8 % fast.
+ */
+static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
+{
+    uint64_t age_s = uptime_s < loops ? uptime_s : loops;
+    if (age_s < 2 || age_s > UINT64_C(1000000000))
+        return age_s < 2 ? 0 : UINT64_C(1000000000) * LEASE_NS_PER_S / 10 * 9;
+    return (age_s - 2) * (LEASE_NS_PER_S / 10 * 9);
+}
+
+static bool read_status(struct link *link, struct worker_result *result)
+{
+    struct worker_facts *f = &link->facts;
+    _cleanup_(table_freep) struct table *table = NULL;
+    uint64_t uptime = 0, loops = 0, value;
+
+    if (!link_run_auxiliary(
+            link,
+            "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_gcomm_uuid', 'wsrep_cluster_status', "
+            "'wsrep_cluster_state_uuid', 'wsrep_local_state_comment', 'Uptime', "
+            "'Innodb_master_thread_active_loops', 'Innodb_master_thread_idle_loops')",
+            result, &table))
+        return false;
+    for (size_t i = 0; i < table->rows; i++) {
+        const char *name = table_text(table, i, 0), *text = table_text(table, i, 1);
+        if (strcasecmp(name, "wsrep_gcomm_uuid") == 0 && *text)
+            f->instance = hash_text(text);
+        else if (strcasecmp(name, "wsrep_cluster_status") == 0)
+            utf8_copy(f->cluster_status, sizeof(f->cluster_status), text);
+        else if (strcasecmp(name, "wsrep_cluster_state_uuid") == 0)
+            utf8_copy(f->cluster, sizeof(f->cluster), text);
+        else if (strcasecmp(name, "wsrep_local_state_comment") == 0)
+            f->synced = strcmp(text, "Synced") == 0;
+        else if (strcasecmp(name, "Uptime") == 0 && table_u64(table, i, 1, &value))
+            uptime = value;
+        else if (table_u64(table, i, 1, &value) && value < UINT32_MAX)
+            loops += value;
+    }
+    f->up_ns = min_uptime_ns(uptime, loops);
+    f->primary = strcmp(f->cluster_status, "Primary") == 0;
+    return true;
+}
+
+bool session_parse_writable(const char *read_only)
+{
+    return strcmp(read_only, "0") == 0 || strcasecmp(read_only, "OFF") == 0;
+}
+
+static bool read_identity(struct link *link, struct worker_result *result)
+{
+    struct worker_facts *f = &link->facts;
+    _cleanup_(table_freep) struct table *table = NULL;
+
+    if (!link_run_auxiliary(link,
+                            "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider",
+                            result, &table))
+        return false;
+    utf8_copy(f->version, sizeof(f->version), table_text(table, 0, 0));
+    utf8_copy(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
+    f->writable = session_parse_writable(table_text(table, 0, 3));
+    bool on = table_equals(table, 0, 1, "1");
+    const char *provider = table_text(table, 0, 4);
+
+    f->galera = on && f->instance != 0;
+    f->wsrep_off = !on && provider[0] && strcmp(provider, "none") != 0;
+    return true;
+}
+
+/* Fails only if the connection is unusable under the lease rules. */
+static bool read_schema_version(struct link *link, struct worker_result *result)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    uint64_t version = WORKER_SCHEMA_NONE;
+
+    if (link_run_auxiliary(link, SCHEMA_VERSION_SQL, result, &table))
+        table_u64(table, 0, 0, &version);
+    else if (link->config->require_lease_support || answer_must_close(result->error))
+        return false;
+    link->facts.schema = (uint32_t)min_u64(version, UINT32_MAX);
+    if (link->config->require_lease_support && version == WORKER_SCHEMA_NONE)
+        return link_set_refused(result, WORKER_ERROR_PARTIAL_SCHEMA,
+                                "the database's schema is incomplete: galera-lease init completes it");
+    if (link->config->require_lease_support && link->facts.schema != SCHEMA_VERSION)
+        return link_set_refused(result, WORKER_ERROR_SCHEMA_VERSION,
+                                "the database's schema has version %u, this program knows %u",
+                                link->facts.schema, (unsigned)SCHEMA_VERSION);
+    return link_ignore_error(result);
+}
+
+/* Only for reporting: a schema of an earlier revision still works. */
+static bool read_revision(struct link *link, struct worker_result *result)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    uint64_t revision = 0;
+
+    if (!link_run_auxiliary(link, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'",
+                            result, &table))
+        return !answer_disconnected(result->error) && link_ignore_error(result);
+    table_u64(table, 0, 0, &revision);
+    link->facts.revision = (uint32_t)min_u64(revision, UINT32_MAX);
+    return true;
+}
+
+/*
+ * Any cluster is allowed if the row, the table or the privilege to read it is missing. That is the case with
+ * a schema of an earlier version, until init runs again.
+ */
+static bool check_cluster(struct link *link, struct worker_result *result)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    if (!link_run_auxiliary(link, CLUSTER_ACCEPTED_SQL, result, &table))
+        return answer_permanent(result->error) && link_ignore_error(result);
+    utf8_copy(accepted, sizeof(accepted), table_text(table, 0, 0));
+    if (!accepted[0] || strcmp(accepted, link->facts.cluster) == 0)
+        return true;
+    if (cluster_lacks_uuid(&link->facts))
+        return link_set_refused(result, WORKER_ERROR_OTHER_CLUSTER,
+                                CLUSTER_LACKS_UUID_TEXT ". galera-lease check has the remedy");
+    return link_set_refused(
+        result, WORKER_ERROR_OTHER_CLUSTER,
+        "this node is in cluster %s, but the lease belongs to cluster %s, so no member leads "
+        "through it. Only if that cluster is off for good: galera-lease init --accept-cluster",
+        link->facts.cluster, accepted);
+}
+
+/*
+ * We cannot detect a restart of a standalone server, so each connection counts as a new instance. The lease
+ * row is then watched again, unless the server's age makes that unnecessary (R4).
+ */
+static bool accept_standalone(struct link *link)
+{
+    uint64_t *instance = &link->facts.instance;
+
+    if (!link->config->standalone || getrandom(instance, sizeof *instance, 0) != (ssize_t)sizeof *instance)
+        return false;
+    *instance |= 1; /* 0: none */
+    return true;
+}
+
+/*
+ * Reduces replication traffic, which would mostly be the text of our statements. The lease row is still
+ * replicated in full. So each renewal repairs a node whose row differs, such as after an unreplicated edit.
+ * Not available in a schema of an earlier version, or in one that was created without the needed privilege.
+ */
+static bool call_log_less(struct link *link, struct worker_result *result)
+{
+    const char *sql = link->config->for_background_queue || link->config->bulk
+                          ? "CALL galera_lease.log_less(TRUE)"
+                          : "CALL galera_lease.log_less(FALSE)";
+
+    return link_run_auxiliary(link, sql, result, NULL) ||
+           (!answer_disconnected(result->error) && link_ignore_error(result));
+}
+
+/*
+ * The settings that our statements need. The server, the account (MAX_STATEMENT_TIME) or init_connect may
+ * have changed them, and init_connect runs after the connection options. The first statement must work in
+ * every sql_mode. completion_type CHAIN would keep a transaction open: lease writes would get OK and never
+ * commit. Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
+ * With wsrep_dirty_reads a causal read would not wait. With it or the query cache, a node without a quorum
+ * would answer reads (R4).
+ */
+static const char *const session_settings[] = {
+    "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "
+    "NAMES utf8mb4 COLLATE utf8mb4_general_ci, SESSION autocommit = 1, completion_type = NO_CHAIN, "
+    "wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, "
+    "innodb_lock_wait_timeout = 1, lock_wait_timeout = 2, max_statement_time = 0, foreign_key_checks = 1, "
+    "sql_safe_updates = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "
+    "sql_quote_show_create = 1, time_zone = '+00:00', unique_checks = 1, check_constraint_checks = 1, "
+    "wsrep_dirty_reads = 0, query_cache_type = OFF, group_concat_max_len = 1048576",
+    /* Ends a transaction that init_connect has left open. A node without a quorum would refuse ROLLBACK. */
+    "SET SESSION autocommit = 0, autocommit = 1",
+    "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE",
+};
+
+/* MySQL and its derivatives reject the settings: all lack max_statement_time. Replaces that error. */
+static void explain_foreign_server(struct link *link, struct worker_result *result)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    struct worker_result ignored = {0};
+
+    if (result->error == ER_UNKNOWN_SYSTEM_VARIABLE &&
+        link_run_auxiliary(link, "SELECT @@version, @@version_comment", &ignored, &table) &&
+        version_check(table_text(table, 0, 0), NULL) == VERSION_FOREIGN)
+        link_set_refused(result, WORKER_ERROR_MYSQL, "the server is %s %.40s, which is not supported",
+                         version_mysql_product(table_text(table, 0, 1)), table_text(table, 0, 0));
+}
+
+/* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
+static bool disable_streaming(struct link *link, struct worker_result *result)
+{
+    return link_run_auxiliary(link, "SET SESSION wsrep_trx_fragment_size = 0", result, NULL) ||
+           (result->error == ER_WRONG_ARGUMENTS && link_ignore_error(result));
+}
+
+static bool set_up_session(struct link *link, struct worker_result *result)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(session_settings); i++)
+        if (!link_run_auxiliary(link, session_settings[i], result, NULL)) {
+            explain_foreign_server(link, result);
+            return false;
+        }
+    return disable_streaming(link, result);
+}
+
+static bool check_galera(struct link *link, struct worker_result *result)
+{
+    if (link->facts.galera || accept_standalone(link))
+        return true;
+    if (link->facts.wsrep_off)
+        return link_set_refused(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_OFF_TEXT);
+    return link_set_refused(
+        result, WORKER_ERROR_NOT_GALERA,
+        "this server is not a member of a Galera cluster (or wsrep_on is off); a single server "
+        "needs standalone = true");
+}
+
+bool session_start(struct link *link, struct worker_result *result)
+{
+    if (!set_up_session(link, result) ||
+        (link->config->dirty_reads &&
+         !link_run_auxiliary(link, "SET SESSION wsrep_dirty_reads = 1", result, NULL)) ||
+        !read_status(link, result) || !read_identity(link, result))
+        return false;
+    if (!link->config->require_lease_support)
+        return read_schema_version(link, result);
+    return check_galera(link, result) && read_schema_version(link, result) && read_revision(link, result) &&
+           (link->config->standalone || (check_cluster(link, result) && call_log_less(link, result)));
+}

@@ -1,0 +1,50 @@
+#include "db/report/files_summary.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "util/format.h"
+#include "util/macro.h"
+
+const struct files_member *files_summary_find(const struct files_summary *s, const char *name)
+{
+    for (size_t i = 0; i < s->member_count; i++)
+        if (strcmp(s->members[i].name, name) == 0)
+            return &s->members[i];
+    return NULL;
+}
+
+void files_summary_set_member(struct files_summary *s, const struct files_member *member)
+{
+    const struct files_member *old = files_summary_find(s, member->name);
+
+    if (old)
+        s->members[old - s->members] = *member;
+    else if (s->member_count < ARRAY_SIZE(s->members))
+        s->members[s->member_count++] = *member;
+}
+
+const struct files_member *files_summary_unstored(const struct files_summary *s, const struct lease_row *row)
+{
+    const struct files_member *m = row->state != LEASE_ROW_FREE ? files_summary_find(s, row->holder) : NULL;
+
+    if (!m || !m->unstored)
+        m = files_summary_find(s, s->owner);
+    return m && m->unstored ? m : NULL;
+}
+
+const char *files_summary_describe(const struct files_summary *s, char ret[FILES_SUMMARY_TEXT_SIZE])
+{
+    char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE];
+
+    if (s->snapshot == 0)
+        return format_text(ret, FILES_SUMMARY_TEXT_SIZE, "no snapshot is stored");
+    if (s->age_ms < 600000) /* it has whole seconds */
+        snprintf(age, sizeof age, "%" PRIu64 "s", s->age_ms / 1000);
+    else
+        format_age(s->age_ms, age);
+    return format_text(ret, FILES_SUMMARY_TEXT_SIZE,
+                       "snapshot %" PRIu64 "%s, stored %s ago: %" PRIu64 " file(s), %s%s", s->snapshot,
+                       s->torn ? " (torn)" : "", age, s->files, format_bytes(s->bytes, size),
+                       s->restore_asked ? "; the next start restores an older one" : "");
+}

@@ -1,0 +1,51 @@
+#pragma once
+/* A member's status for display, from its member row and the lease row. Pure. Thread: any. */
+#include "db/report/freshness.h"
+#include "db/sql/rows.h"
+
+struct member_context {
+    const struct lease_row *row;
+    uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
+    struct freshness freshness;
+};
+
+/* Does the lease row name this member as holder? The role in its member row may be outdated. */
+bool member_status_is_holder(const struct member_context *member_context, const struct rows_member *member);
+
+/* l leader, f follower, - not seen lately, ? in transition, or unknown because the rows are old. */
+char member_status_state_char(const struct member_context *member_context, const struct rows_member *member);
+
+/* The member leads, and its controller has given no healthy answer since its start. */
+bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);
+
+/* The lease syncs files, so the database refuses a claim of this member (R18). */
+bool member_status_lacks_sync(const struct member_context *member_context, const struct rows_member *member);
+
+/* The member's own reason, unless its version cannot know the right one. */
+const char *member_status_why_not(const struct member_context *member_context,
+                                  const struct rows_member *member);
+
+/* Describes the member in one sentence. */
+void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
+                           char *buf, size_t size);
+
+/* Could it replace a lost leader within @limit_ms (R17)? Sidecars up to 0.2.0 publish no time. */
+bool member_status_can_take_over(const struct member_context *member_context,
+                                 const struct rows_member *member, uint64_t limit_ms);
+
+/* The rows are old, or the holder was not watched for long enough. */
+bool member_status_leader_unknown(const struct member_context *member_context,
+                                  const struct rows_member *members, size_t count);
+
+/* The holder of a marked row is silent, and no candidate's version can take the lease (R15). */
+bool member_status_blocked_by_mark(const struct member_context *member_context,
+                                   const struct rows_member *members, size_t count);
+
+#define MEMBER_STATUS_MARK_TEXT                                                                              \
+    "the lease is marked for pulses, and all candidates run an earlier version: they cannot take it"
+#define MEMBER_STATUS_MARK_ADVICE                                                                            \
+    "start an upgraded sidecar on any host. Or make sure that the last leader's controller is stopped, and " \
+    "run galera-lease release --i-stopped-it --reason TEXT"
+
+/* The epoch it acts under, or the highest it has seen. */
+uint64_t member_status_epoch(const struct member_context *member_context, const struct rows_member *member);

@@ -1,0 +1,22 @@
+#include "db/report/stop_text.h"
+
+#include <stdio.h>
+
+/* The name is missing only after a manual edit. */
+static const char *retired_by_name(const struct lease_row *row)
+{
+    return row->retired_by[0] ? row->retired_by : "the last member's host";
+}
+
+const char *stop_text_retired(const struct lease_row *row, char *buf, size_t size)
+{
+    snprintf(buf, size, "the lease is retired: the controller may run on %s, outside the lease's control",
+             retired_by_name(row));
+    return buf;
+}
+
+const char *stop_text_retired_advice(const struct lease_row *row, char *buf, size_t size)
+{
+    snprintf(buf, size, "to use the lease again, run galera-lease enable on %s", retired_by_name(row));
+    return buf;
+}

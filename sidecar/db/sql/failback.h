@@ -1,0 +1,19 @@
+#pragma once
+/*
+ * The statements of a failback (R20). What speaks against one is read from the requests and events. So a
+ * member knows it after a reboot, too.
+ */
+#include "db/sql/rows.h"
+
+struct failback_facts {
+    uint64_t epoch;
+    bool busy;         /* a hold lasts, or a request for this epoch is open */
+    bool chosen;       /* an operator's switchover or step-down has made the holder the leader */
+    uint64_t failures; /* of this member's failbacks in the last day: no planned release has followed them */
+};
+
+/* As the functions of statement.h. */
+int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member);
+int failback_request_statement(char *buffer, size_t size, const char *lease, const char *member);
+
+bool failback_decode(const struct table *table, struct failback_facts *ret);

@@ -1,0 +1,110 @@
+#pragma once
+/*
+ * Converts between database rows and C values. Rows are untrusted: if one column is out of bounds, the whole
+ * row is malformed. Pure. Thread: any.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "core/lease.h"
+#include "db/sql/action.h"
+#include "db/sql/table.h"
+
+#define ROWS_ADDRESS_MAX 255
+#define ROWS_WORD_MAX    63
+#define ROWS_TEXT_MAX    255
+#define ROWS_DIGEST_MAX  1023
+
+/* A leader publishes this until its controller gives the first healthy answer. */
+#define ROWS_STARTING_TEXT "Its controller is starting."
+
+/* How a member's reason begins if its controller cannot start (R11). */
+#define ROWS_CANNOT_START_PREFIX "Its controller cannot start: "
+
+/* Names: 1..63 of [A-Za-z0-9._-], not starting with '-' or '.'. */
+bool rows_name_ok(const char *name);
+
+/* A free row has this nonce, and so has a member that has ended. */
+bool rows_nonce_is_zero(const struct lease_nonce *nonce);
+
+/* What this host has seen of a member's heartbeat (db/report/sightings.h). */
+enum rows_pace {
+    ROWS_PACE_BY_AGE,  /* seen_ms says how long ago it changed */
+    ROWS_PACE_UNKNOWN, /* it was not watched for long enough */
+    ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
+};
+
+#define ROWS_MEMBER_COLUMNS 17 /* of statement_read_members(); those of db/sql/shared_time.h follow */
+
+/* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
+struct rows_member {
+    struct lease_member member; /* drifted: drift is not empty */
+    char address[ROWS_ADDRESS_MAX + 1];
+    uint16_t port;                   /* the controller's */
+    uint16_t http_port;              /* 0: none */
+    char role[ROWS_WORD_MAX + 1];    /* lease_role_name() */
+    char why_not[ROWS_TEXT_MAX + 1]; /* why it is not the leader; a leader: empty, or ROWS_STARTING_TEXT */
+    char version[ROWS_WORD_MAX + 1]; /* of the controller */
+    char sidecar[ROWS_WORD_MAX + 1]; /* of the sidecar */
+    char drift[ROWS_TEXT_MAX + 1];   /* which of its files differ from the last leader's; empty: none known */
+    char seen_at[ROWS_WORD_MAX + 1]; /* wall time of the node that wrote it; display only */
+    uint64_t seen_ms;                /* age of that stamp, corrected by db/report/sightings.h; display only */
+    enum rows_pace pace;
+    bool has_pulse_column; /* member.pulses_at exists, and we can read the pulse */
+    bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
+    bool has_takeover;     /* false: it could not take over, or its version does not say */
+    uint64_t takeover_ms;  /* see lease_takeover_ns() */
+};
+
+static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
+{
+    return strcmp(member->role, role) == 0;
+}
+
+struct rows_request {
+    uint64_t id;
+    enum action action;
+    char target[LEASE_NAME_MAX + 1]; /* of a switchover */
+    uint64_t epoch;                  /* the epoch that the request applies to */
+    char who[ROWS_WORD_MAX + 1];
+    char reason[ROWS_TEXT_MAX + 1];
+    uint32_t hold_ms; /* duration of a hold, counted from the claim */
+    uint64_t age_ms;  /* by the answering node's wall clock */
+};
+
+/* The reasons in why_not that readers act on. Every release stores them as sentences. */
+enum rows_reason {
+    ROWS_REASON_OTHER,
+    ROWS_REASON_HELD,         /* a normal follower */
+    ROWS_REASON_STARTING,     /* it leads, and its controller has not answered yet */
+    ROWS_REASON_CANNOT_START, /* R11 */
+    ROWS_REASON_NO_SYNC,      /* R18 */
+};
+
+enum rows_reason rows_member_reason(const struct rows_member *member);
+
+/*
+ * True if the member has ended or missed a few heartbeats. For displays and refusals, never for the lease.
+ * @ttl_ms: the configured ttl; 0: unknown. The row's ttl is used if shorter (a hold makes it longer).
+ */
+bool rows_member_silent(const struct rows_member *member, uint64_t ttl_ms, const struct lease_row *row);
+uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row); /* the age at which it is silent */
+
+/* Decoders. On false the output is unchanged. The column order is as in statement.h. */
+bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);
+bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
+bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
+
+/* Does this read of the lease come from a schema with all the columns that it reads? */
+bool rows_lease_has_all_columns(const struct table *table);
+
+#define ROWS_MALFORMED_TEXT "the row is malformed: edited by hand, or written by another program"
+
+const char *rows_state_name(enum lease_row_state state); /* as in the schema */
+
+/* Is the lease stopped or retired? */
+static inline bool rows_lease_is_barred(const struct lease_row *row)
+{
+    return row->stopped || row->retired;
+}

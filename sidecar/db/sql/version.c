@@ -1,0 +1,62 @@
+#include "db/sql/version.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "util/macro.h"
+
+/*
+ * The first release of each series with the fix for MDEV-35446: before it, an aborted commit could report
+ * success. The series in between ended without that fix. All later series have it.
+ */
+static const char *const minimum_versions[] = {VERSION_MINIMUM, "10.6.21", "10.11.11",
+                                               "11.4.5",        "11.7.2",  "11.8.1"};
+
+struct version_number {
+    unsigned series, patch;
+};
+
+static bool parse_version(const char *text, struct version_number *ret)
+{
+    unsigned major, minor;
+
+    if (sscanf(text, "%3u.%3u.%5u", &major, &minor, &ret->patch) != 3)
+        return false;
+    ret->series = major * 1000 + minor;
+    return true;
+}
+
+enum version_result version_check(const char *text, const char **ret_wanted)
+{
+    struct version_number server, minimum;
+
+    if (strncmp(text, "5.5.5-10.", 9) == 0) /* old servers add this prefix for MySQL replicas */
+        text += 6;
+    if (!strcasestr(text, "mariadb") || !parse_version(text, &server))
+        return VERSION_FOREIGN;
+    for (size_t i = 0; i < ARRAY_SIZE(minimum_versions); i++) {
+        if (!parse_version(minimum_versions[i], &minimum) || minimum.series < server.series)
+            continue;
+        if (minimum.series == server.series && server.patch >= minimum.patch)
+            break;
+        if (ret_wanted)
+            *ret_wanted = minimum_versions[i];
+        return VERSION_TOO_OLD;
+    }
+    return VERSION_OK;
+}
+
+bool version_has_set_path(const char *text)
+{
+    struct version_number server;
+
+    return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
+}
+
+const char *version_mysql_product(const char *comment)
+{
+    if (strcasestr(comment, "XtraDB Cluster"))
+        return "Percona XtraDB Cluster";
+    return strcasestr(comment, "Percona") ? "Percona Server for MySQL" : "MySQL";
+}
