@@ -1,8 +1,13 @@
 -- galera-lease, schema version 1, part 0: the session, and the lock of init.
 SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION';
+-- only: mysql pxc
+-- This script drops routines and creates them again. Afterwards repeat your own GRANTs on single routines.
+-- Roles keep their privileges. Until the script ends, the verbs and file sync can fail.
+-- only: mariadb pxc
 -- With RSU, only one node would get the tables and accounts. It would leave the cluster when their rows are
 -- replicated.
 SET SESSION wsrep_OSU_method = 'TOI';
+-- end only
 SET SESSION character_set_client = utf8mb4, SESSION collation_connection = utf8mb4_general_ci;
 
 CREATE DATABASE IF NOT EXISTS galera_lease CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;

@@ -21,7 +21,11 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     acquired_at DATETIME(3) NULL,
     renewed_at  DATETIME(3) NULL,
     pulse_ttl_ms INT UNSIGNED NULL COMMENT 'during a hold: how long a pulse lasts',
+-- only: mariadb
     mark        BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
+-- only: mysql pxc
+    mark        BINARY(16) NULL COMMENT 'always NULL: this server has no pulses',
+-- end only
     stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
     stopped_by  VARCHAR(255) NOT NULL DEFAULT '',
     stop_reason VARCHAR(255) NOT NULL DEFAULT '',
@@ -32,6 +36,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
     PRIMARY KEY (name),
     CONSTRAINT lease_ttl CHECK (ttl_ms BETWEEN 100 AND 86400000)
 ) ENGINE = InnoDB;
+-- only: mariadb
 -- A sidecar that does not know the mark leaves it unchanged, so the CHECK refuses its claim.
 -- init makes one more table for each lease, pulse_<MD5 of its name>: see galera-lease init --print-sql.
 ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
@@ -45,6 +50,7 @@ ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
     reviving    BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'retired_by may claim',
     sync        TINYINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'of files: 0 never began, 1 on, 2 off'
 );
+-- end only
 
 -- Exactly one row per lease: the epoch whose work may commit. Only the triggers on lease and a repair change
 -- it. The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
@@ -66,6 +72,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard (
         ON DELETE RESTRICT ON UPDATE RESTRICT
 ) ENGINE = InnoDB;
 
+-- only: mariadb
 -- Shows a large statement on a protected table that its transaction has a guard: see guard_writer. Each row
 -- belongs to one connection, so writers do not conflict. A committed row means nothing.
 CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
@@ -74,6 +81,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.guard_receipt (
     stamp VARBINARY(160) NOT NULL,
     PRIMARY KEY (day, id)
 ) ENGINE = InnoDB;
+-- end only
 
 -- The accounts that may write to protected tables. An account has the last epoch that its member won, not the
 -- current epoch of the lease. The trigger on lease sets it, so a stale leader's account keeps the old epoch.
@@ -108,10 +116,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     KEY event_at (lease, at),
     KEY event_alarm (lease, alarm, acked_at)
 ) ENGINE = InnoDB;
+-- only: mariadb
 -- Before the columns of member: sidecars take those as a sign for this one.
 ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
     clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time'
 );
+-- end only
 
 CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -135,11 +145,13 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
+-- only: mariadb
 ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
     clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured'
 );
+-- end only
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
@@ -158,9 +170,11 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     outcome     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'begins with done, refused or unknown',
     finished_at DATETIME(3) NULL,
     PRIMARY KEY (id),
-    KEY request_open (lease, claimed_by, id)
+    KEY request_open (lease, claimed_by, id),
+    KEY request_unanswered (lease, outcome(1)),
+    KEY request_age (lease, asked_at)
 ) ENGINE = InnoDB;
--- Each renewal checks for an open request. These indexes are separate, because the first release lacks them.
+-- Each renewal checks for an open request. The table of the first release lacks these two indexes.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
 CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
 
@@ -210,6 +224,42 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_member (
     problem     VARCHAR(255) NOT NULL,
     remedy      VARCHAR(255) NOT NULL,
     PRIMARY KEY (lease, member)
+) ENGINE = InnoDB;
+
+-- The results of galera-lease selftest (R21): the last pass or failure, and a later inconclusive run.
+CREATE TABLE IF NOT EXISTS galera_lease.selftest (
+    result    ENUM('passed', 'failed', 'inconclusive') CHARACTER SET ascii NOT NULL,
+    cluster   VARCHAR(36) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'wsrep_cluster_state_uuid',
+    version   VARCHAR(63) NOT NULL COMMENT 'of the server',
+    revision  INT UNSIGNED NOT NULL COMMENT 'of the schema',
+    detail    VARCHAR(255) NOT NULL,
+    tested_at DATETIME(3) NOT NULL,
+    tested_by VARCHAR(255) NOT NULL,
+    PRIMARY KEY (result)
+) ENGINE = InnoDB;
+
+-- Its scratch tables, empty between runs. The last two must have the keys of epoch and guard.
+CREATE TABLE IF NOT EXISTS galera_lease.selftest_row (
+    run   BIGINT UNSIGNED NOT NULL,
+    id    SMALLINT UNSIGNED NOT NULL,
+    value BIGINT UNSIGNED NOT NULL,
+    PRIMARY KEY (run, id)
+) ENGINE = InnoDB;
+
+CREATE TABLE IF NOT EXISTS galera_lease.selftest_epoch (
+    name  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    epoch BIGINT UNSIGNED NOT NULL,
+    PRIMARY KEY (name, epoch)
+) ENGINE = InnoDB;
+
+CREATE TABLE IF NOT EXISTS galera_lease.selftest_guard (
+    id    BINARY(16) NOT NULL,
+    name  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    epoch BIGINT UNSIGNED NOT NULL,
+    PRIMARY KEY (id),
+    KEY selftest_epoch (name, epoch),
+    CONSTRAINT selftest_epoch FOREIGN KEY (name, epoch) REFERENCES galera_lease.selftest_epoch (name, epoch)
+        ON DELETE RESTRICT ON UPDATE RESTRICT
 ) ENGINE = InnoDB;
 
 CREATE TABLE IF NOT EXISTS galera_lease.schema_version (

@@ -1,10 +1,4 @@
--- galera-lease, schema version 1, part 2: fencing inside the database.
-
--- The definer of all triggers, procedures and views. It is locked, and has no password that a password plugin
--- could refuse. With an administrator as the definer, every takeover would fail with error 1449 once that
--- account is dropped (measured).
-CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED VIA unix_socket ACCOUNT LOCK;
-GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
+-- galera-lease, schema version 1, also part 2: fencing inside the database.
 
 DELIMITER $$
 
@@ -20,9 +14,13 @@ BEGIN
     DECLARE guard_id BINARY(16) DEFAULT UNHEX(MD5(UUID())); -- RANDOM_BYTES() needs MariaDB 10.10
     DECLARE error_text TEXT DEFAULT CASE
         WHEN @@foreign_key_checks = 0 THEN 'foreign_key_checks is 0, so it would guard nothing: leave it at 1'
+-- only: mariadb pxc
         WHEN @@wsrep_on = 0 THEN 'wsrep_on is 0, so it would guard nothing: leave it at 1'
         WHEN @@wsrep_trx_fragment_size > 0
             THEN 'wsrep_trx_fragment_size is set: streamed transactions are not guarded, leave it at 0'
+-- only: pxc
+        WHEN @@sql_log_bin = 0 THEN 'sql_log_bin is 0, so it might guard nothing: leave it at 1'
+-- end only
         WHEN lease_name IS NULL OR lease_epoch IS NULL THEN 'the lease name and the epoch must not be NULL'
         WHEN lease_epoch = 0
             THEN 'the epoch is 0, which is nobody''s: give the one that the controller was started with'
@@ -31,10 +29,12 @@ BEGIN
         SET error_text = CONCAT('galera_lease.guard: ', error_text);
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
     END IF;
+-- only: mariadb
     -- An idle guarded transaction must not block a takeover forever.
     IF @@idle_write_transaction_timeout NOT BETWEEN 1 AND 5 THEN
         SET SESSION idle_write_transaction_timeout = 5;
     END IF;
+-- end only
     INSERT INTO galera_lease.guard (id, name, epoch) VALUES (guard_id, lease_name, lease_epoch);
     DELETE FROM galera_lease.guard WHERE id = guard_id;
 END$$
@@ -55,6 +55,11 @@ END$$
 -- For controllers, inside their transaction: CALL galera_lease.guard('cmon', 42). The transaction commits
 -- only while 42 is the epoch of that lease. Otherwise it fails with error 1452 at once, or with 1213 by its
 -- commit.
+-- only: mysql pxc
+-- MySQL replaces a procedure only by DROP and CREATE. In between, a controller that ignores errors would
+-- commit without a guard. So the texts of guard and refuse_writes must never change. 1305 from the savepoint:
+-- there is no transaction. 1422: the caller is a trigger, where no transaction can be ended.
+-- end only
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.guard(
         IN lease_name VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED)
@@ -62,6 +67,7 @@ PROCEDURE galera_lease.guard(
     SQL SECURITY DEFINER
     COMMENT 'this transaction may commit only while the lease has this epoch'
 BEGIN
+-- only: mariadb
     -- With autocommit off the guard's INSERT begins the transaction, as any first statement does.
     IF @@in_transaction = 0 AND @@autocommit = 1 THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
@@ -79,8 +85,31 @@ BEGIN
         END;
         CALL galera_lease.guard_row(lease_name, lease_epoch);
     END;
+-- only: mysql pxc
+    BEGIN
+        DECLARE EXIT HANDLER FOR 1305 SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+            'galera_lease.guard: not inside a transaction, so it would guard nothing: '
+            'START TRANSACTION first';
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            DECLARE CONTINUE HANDLER FOR 1422 BEGIN END;
+            CALL galera_lease.refuse_writes();
+            RESIGNAL;
+        END;
+        SAVEPOINT galera_lease_probe;
+        RELEASE SAVEPOINT galera_lease_probe;
+    END;
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            DECLARE CONTINUE HANDLER FOR 1422 BEGIN END;
+            CALL galera_lease.refuse_writes();
+            RESIGNAL;
+        END;
+        CALL galera_lease.guard_row(lease_name, lease_epoch);
+    END;
+-- end only
 END$$
 
+-- only: mariadb
 -- Records that this transaction has a guard.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.write_receipt(IN lease_name VARBINARY(63))
@@ -113,8 +142,9 @@ BEGIN
         DELETE FROM galera_lease.guard_receipt WHERE day = oldest.day ORDER BY id LIMIT 1000;
     END FOR;
 END$$
+-- end only
 
--- The leader calls it, too. A DELETE of several rows can lock the gap where new requests go.
+-- The leader calls it. A DELETE of several rows can lock the gap where new requests go.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.prune_requests(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
@@ -123,13 +153,19 @@ PROCEDURE galera_lease.prune_requests(
     COMMENT 'for sidecars: deletes some requests that are older than the history'
 BEGIN
     DECLARE cutoff DATETIME(3) DEFAULT UTC_TIMESTAMP(3) - INTERVAL GREATEST(days, 1) DAY;
+    DECLARE request_id BIGINT UNSIGNED;
+    DECLARE oldest CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
+        AND asked_at < cutoff AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 10;
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
-    FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND asked_at < cutoff
-              AND COALESCE(finished_at, asked_at) < cutoff ORDER BY asked_at LIMIT 10) DO
-        DELETE FROM galera_lease.request WHERE id = r.id;
-    END FOR;
+    OPEN oldest;
+    LOOP
+        FETCH oldest INTO request_id;
+        DELETE FROM galera_lease.request WHERE id = request_id;
+    END LOOP;
 END$$
 
+-- only: mariadb
 -- The guard of a writer that does not know its epoch. It uses the account's epoch from the table writer. A
 -- connection keeps the epoch of its first guarded write. So statements that a dead process left in the server
 -- cannot run with the epoch of its successor on the same host.
@@ -200,6 +236,20 @@ BEGIN
         CALL galera_lease.guard_account(lease_name);
     END IF;
 END$$
+-- only: mysql pxc
+-- The caller gets the row count of the last statement, and calls again soon if that is not 0.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.prune_history(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN days INT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: deletes some old requests and events'
+BEGIN
+    CALL galera_lease.prune_requests(lease_key, days);
+    DELETE FROM galera_lease.event WHERE lease = lease_key AND at < UTC_TIMESTAMP(3) - INTERVAL days DAY
+        AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100;
+END$$
+-- end only
 
 -- A sidecar's write on another node aborts any statement that holds a lock on the same row. So the procedures
 -- for operators repeat their writes, and call this in between. Inside the caller's transaction they have one
@@ -234,7 +284,7 @@ PROCEDURE galera_lease.allow_writer(IN writer_account TEXT, IN lease_name TEXT, 
     SQL SECURITY DEFINER
     COMMENT 'the controller of this member writes to protected tables with this account'
 BEGIN
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE error_text TEXT;
 
@@ -249,9 +299,9 @@ BEGIN
             THEN 'of which member? SELECT name FROM galera_lease.controllers lists them'
         END;
     IF error_text IS NOT NULL THEN
-        SET error_text = CONCAT('galera_lease.allow_writer: ', error_text);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+        CALL galera_lease.fail(CONCAT('galera_lease.allow_writer: ', error_text));
     END IF;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         REPLACE INTO galera_lease.writer (lease, account, member, epoch)
@@ -268,7 +318,7 @@ PROCEDURE galera_lease.exempt_writer(IN writer_account TEXT, IN lease_name TEXT)
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables without a guard'
 BEGIN
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
 
     SELECT MAX(name) INTO lease_key FROM galera_lease.lease WHERE name = lease_name;
@@ -277,6 +327,7 @@ BEGIN
             'galera_lease.exempt_writer: give the user name alone, without the host, '
             'and the name of a lease that is there';
     END IF;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         REPLACE INTO galera_lease.writer (lease, account, member, epoch)
@@ -291,7 +342,7 @@ PROCEDURE galera_lease.forget_writer(IN writer_account TEXT, IN lease_name TEXT)
     SQL SECURITY DEFINER
     COMMENT 'this account writes to protected tables no more'
 BEGIN
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
 
     SELECT MAX(lease) INTO lease_key FROM galera_lease.writer
@@ -301,6 +352,7 @@ BEGIN
             'galera_lease.forget_writer: there is no such writer of this lease; '
             'SELECT * FROM galera_lease.writer lists them';
     END IF;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         DELETE FROM galera_lease.writer WHERE lease = lease_key AND account = writer_account;
@@ -308,6 +360,7 @@ BEGIN
     END; END LOOP;
 END$$
 
+-- only: mariadb
 -- This procedure and the next one run DDL on a user's table, so they have the caller's privileges. The
 -- triggers have those of the owner.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
@@ -403,6 +456,30 @@ BEGIN
     EXECUTE IMMEDIATE CONCAT('REVOKE TRIGGER ON ', quoted_schema, '.`', REPLACE(table_name, '`', '``'),
         '` FROM galera_lease_owner@localhost');
 END$$
+-- only: mysql pxc
+-- A procedure of MySQL cannot create a trigger.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.protect_table(IN schema_name TEXT, IN table_name TEXT, IN lease_name TEXT)
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'not available on this server'
+BEGIN
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        'galera_lease.protect_table: this needs MariaDB; nothing was changed. galera_lease.guard works here';
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.unprotect_table(IN schema_name TEXT, IN table_name TEXT)
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'not available on this server'
+BEGIN
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        'galera_lease.unprotect_table: no table is protected here, because protect_table needs MariaDB';
+END$$
+-- end only
+
+-- On MySQL each trigger runs twice while init replaces it, so the second run must change nothing.
 
 -- One statement and one write set take the lease and fence the old epoch. The epoch row is updated in place:
 -- with DELETE and INSERT, a late INSERT of a stale claim could reopen its epoch. The INSERT below is only for

@@ -12,8 +12,10 @@ FROM (SELECT l.name AS lease, l.epoch AS epoch, CONCAT_WS(',',
              'epoch', NULL),
           IF(l.counter > 1 << 61, 'counter', NULL),
           IF(l.state + 0 = 0 OR (l.state = 'free') <> (l.nonce = UNHEX(REPEAT('0', 32))), 'state', NULL),
-          IF(CAST(l.holder AS BINARY) REGEXP '[^A-Za-z0-9._-]|^[.-]', 'holder', NULL),
-          IF(CAST(l.target AS BINARY) REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
+          IF(CONVERT(l.holder USING utf8mb4) COLLATE utf8mb4_bin
+             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'holder', NULL),
+          IF(CONVERT(l.target USING utf8mb4) COLLATE utf8mb4_bin
+             REGEXP '[^A-Za-z0-9._-]|^[.-]', 'target', NULL),
           IF(l.ttl_ms < 1000 OR (l.ttl_ms > 3600000 AND (l.state = 'free' OR l.hold_until IS NULL)),
              'ttl_ms', NULL),
           IF(l.mark IS NOT NULL AND (l.state = 'free' OR l.mark <> l.nonce), 'mark', NULL)) AS bad_columns
@@ -80,13 +82,15 @@ PROCEDURE galera_lease.release_stopped(IN lease_name TEXT, IN stopped_epoch BIGI
     SQL SECURITY DEFINER
     COMMENT 'frees a lease whose controller YOU have stopped, and repairs its row'
 BEGIN
-    DECLARE own_transaction BOOLEAN DEFAULT @@autocommit AND NOT @@in_transaction;
-    DECLARE tries INT DEFAULT IF(own_transaction, 20, 1);
+    DECLARE own_transaction BOOLEAN;
+    DECLARE tries INT;
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE request_id BIGINT UNSIGNED;
     DECLARE matches, is_held BOOLEAN;
     DECLARE bad_columns TEXT;
 
+    CALL galera_lease.count_tries(tries);
+    SET own_transaction = tries > 1;
     CALL galera_lease.ask('release', lease_name, NULL, NULL, reason);
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
     attempt: LOOP BEGIN

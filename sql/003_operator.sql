@@ -59,7 +59,9 @@ BEGIN
             WHEN lease_state IS NULL
                 THEN CONCAT('there is no such lease as ', lease_key,
                     '; SELECT lease FROM galera_lease.leader lists them')
-            WHEN action_name = 'release' AND lease_key IN (SELECT lease FROM galera_lease.damaged_leases)
+            -- Not IN: MySQL 8.4.2 then ignores the condition of the view.
+            WHEN action_name = 'release'
+                AND (SELECT COUNT(*) FROM galera_lease.damaged_leases WHERE lease = lease_key) > 0
                 THEN NULL
             WHEN action_name = 'switchover' AND backs_off
                 AND (lease_state = 'free' OR lease_holder <> member_key)
@@ -85,11 +87,10 @@ BEGIN
             END INTO error_text;
     END IF;
     IF error_text IS NOT NULL THEN
-        SET error_text = CONCAT('galera_lease.',
+        CALL galera_lease.fail(CONCAT('galera_lease.',
             CASE action_name WHEN 'ack' THEN 'alarm_ack' WHEN 'release' THEN 'release_stopped'
                 ELSE action_name END,
-            ': ', error_text);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+            ': ', error_text));
     END IF;
     -- A new action would block the requests of a released leader. So a restart is a step_down whose epoch has
     -- bit 63 set. No leader has that epoch: one that does not know restarts refuses the request.
@@ -179,14 +180,23 @@ FUNCTION galera_lease.schema_objects()
     SQL SECURITY DEFINER
     COMMENT 'the tables, views, routines and triggers of this schema'
 BEGIN
-    RETURN (SELECT GROUP_CONCAT(object SEPARATOR ',') FROM (
+    -- Not GROUP_CONCAT: the caller's session may limit its length.
+    DECLARE one_object, all_objects TEXT CHARACTER SET ascii;
+    DECLARE objects CURSOR FOR
         SELECT CONCAT(IF(table_type = 'VIEW', 'VIEW ', 'TABLE '), table_name) AS object
             FROM information_schema.tables WHERE table_schema = 'galera_lease'
             AND table_name NOT LIKE 'pulse\\_%'
         UNION ALL SELECT CONCAT(routine_type, ' ', routine_name) FROM information_schema.routines
             WHERE routine_schema = 'galera_lease'
         UNION ALL SELECT CONCAT('TRIGGER ', trigger_name) FROM information_schema.triggers
-            WHERE trigger_schema = 'galera_lease') o);
+            WHERE trigger_schema = 'galera_lease';
+    DECLARE EXIT HANDLER FOR NOT FOUND RETURN all_objects;
+
+    OPEN objects;
+    LOOP
+        FETCH objects INTO one_object;
+        SET all_objects = CONCAT_WS(',', all_objects, one_object);
+    END LOOP;
 END$$
 
 -- Each of these files a request and returns its id. The leader acts on it: see CALL request_outcome(id).
@@ -244,12 +254,13 @@ BEGIN
     DECLARE request_id BIGINT UNSIGNED;
     DECLARE acknowledged INT UNSIGNED;
     DECLARE ack_time DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     CALL galera_lease.ask('ack', lease_name, NULL, NULL, reason);
     -- Needs no sidecar: alarms are rows.
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         UPDATE galera_lease.event SET acked_at = ack_time, acked_by = LEFT(USER(), 255),
@@ -273,7 +284,11 @@ FUNCTION galera_lease.backlog()
     COMMENT 'how many write sets wait on this node'
 BEGIN
     RETURN (SELECT COALESCE(SUM(IF(variable_name LIKE '%queue', variable_value, variable_value = 'true')), 0)
+-- only: mariadb
         FROM information_schema.global_status WHERE variable_name IN
+-- only: mysql pxc
+        FROM performance_schema.global_status WHERE variable_name IN
+-- end only
             ('wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active'));
 END$$
 
@@ -303,18 +318,20 @@ FUNCTION galera_lease.shared_now()
     COMMENT 'the time to compare heartbeats with; for display'
 BEGIN
     DECLARE node_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE newest, created, updated, event_updated, latest_now DATETIME(3);
+    DECLARE newest, created, updated, event_created, event_updated, latest_now DATETIME(3);
     DECLARE last_event TEXT;
     DECLARE uptime_s BIGINT;
-    SET STATEMENT time_zone = '+00:00' FOR
-    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
-        WHERE table_schema = 'galera_lease' AND table_name = 'member';
+    CALL galera_lease.read_table_times('member', created, updated);
     SELECT MAX(seen_at + INTERVAL COALESCE(clock_offset_ms, 0) * 1000 MICROSECOND) INTO newest
         FROM galera_lease.member WHERE seen_at < node_now + INTERVAL 100 YEAR;
     IF newest IS NULL THEN
         RETURN node_now;
     ELSEIF updated IS NULL THEN -- no write since the server or the table began; a minute shows that enough
+-- only: mariadb
         SELECT MAX(variable_value) INTO uptime_s FROM information_schema.global_status
+-- only: mysql pxc
+        SELECT MAX(variable_value) INTO uptime_s FROM performance_schema.global_status
+-- end only
             WHERE variable_name = 'Uptime';
         RETURN GREATEST(node_now,
             newest + INTERVAL LEAST(uptime_s, TIMESTAMPDIFF(SECOND, created, node_now), 60) - 1 SECOND);
@@ -325,9 +342,7 @@ BEGIN
     END IF;
     -- This node's clock is ahead. Or its last write was no new heartbeat: it was a restore, a forget_member,
     -- or a heartbeat that has waited in a long queue. After half a minute every member is silent anyway.
-    SET STATEMENT time_zone = '+00:00' FOR
-    SELECT MAX(update_time) INTO event_updated FROM information_schema.tables
-        WHERE table_schema = 'galera_lease' AND table_name = 'event';
+    CALL galera_lease.read_table_times('event', event_created, event_updated);
     SELECT MAX(what) INTO last_event FROM (SELECT what FROM galera_lease.event ORDER BY id DESC LIMIT 1) e;
     IF updated <= created + INTERVAL 1 SECOND OR (last_event = 'forgotten' AND event_updated >= updated)
             OR updated < node_now - INTERVAL 30 SECOND OR galera_lease.backlog() > 100 THEN
@@ -373,12 +388,12 @@ BEGIN
     DECLARE ttl, interval_ms INT UNSIGNED DEFAULT 0; -- ms
     DECLARE step_began DATETIME(6);
     DECLARE remaining INT;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
     DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
 
     SET lease_key = LEFT(COALESCE(lease_name, ''), 63);
     CALL galera_lease.refuse_in_stall(lease_key);
-    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    CALL galera_lease.catch_up();
     SELECT epoch, IF(state = 'free', '', holder), LEAST(ttl_ms, 60000)
         INTO lease_epoch, lease_holder, ttl FROM galera_lease.lease WHERE name = lease_key;
     -- Waits as long as other members do: for three lost heartbeats, or for two and the 6.5 s without writes
@@ -408,7 +423,7 @@ BEGIN
         SET step_began = UTC_TIMESTAMP(6);
         DO SLEEP(0.5);
         SET wait_s = wait_s - 0.5;
-        SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+        CALL galera_lease.catch_up();
         SELECT heartbeat INTO last_heartbeat
             FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
         CALL galera_lease.refuse_in_stall(lease_key);
@@ -418,9 +433,11 @@ BEGIN
     END WHILE;
     IF error_text IS NULL THEN
         -- This also works in a caller's transaction, where the reads above see one snapshot.
+        CALL galera_lease.count_tries(tries);
         attempt: LOOP BEGIN
             DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
-            SET STATEMENT wsrep_sync_wait = 7 FOR DELETE FROM galera_lease.member
+            CALL galera_lease.catch_up();
+            DELETE FROM galera_lease.member
                 WHERE lease = lease_key AND name = member_key AND heartbeat = first_heartbeat
                 AND role = member_role AND NOT EXISTS (SELECT 1 FROM galera_lease.lease
                     WHERE name = lease_key AND state <> 'free' AND holder = member_key FOR UPDATE);
@@ -432,8 +449,7 @@ BEGIN
         END IF;
     END IF;
     IF error_text IS NOT NULL THEN
-        SET error_text = CONCAT('galera_lease.forget_member: ', error_text);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+        CALL galera_lease.fail(CONCAT('galera_lease.forget_member: ', error_text));
     END IF;
     INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at)
         VALUES (lease_key, lease_epoch, member_key, 'forgotten',
@@ -449,7 +465,7 @@ PROCEDURE galera_lease.request_outcome(IN request BIGINT UNSIGNED)
     COMMENT 'what became of a request'
 BEGIN
     DECLARE request_exists BOOLEAN DEFAULT FALSE;
-    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    CALL galera_lease.catch_up();
     SELECT COUNT(*) INTO request_exists
         FROM galera_lease.request WHERE id = request;
     IF NOT request_exists THEN

@@ -41,6 +41,9 @@ IF (OLD.stopped_at IS NOT NULL OR OLD.retired_at IS NOT NULL) AND NEW.nonce <> U
         END IF;
         IF error_text IS NOT NULL THEN
             SET error_text = CONCAT('galera_lease: ', error_text);
+-- only: mysql pxc
+            SET error_text = LEFT(error_text, 128);
+-- end only
             SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
         END IF;
     END;
@@ -60,7 +63,7 @@ BEGIN
     DECLARE leases INT UNSIGNED;
     DECLARE error_text TEXT;
 
-    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    CALL galera_lease.catch_up();
     SELECT COUNT(*) INTO leases FROM galera_lease.lease
         WHERE CAST(name AS BINARY) = CAST(lease_name AS BINARY);
     SET error_text = CASE
@@ -73,8 +76,7 @@ BEGIN
             THEN 'the reason must be one line of at most 255 characters'
         END;
     IF error_text IS NOT NULL THEN
-        SET error_text = CONCAT('galera_lease.', caller, ': ', error_text);
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+        CALL galera_lease.fail(CONCAT('galera_lease.', caller, ': ', error_text));
     END IF;
 END$$
 
@@ -102,10 +104,11 @@ PROCEDURE galera_lease.stop(IN lease_name TEXT, IN reason TEXT)
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
 
     CALL galera_lease.check_bar('stop', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;
@@ -129,10 +132,11 @@ PROCEDURE galera_lease.start(IN lease_name TEXT)
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
 
     CALL galera_lease.check_bar('start', lease_name, NULL, NULL);
     SET lease_key = lease_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;
@@ -143,12 +147,20 @@ BEGIN
     END; END LOOP;
     IF has_changed THEN
         CALL galera_lease.record_bar(lease_key, 'lease_started', NULL, NULL);
-        FOR r IN (SELECT id FROM galera_lease.request WHERE lease = lease_key AND claimed_by = ''
-                  AND outcome = '' AND action = 'step_down' AND why LIKE 'stop: %') DO
-            UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
-                claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
-                WHERE id = r.id AND claimed_by = '';
-        END FOR;
+        BEGIN
+            DECLARE request_id BIGINT UNSIGNED;
+            DECLARE unclaimed CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
+                AND claimed_by = '' AND outcome = '' AND action = 'step_down' AND why LIKE 'stop: %';
+            DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+            OPEN unclaimed;
+            LOOP
+                FETCH unclaimed INTO request_id;
+                UPDATE galera_lease.request SET outcome = 'refused: the lease was started again',
+                    claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
+                    WHERE id = request_id AND claimed_by = '';
+            END LOOP;
+        END;
     END IF;
     SELECT has_changed AS `changed`;
 END$$
@@ -162,10 +174,11 @@ PROCEDURE galera_lease.retire(IN lease_name TEXT, IN member_name TEXT)
 BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
 
     CALL galera_lease.check_bar('retire', lease_name, COALESCE(member_name, ''), NULL);
     SET lease_key = lease_name, member_key = member_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;
@@ -197,10 +210,11 @@ BEGIN
     DECLARE lease_key, member_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE error_text TEXT;
     DECLARE has_changed BOOLEAN;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
 
     CALL galera_lease.check_bar('revive', lease_name, member_name, NULL);
     SET lease_key = lease_name, member_key = member_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;
@@ -224,7 +238,7 @@ BEGIN
             WHERE name = lease_key AND retired_at IS NOT NULL AND retired_by <> member_key;
     END IF;
     IF error_text IS NOT NULL THEN
-        SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+        CALL galera_lease.fail(error_text);
     END IF;
 END$$
 

@@ -56,10 +56,18 @@ BEGIN
         SET used_bytes = used_bytes - LEAST(used_bytes, COALESCE(chunk_size + 128, 0)), byte_at = byte_at + 16;
     END WHILE;
     IF old_snapshots <> '' THEN
-        FOR s IN (SELECT number FROM galera_lease.file_snapshot
-                  WHERE lease = lease_key AND FIND_IN_SET(number, old_snapshots)) DO
-            DELETE FROM galera_lease.file_snapshot WHERE lease = lease_key AND number = s.number;
-        END FOR;
+        BEGIN
+            DECLARE old_number BIGINT UNSIGNED;
+            DECLARE listed CURSOR FOR SELECT number FROM galera_lease.file_snapshot
+                WHERE lease = lease_key AND FIND_IN_SET(number, old_snapshots);
+            DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+            OPEN listed;
+            LOOP
+                FETCH listed INTO old_number;
+                DELETE FROM galera_lease.file_snapshot WHERE lease = lease_key AND number = old_number;
+            END LOOP;
+        END;
     END IF;
     SET byte_at = 1;
     WHILE byte_at <= LENGTH(new_chunks) DO
@@ -109,10 +117,18 @@ PROCEDURE galera_lease.files_report(
 BEGIN
     DECLARE members INT;
     -- A member that was removed leaves its row behind.
-    FOR f IN (SELECT member FROM galera_lease.file_member WHERE lease = lease_key AND member NOT IN
-              (SELECT name FROM galera_lease.member WHERE lease = lease_key)) DO
-        DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = f.member;
-    END FOR;
+    BEGIN
+        DECLARE removed_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
+        DECLARE removed CURSOR FOR SELECT member FROM galera_lease.file_member WHERE lease = lease_key
+            AND member NOT IN (SELECT name FROM galera_lease.member WHERE lease = lease_key);
+        DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+        OPEN removed;
+        LOOP
+            FETCH removed INTO removed_key;
+            DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = removed_key;
+        END LOOP;
+    END;
     SELECT COUNT(*) INTO members FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
     IF members = 0 OR (new_preference = 0 AND unstored_ms IS NULL AND new_problem = '') THEN
         DELETE FROM galera_lease.file_member WHERE lease = lease_key AND member = member_key;
@@ -152,10 +168,11 @@ PROCEDURE galera_lease.files_off(IN lease_name TEXT, IN reason TEXT)
 BEGIN
     DECLARE lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin;
     DECLARE has_changed BOOLEAN;
-    DECLARE tries INT DEFAULT IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+    DECLARE tries INT;
 
     CALL galera_lease.check_bar('files_off', lease_name, NULL, COALESCE(reason, ''));
     SET lease_key = lease_name;
+    CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;

@@ -26,8 +26,13 @@ GRANT SELECT ON galera_lease.damaged_leases TO galera_lease_reader;
 GRANT SELECT ON galera_lease.files TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_snapshots TO galera_lease_reader;
 GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
+GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
+-- only: pxc
+GRANT EXECUTE ON PROCEDURE galera_lease.show_binary_log TO galera_lease_reader;
+GRANT EXECUTE ON FUNCTION galera_lease.count_replication_filters TO galera_lease_reader;
+-- end only
 
 -- Files requests; the leader acts on them.
 GRANT galera_lease_reader TO galera_lease_operator;
@@ -51,7 +56,11 @@ GRANT UPDATE (epoch, counter, nonce, holder, ttl_ms, state, target, hold_until,
 GRANT INSERT, UPDATE ON galera_lease.member TO galera_lease_sidecar;
 GRANT UPDATE (claimed_by, claimed_at, outcome, finished_at) ON galera_lease.request TO galera_lease_sidecar;
 GRANT INSERT, DELETE ON galera_lease.event TO galera_lease_sidecar;
+-- only: mariadb
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
+-- only: mysql pxc
+GRANT EXECUTE ON PROCEDURE galera_lease.prune_history TO galera_lease_sidecar;
+-- end only
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_requests TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.retire TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.revive TO galera_lease_sidecar;
@@ -61,6 +70,11 @@ GRANT SELECT ON galera_lease.file_chunk TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_write TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_report TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_ask_restore TO galera_lease_sidecar;
+GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.selftest_row TO galera_lease_sidecar;
+GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.selftest_epoch TO galera_lease_sidecar;
+GRANT SELECT, INSERT, UPDATE, DELETE ON galera_lease.selftest_guard TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.selftest_triggers TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.selftest_record TO galera_lease_sidecar;
 
 -- For the account of a controller that guards its transactions. A writer to protected tables needs no role.
 GRANT EXECUTE ON PROCEDURE galera_lease.guard TO galera_lease_controller;

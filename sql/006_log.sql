@@ -1,3 +1,4 @@
+-- only: mariadb
 -- galera-lease, schema version 1, part 6: shrinks the sidecars' write sets and binary logs.
 -- By default each write carries the text of its statement. That is more than half of all that is replicated.
 -- Turning it off needs BINLOG ADMIN. The owner cannot log in, and only this procedure uses the privilege. If
@@ -19,3 +20,4 @@ END$$
 
 DELIMITER ;
 GRANT EXECUTE ON PROCEDURE galera_lease.log_less TO galera_lease_sidecar;
+-- end only

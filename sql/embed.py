@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Turns the schema files into the C tables of sidecar/schema/part.h: embed.py OUTPUT FILE...
 
+The lines from "-- only: SERVER..." to the next such line, or to "-- end only", are for those servers alone.
+Beside OUTPUT it writes each file as MariaDB gets it; those are installed.
+
 It knows only the forms of statement that sql/ uses. Any other form fails the build.
 """
 
@@ -24,6 +27,16 @@ FORMS = [
     ("GRANT", r"GRANT ([^(]*)(?:\([^)]*\) )?(.*)", r"\1\2"),  # without the list of columns
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),
 ]
+SERVERS = ("mariadb", "mysql", "pxc")
+# Never dropped. Controllers call the first two (002_fencing.sql), and renewals on PXC need the others.
+PERMANENT = (
+    "PROCEDURE guard",
+    "PROCEDURE refuse_writes",
+    "PROCEDURE show_binary_log",
+    "FUNCTION count_replication_filters",
+)
+SIGNATURE = re.compile(r"^(?:PROCEDURE|FUNCTION) galera_lease\..*?SQL SECURITY", re.M | re.S)
+BARE_TEXT_TYPE = re.compile(r"\b([A-Z]*TEXT\b|[A-Z]*CHAR\(\d+\))(?!\s+CHARACTER SET)")
 NOT_A_COLUMN = re.compile(r"(PRIMARY|UNIQUE|FOREIGN|KEY|INDEX|CONSTRAINT|CHECK)\b")
 
 
@@ -37,6 +50,57 @@ class Part:
     def digest(self) -> str:
         """Databases store it in schema_code. Another formula would make init replace all code."""
         return hashlib.sha256(self.sql.encode()).hexdigest()[:32]
+
+
+def add_character_sets(signature: re.Match[str]) -> str:
+    """MySQL takes a parameter's default from the session's database, and not from the routine's."""
+    return BARE_TEXT_TYPE.sub(r"\1 CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", signature[0])
+
+
+def select(text: str, server: str) -> str:
+    """Returns the lines for SERVER, without the marks."""
+    kept, wanted = [], list(SERVERS)
+    for line in text.splitlines(keepends=True):
+        if line.startswith("-- only:"):
+            wanted = line.split()[2:]
+            if not wanted or not set(wanted) < set(SERVERS):
+                raise ValueError(f"this names no known server: {line}")
+        elif line == "-- end only\n":
+            wanted = list(SERVERS)
+        elif server in wanted:
+            kept.append(line)
+    if wanted != list(SERVERS):
+        raise ValueError('the file lacks an "-- end only"')
+    return "".join(kept) if server == "mariadb" else SIGNATURE.sub(add_character_sets, "".join(kept))
+
+
+def steps(part: Part, server: str) -> list[str]:
+    """The statements that create or replace the part. MySQL can replace only a view in one step."""
+    kind, _, name = part.name.partition(" ")
+    if server != "mariadb" and part.kind == "INDEX":
+        return [part.sql.replace(" IF NOT EXISTS", "", 1)]
+    if server == "mariadb" or part.kind != "CODE" or kind == "VIEW":
+        return [part.sql]
+    drop, create = f"DROP {kind} IF EXISTS galera_lease.{name}", part.sql.replace(" OR REPLACE", "", 1)
+    if kind != "TRIGGER":
+        return [drop, create]
+    # A twin does the trigger's work meanwhile. After an interruption it may be the only one, so it stays.
+    twin = create.replace(f"galera_lease.{name}", f"IF NOT EXISTS galera_lease.{name}_twin", 1)
+    return [twin, drop, create, f"{drop}_twin"]
+
+
+def script(text: str, server: str) -> str:
+    """The file for a command-line client, which cannot look at what exists."""
+    text = select(text, server)
+    for part in map(classify, split(text) if server != "mariadb" else ()):
+        new = "$$\n".join(steps(part, server))
+        if part.name in PERMANENT:
+            new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)
+        elif part.kind == "INDEX":  # CREATE TABLE has it
+            new = f"-- {new}"
+        before, after = re.split("\n+".join(map(re.escape, part.sql.splitlines())), text, maxsplit=1)
+        text = before + new + after
+    return text
 
 
 def split(text: str) -> Iterator[str]:
@@ -80,46 +144,65 @@ def columns(create_table: str) -> list[str]:
 
 def c_string(text: str) -> str:
     """JSON and C escape ASCII text in the same way."""
-    return "\n        ".join(json.dumps(line) for line in text.splitlines(keepends=True))
+    return "\n        ".join(json.dumps(line) for line in text.splitlines(keepends=True) or [""])
 
 
-def c_part(part: Part, file: str, step: str) -> str:
+def c_list(texts: list[str]) -> str:
+    return "(const char *const[]){" + "".join(f"\n        {c_string(text)}," for text in texts) + " NULL}"
+
+
+def c_part(part: Part, server: str, file: str, step: str) -> str:
     fields = {
         "kind": f"SCHEMA_PART_{part.kind}",
         "file": file,
         "step": c_string(step),
         "name": c_string(part.name),
         "digest": c_string(part.digest),
-        "sql": c_string(part.sql),
+        "sql": c_list(steps(part, server)),
     }
     if part.kind == "TABLE":
-        definitions = "".join(f"\n        {c_string(column)}," for column in columns(part.sql))
-        fields["columns"] = f"(const char *const[]){{{definitions} NULL}}"
+        fields["columns"] = c_list(columns(part.sql))
+    if part.kind == "INDEX":
+        fields["table"] = c_string("TABLE " + part.sql.partition("galera_lease.")[2].split()[0])
+    if server != "mariadb" and part.name in PERMANENT:
+        body = part.sql[part.sql.index("BEGIN\n") :]
+        fields["permanent_body"] = c_string(hashlib.sha256(body.encode()).hexdigest())
     return "    {" + ",\n     ".join(f".{name} = {value}" for name, value in fields.items()) + "},"
 
 
-def main(output: str, paths: list[str]) -> None:
+def c_schema(server: str, texts: dict[str, str]) -> list[str]:
     files, parts = [], []
-    for path in map(pathlib.Path, paths):
-        text = path.read_text(encoding="ascii")
-        file = "SCHEMA_FILE_" + path.stem.partition("_")[2].upper()
-        files.append(f"    [{file}] = {c_string(text)},")
-        for number, sql in enumerate(split(text), 1):
-            parts.append(c_part(classify(sql), file, f"{path.name}, statement {number}"))
-    lines = [
-        "/* Generated from sql/ by embed.py. */",
-        '#include "schema/part.h"',
-        "const char *const schema_files[] = {",
-        *files,
-        "};",
-        "const struct schema_part schema_parts[] = {",
+    for name, text in texts.items():
+        file = "SCHEMA_FILE_" + name.removesuffix(".sql").partition("_")[2].upper()
+        files.append(f"    [{file}] = {c_string(script(text, server))},")
+        for number, sql in enumerate(split(select(text, server)), 1):
+            parts.append(c_part(classify(sql), server, file, f"{name}, statement {number}"))
+    return [
+        f"static const struct schema_part {server}_parts[] = {{",
         *parts,
         "    {0},",
         "};",
         f'_Static_assert({len(parts)} <= SCHEMA_PARTS_MAX, "raise SCHEMA_PARTS_MAX");',
+        f"static const char *const {server}_files[] = {{",
+        *files,
+        "};",
+    ]
+
+
+def main(output: str, paths: list[str]) -> None:
+    texts = {path.name: path.read_text(encoding="ascii") for path in map(pathlib.Path, paths)}
+    lines = [
+        "/* Generated from sql/ by embed.py. */",
+        '#include "schema/part.h"',
+        *(line for server in SERVERS for line in c_schema(server, texts)),
+        "const struct schema_text schema_texts[] = {",
+        *(f"    [SERVER_{server.upper()}] = {{{server}_parts, {server}_files}}," for server in SERVERS),
+        "};",
         "",
     ]
     pathlib.Path(output).write_text("\n".join(lines), encoding="ascii")
+    for name, text in texts.items():
+        pathlib.Path(output).with_name(name).write_text(script(text, "mariadb"), encoding="ascii")
 
 
 if __name__ == "__main__":

@@ -140,7 +140,8 @@ what to do. A reason is one line of at most 255 characters.
 
 A procedure repeats a write that conflicts with a sidecar's. Inside your own transaction, or with autocommit
 off, it cannot. Rarely, the server also ends the whole call. Error 1213 then means that the transaction was
-rolled back, and you must repeat it. The verbs do that themselves.
+rolled back, and you must repeat it. The verbs do that themselves. If the node has lost the cluster during the
+commit, the transaction may have committed despite that error.
 
 In scripts, _SET wsrep_retry_autocommit = 0_ first, as the verbs do. Otherwise the server may run an ended
 call again by itself, and then sends a result that the client cannot parse.
@@ -507,7 +508,7 @@ has already rolled the transaction back, and the guard with it. If autocommit is
 commits by itself, unguarded. If your own trigger calls *guard*, only the statement fails, and the transaction
 stays open: run ROLLBACK.
 
-The server aborts a guarded transaction after five idle seconds. The guard sets the session's
+MariaDB aborts a guarded transaction after five idle seconds. The guard sets the session's
 idle_write_transaction_timeout for that, unless it is already 1 to 5. A takeover through the same node must
 wait while the transaction is open. A takeover through another node aborts it.
 
@@ -551,6 +552,18 @@ CALL galera_lease.unprotect_table('app', 'job');
 
 The errors are those of *guard*. Error 1644 also occurs if the account is not registered, its member has not
 led yet, or the connection wrote in an earlier epoch.
+
+# MYSQL AND PERCONA XTRADB CLUSTER
+
+The views, procedures and roles are the same on version 8.4 of these servers, with these differences:
+
+- There are no pulses and no protected tables. *protect_table* refuses.
+- *guard* does not limit how long a transaction idles. Until it ends, no takeover through its node succeeds.
+  On Percona XtraDB Cluster, set the global _kill_idle_transaction_.
+- An error's text has at most 128 characters. If it ends with "...", _SELECT @galera_lease_error_ shows all.
+- Write _SET DEFAULT ROLE ... TO_ in place of _FOR_.
+- While *init* replaces a procedure, a call of it fails for some milliseconds. After such an error in *guard*
+  the transaction is rolled back, as after any other.
 
 # LIMITS
 

@@ -36,7 +36,8 @@ and with synced files by another 20 s.
 	*--json* applies to these two options. *--trace* writes every decision to a trace.
 
 *init* [*--timeout* _60s_] [*--json*] [*--socket* _PATH_] [*--user* _NAME_] [*--password-file* _FILE_]
-\[*--account-host* _HOST_] [*--change-password*] [*--accept-cluster*] [*--restored*] [*--print-sql*]
+\[*--account-host* _HOST_] [*--dialect* _NAME_] [*--change-password*] [*--accept-cluster*] [*--restored*]
+\[*--print-sql*]
 	Creates the schema, the lease row, and the sidecars' account with its role. You can repeat it, even
 	while a member leads. It needs an account that may create schemas and accounts. If that account may
 	not add what is missing, nothing changes.
@@ -77,8 +78,8 @@ and with synced files by another 20 s.
 \[*--password-file* _FILE_] [*--account-host* _HOST_] [*--unit* _UNIT_] [*--command* _TEXT_]
 \[*--exclude-unit* _UNIT_] [*--accept-risk*] [*--sync* _PATH_] [*--sync-exclude* _PATTERN_]
 \[*--floating-ip* _ADDRESS_] [*--extra-hooks* _PATH_]
-\[*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--change-password*] [*--accept-cluster*]
-\[*--dry-run*]
+\[*--endpoint* _NODE_] [*--tls-ca* _FILE_] [*--no-tls*] [*--tls-fingerprint* _HASH_]
+\[*--experimental-pxc*] [*--no-selftest*] [*--change-password*] [*--accept-cluster*] [*--dry-run*]
 	Runs this host's sidecar as a service, now and after each boot. It reads the state, makes a plan, and
 	prints each step as it applies it. *--dry-run* prints only the plan. A second run changes nothing, and
 	says so. It changes nothing while the lease cannot be read, or if a live sidecar has this member's
@@ -219,6 +220,16 @@ and with synced files by another 20 s.
 	and a failure otherwise. *check* names the node that holds the others up, if it reaches that node. If
 	a future stall would stop the controller, *check* and *enable* name the cause. That does not change
 	the exit status.
+
+*selftest* [*--timeout* _50s_] [*--json*]
+	Tests on scratch rows whether this cluster behaves as a lease needs. You can run it in production: it
+	runs no DDL, locks no table, and changes no lease. It uses the sidecar's account, and needs every node
+	in *endpoints*. Progress goes to standard error. The report goes to standard output, and names no host
+	or account. The result is stored, and *check* shows it. Cleaning up can add 9 s to *--timeout*.
+
+	With *--json* the fields are _result_ (passed, failed or inconclusive), _detail_, _stored_, _took_ms_,
+	_version_, _dialect_, _schema_revision_, _nodes_ (each with _version_, _provider_ and _appliers_) and
+	_cases_ (each with _name_, _result_, _rounds_, _controls_ and _detail_). A case can also be "not run".
 
 *step-down* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--force*] [*--wait*] [*--no-wait*]
 	Asks the leader to stop its controller and to let another member lead. Waits and answers like
@@ -401,6 +412,19 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	is the local server's ssl_ca. *--no-tls* connects to them without encryption. With neither, each host
 	uses only its own server.
 
+*--tls-fingerprint* _HASH_, *--experimental-pxc*
+	*enable* writes *tls_fingerprint*, or *experimental_pxc* = true, into the first configuration.
+
+*--no-selftest*
+	On a series of MariaDB that this project has not tested, *enable* runs *selftest* before it starts a
+	sidecar, unless the cluster has passed it. It stops if the test fails. This option skips the test. On
+	Percona XtraDB Cluster it is refused.
+
+*--dialect* _NAME_
+	The server for which *init --print-sql* writes: mariadb, mysql or pxc. The default is mariadb, or pxc
+	with *experimental_pxc*. For the last two the script sends the password in clear text, and drops the
+	grants that you have made on single routines.
+
 *--endpoint* _NODE_
 	A node of the cluster, like db1:3306, for a first host that has no database server.
 
@@ -495,6 +519,8 @@ A _TIME_ is a whole number with a unit (ms, s, m, h or d), or several of them: 1
 
 *6*
 	*run*, *enable*: another live sidecar has this member's name. *run* has stopped its controller.
+
+*selftest* exits with 0 (passed), 1 (failed), 2 (usage or configuration) or 3 (inconclusive).
 
 *check* has its own exit codes: 0 (OK), 1 (warnings), 2 (failures) and 3 (could not check). Code 3 means a
 wrong command line, or no permission to read the configuration or the password. An older schema causes a

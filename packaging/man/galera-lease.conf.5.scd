@@ -395,6 +395,12 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 
 *standalone* (default false)
 	true: the one endpoint may be a server without Galera, to try things out. No quorum decides then.
+	MySQL 8.4 works only with this option.
+
+*experimental_pxc* (default false)
+	true: the cluster may be Percona XtraDB Cluster 8.4. That is experimental: never run on PXC by this
+	project. A member is elected there only once *galera-lease selftest* has passed. It uses only nodes
+	that have a binary log and no replication filter, and only through TLS or a unix socket.
 
 *user* (must be given)
 	Database account of the sidecar; *galera-lease init* creates it.
@@ -428,6 +434,13 @@ may miss it, so the rules use *alarms_total*. _events = ("alarm", "unstopped")_ 
 	handshake, and repeat the last error meanwhile. They record their own failures only if they can write
 	in *run_dir*. If monitoring runs as another user, give its configuration an existing *run_dir* that
 	this user owns.
+
+*tls_fingerprint* (default ""; reload)
+	Accepts only the server certificate with this SHA-1 fingerprint, whichever host it names. All nodes
+	must have that one certificate. Loopback then uses TLS, too. The certificates that MySQL and Percona
+	XtraDB Cluster generate need this, because they name no host. This command shows the value:
+	openssl x509 -noout -fingerprint -sha1 -in server-cert.pem. Connector/C before 3.4 knows no other
+	hash. When you replace the certificate, run *hold* first, and change this option on each host.
 
 *tls_cert* (default ""; reload)
 	This host's own certificate, for servers that ask for one.

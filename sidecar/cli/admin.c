@@ -35,6 +35,8 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
     struct blocking_config k = {.endpoint_count = 1,
 
                                 .user = o->user ? o->user : "root",
+                                .standalone = c->standalone,
+                                .experimental_pxc = c->experimental_pxc,
                                 .limit_ns = o->timeout_ns};
     struct blocking_error error = {0};
 

@@ -45,6 +45,10 @@ enum cli_flag {
     FLAG_EXTRA_HOOKS = 1ULL << 39,
     FLAG_FLOATING_IP = 1ULL << 40,
     FLAG_ALL = 1ULL << 41,
+    FLAG_EXPERIMENTAL_PXC = 1ULL << 42,
+    FLAG_TLS_FINGERPRINT = 1ULL << 43,
+    FLAG_NO_SELFTEST = 1ULL << 44,
+    FLAG_DIALECT = 1ULL << 45,
 };
 
 struct cli_verb {

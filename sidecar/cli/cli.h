@@ -20,9 +20,9 @@ struct cli_options {
     size_t word_count;
     const char *trace;
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host;
-    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE]; /* of enable: util/wordlist.h */
-    const char *command, *endpoint, *tls_ca, *extra_hooks;            /* of enable */
-    struct config_list sync, sync_exclude, floating_ip;               /* of enable */
+    char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE];        /* of enable: util/wordlist.h */
+    const char *command, *endpoint, *tls_ca, *tls_fingerprint, *extra_hooks; /* of enable */
+    struct config_list sync, sync_exclude, floating_ip;                      /* of enable */
     uint64_t timeout_ns; /* the verb's default, unless timeout_given */
     bool timeout_given;
     uint64_t hold_ns;               /* 0: not given */
@@ -30,8 +30,10 @@ struct cli_options {
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch;
     bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all;
-    bool bulk;          /* connect for file sync: see struct blocking_config */
-    enum action action; /* of the verb */
+    bool experimental_pxc, no_selftest; /* of enable */
+    const char *dialect;                /* of init --print-sql */
+    bool bulk;                          /* connect for file sync: see struct blocking_config */
+    enum action action;                 /* of the verb */
 };
 
 /* Finds the verb, reads its options and runs it. Returns the exit code of the process. */
@@ -43,6 +45,7 @@ int verb_enable(const struct cli_options *options);
 int verb_disable(const struct cli_options *options);
 int verb_list(const struct cli_options *options);
 int verb_check(const struct cli_options *options);
+int verb_selftest(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
 int verb_stop(const struct cli_options *options);

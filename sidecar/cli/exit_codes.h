@@ -12,6 +12,8 @@ enum cli_exit {
     CLI_DUPLICATE_NAME = 6, /* run, enable: another live sidecar has this member's name */
 };
 
+#define CLI_INCONCLUSIVE CLI_NO_LEADER /* of selftest */
+
 /* Only for `check`: the exit codes of monitoring plug-ins. */
 enum check_exit {
     CHECK_OK = 0,

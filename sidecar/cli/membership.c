@@ -34,7 +34,7 @@ static int read_lease(struct blocking *db, const struct config *c, struct member
         snprintf(sql, sizeof sql, HOLDER_SQL(""), c->name);
         r = blocking_query(db, true, sql, &t, &error);
     }
-    if (r == BLOCKING_FAILED && error.error == ER_NO_SUCH_TABLE)
+    if (r == BLOCKING_FAILED && answer_table_missing(error.error))
         return CLI_OK;
     if (r != BLOCKING_OK)
         return session_report_error("cannot read the lease", r, &error);

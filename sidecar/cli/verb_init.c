@@ -98,6 +98,12 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
             "sidecar that uses the account, including those of other leases. Nothing was changed. Configure "
             "this lease like the others; or configure them all like this one and give --change-password",
             step, password ? "the password in password_file" : "unix_socket (there is no password_file)");
+    case SCHEMA_NO_SOCKET_LOGIN:
+        return output_fail(
+            CLI_FAILED,
+            "without password_file, account %s needs the plugin auth_socket, which this server has not "
+            "loaded. Nothing was changed; set password_file, or load the plugin on every node",
+            step);
     case SCHEMA_NO_PRIVILEGE:
         return output_fail(CLI_FAILED,
                            "parts of the schema are missing, and account %s may not create them: it lacks "
@@ -180,12 +186,30 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 
+static int print_sql(const struct cli_options *o, const struct config *c, const struct schema_plan *plan)
+{
+    const char *name = o->dialect ?: dialect_of(c->experimental_pxc ? SERVER_PXC : SERVER_MARIADB)->name;
+    const struct blocking_error error = {0};
+
+    for (enum server server = 0; server < SERVER_KINDS; server++) {
+        if (strcmp(name, dialect_of(server)->name) != 0)
+            continue;
+        int r = schema_print(plan, server, true, stdout);
+
+        return r == 0 ? CLI_OK
+                      : report_failure(o, r, false, plan->sidecar.password != NULL, "printing", &error);
+    }
+    return output_verb_fail(CLI_USAGE, "init", "--dialect: \"%s\" is not mariadb, mysql or pxc", name);
+}
+
 int verb_init(const struct cli_options *o)
 {
     static struct config config;
     _cleanup_(blocking_closep) struct blocking *db = NULL;
-    struct blocking_error error = {0};
 
+    if (o->dialect && !o->print_sql)
+        return output_verb_fail(CLI_USAGE, "init",
+                                "--dialect is for --print-sql: init itself asks the server");
     if (o->json && o->print_sql)
         return output_verb_fail(CLI_USAGE, "init", "--json or --print-sql: give one of them");
     if (o->restored && o->print_sql)
@@ -208,11 +232,8 @@ int verb_init(const struct cli_options *o)
                                 "--account-host: there is no password_file: the account belongs to an OS "
                                 "user and works on unix sockets only");
     set_account_hosts(o, &config, &plan);
-    if (o->print_sql) {
-        r = schema_print(&plan, true, stdout);
-        return r == 0 ? CLI_OK
-                      : report_failure(o, r, false, plan.sidecar.password != NULL, "printing", &error);
-    }
+    if (o->print_sql)
+        return print_sql(o, &config, &plan);
     r = admin_open(o, &config, &db);
     if (r == CLI_OK)
         r = check_server(&config, db);

@@ -5,6 +5,7 @@
 #include "cli/all_leases.h"
 #include "cli/arguments.h"
 #include "core/lease.h"
+#include "selftest/selftest.h"
 #include "util/build_version.h"
 #include "util/macro.h"
 
@@ -31,6 +32,9 @@ static const struct cli_verb verbs[] = {
      "find current and future problems, and show how to fix them",
      .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
      .usage_exit_code = CHECK_UNKNOWN},
+    {"selftest", QUERY_FLAGS, SELFTEST_LIMIT_S, verb_selftest,
+     "prove on scratch rows that this cluster behaves as leases need",
+     .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive"},
     {"history", QUERY_FLAGS | FLAG_SINCE, 10, verb_history,
      "what happened to the lease, who asked for it and why"},
     {"files", QUERY_FLAGS | FLAG_REASON, 30, verb_files,
@@ -63,12 +67,13 @@ static const struct cli_verb verbs[] = {
      "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE},
     {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
      "remove a member that will not come back from the list"},
-    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL, 60, verb_init,
+    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL | FLAG_DIALECT, 60, verb_init,
      "create schema, lease row and account; safe to repeat"},
     {"enable",
      CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
          FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
-         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_JSON,
+         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_EXPERIMENTAL_PXC |
+         FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_JSON,
      30, verb_enable, "run the sidecar of this host as a service, also after a boot"},
     {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
      "undo enable: the controller moves to another member"},
@@ -114,7 +119,7 @@ static void print_help(FILE *f)
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
     for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
-    fprintf(f, "%s", common_exit_codes_help);
+    fprintf(f, "exit: 0 done, 1 failed, 2 usage or configuration; VERB --help has the others\n");
 }
 
 static int print_verb_help(const struct cli_verb *v)

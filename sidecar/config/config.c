@@ -174,6 +174,7 @@ bool config_requires_watchdog(const struct config *config)
 void config_get_tls(const struct config *config, struct endpoint_tls *ret_tls)
 {
     *ret_tls = (struct endpoint_tls){};
+    strcpy(ret_tls->fingerprint, config->tls_fingerprint);
     strcpy(ret_tls->ca, config->tls_ca);
     strcpy(ret_tls->cert, config->tls_cert);
     strcpy(ret_tls->key, config->tls_key);
@@ -186,7 +187,8 @@ void config_get_connection(const struct config *c, const char *only_endpoint, st
                                     .member = c->member,
                                     .run_dir = c->run_dir,
                                     .require_lease_support = true,
-                                    .standalone = c->standalone};
+                                    .standalone = c->standalone,
+                                    .experimental_pxc = c->experimental_pxc};
     config_get_tls(c, &ret->tls);
     for (size_t i = 0; i < c->endpoint_count; i++)
         if (endpoint_parse(c->endpoints[i], &ret->endpoints[ret->endpoint_count]) == ENDPOINT_OK)

@@ -70,9 +70,11 @@ struct config {
     char controller_endpoint[CONFIG_TEXT_MAX]; /* an entry of endpoints; empty: the first */
     char user[ENDPOINT_USER_MAX + 1], password_file[CONFIG_PATH_MAX];
     bool own_node_first;
+    bool experimental_pxc;
     bool standalone; /* the one endpoint need not be a Galera node */
     bool tls;
     char tls_ca[CONFIG_PATH_MAX], tls_cert[CONFIG_PATH_MAX], tls_key[CONFIG_PATH_MAX];
+    char tls_fingerprint[ENDPOINT_FINGERPRINT_SIZE];
     struct lease_timing timing;
     uint64_t restart_window_ns, start_timeout_ns, stop_timeout_ns, stall_timeout_ns;
     uint64_t priority, max_check_failures, max_restarts, controller_port, history_days;

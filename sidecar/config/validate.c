@@ -47,6 +47,9 @@ static void check_standalone(struct config_reader *r)
 {
     const struct config *c = r->config;
 
+    if (c->standalone && c->experimental_pxc)
+        config_reject_option(r, "experimental_pxc",
+                             "is for a cluster, and standalone for a single server: remove one of them");
     if (c->standalone && c->endpoint_count > 1)
         config_reject_option(
             r, "standalone",
@@ -168,9 +171,17 @@ static void check_tls(struct config_reader *r)
             "\"%s\" is on another host, but there is no tls_ca to verify it; to connect without "
             "encryption, write tls = false",
             remote);
+    if (!c->tls && remote && c->experimental_pxc)
+        config_reject_option(r, "tls",
+                             "is false, but the login of Percona XtraDB Cluster would then give the password "
+                             "to a fake server: set tls_ca instead");
     check_both_or_none(r, "tls_cert", c->tls_cert, "tls_key", c->tls_key);
     if (c->tls_cert[0] && !c->tls_ca[0])
         config_reject_option(r, "tls_cert", "has no effect without tls_ca");
+    if (c->tls_fingerprint[0] && !endpoint_fingerprint_ok(c->tls_fingerprint))
+        config_reject_option(r, "tls_fingerprint", ENDPOINT_FINGERPRINT_RULE);
+    else if (c->tls_fingerprint[0] && !c->tls_ca[0])
+        config_reject_option(r, "tls_fingerprint", "has no effect without tls_ca");
 }
 
 static void check_health_pin(struct config_reader *r)

@@ -10,6 +10,7 @@ void endpoints_fill_config(const struct node *n, const struct config *c, struct 
     *ret = (struct client_config){.incarnation = n->incarnation,
                                   .endpoint_count = c->endpoint_count,
                                   .standalone = c->standalone,
+                                  .experimental_pxc = c->experimental_pxc,
                                   .hedge_ns = c->timing.poll_ns,
                                   .probe_idle_ns = 2 * c->timing.ttl_ns,
                                   .silence_ns = lease_timing_endpoint_timeout_ns(&c->timing)};

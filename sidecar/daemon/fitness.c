@@ -9,6 +9,7 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
+#define SELFTEST_REMEDY     "Run galera-lease selftest"
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
 /* The reason is empty if there is none. */
@@ -40,8 +41,8 @@ static bool is_fit(const struct node *n)
     const struct fitness *f = &n->fitness;
     bool precheck_ok = !n->config->precheck[0] || (f->has_precheck_result && f->precheck_result.ok);
 
-    return precheck_ok && f->endpoint_reachable && !f->watchdog_missing && !start_blocked(n) &&
-           !files_blocked(n);
+    return precheck_ok && f->endpoint_reachable && !f->watchdog_missing && !f->selftest_missing &&
+           !start_blocked(n) && !files_blocked(n);
 }
 
 /* R9: a failing precheck prevents only an election. */
@@ -110,12 +111,27 @@ static void update_read_only(struct node *n)
     report_fitness(n);
 }
 
+static void update_selftest(struct node *n)
+{
+    if (client_lacks_selftest(n->client) == n->fitness.selftest_missing)
+        return;
+    n->fitness.selftest_missing = !n->fitness.selftest_missing;
+    if (n->fitness.selftest_missing)
+        log_warning("selftest", "This cluster has not passed the selftest. No member can be elected",
+                    SELFTEST_REMEDY, "lease=%s member=%s may_lead=no", n->config->name, n->config->member);
+    else
+        log_info("selftest", "This cluster has passed the selftest", NULL, "lease=%s member=%s may_lead=yes",
+                 n->config->name, n->config->member);
+    report_fitness(n);
+}
+
 void fitness_update_endpoint(struct node *n)
 {
     struct fitness *f = &n->fitness;
     const char *reason = client_unreachable_reason(n->client),
                *endpoint = config_controller_endpoint(n->config);
 
+    update_selftest(n);
     update_read_only(n);
     if (reason && !reason[0])
         return; /* not tested yet */
@@ -174,6 +190,8 @@ void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
     else if (reason)
         snprintf(buf, size, "The database node that its controller uses does not answer: %s: %s",
                  config_controller_endpoint(n->config), reason);
+    else if (f->selftest_missing)
+        snprintf(buf, size, "Percona XtraDB Cluster needs a passed selftest, and this cluster has none.");
     else if (f->watchdog_missing)
         snprintf(buf, size, "It leads only with a watchdog, and %s cannot be used: %s",
                  n->config->watchdog_device, guardian_watchdog_fault(n));
@@ -193,6 +211,8 @@ const char *fitness_remedy(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
 
+    if (f->selftest_missing && !client_unreachable_reason(n->client))
+        return SELFTEST_REMEDY;
     if (f->watchdog_missing || client_unreachable_reason(n->client))
         return NULL;
     if (first_start_problem(f)->reason[0])

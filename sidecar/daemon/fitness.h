@@ -11,6 +11,7 @@ struct node;
 
 struct fitness {
     bool watchdog_missing;                     /* a watchdog is required, and cannot be used */
+    bool selftest_missing;                     /* R21 */
     bool endpoint_checked, endpoint_reachable; /* does the database node that the controller uses answer? */
     struct poller *precheck;                   /* NULL: none is configured */
     struct poller_result precheck_result;      /* the last result */

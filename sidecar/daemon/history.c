@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "daemon/node.h"
+#include "db/link/answer.h"
 #include "util/log.h"
 
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
@@ -20,9 +21,9 @@ void history_add(struct node *n, struct statement_event *event)
 
 void history_log_if_refused(struct node *n, const struct client_answer *a)
 {
-    if (a->outcome == LEASE_RESULT_REFUSED)
+    if (a->outcome == LEASE_RESULT_REFUSED || a->error == ER_LOCK_DEADLOCK)
         log_warning("history",
-                    "The database refused a history entry or the outcome of a request. It is not stored",
+                    "The database refused a history entry or the outcome of a request. It may be missing",
                     NULL, "lease=%s endpoint=%s error=%u text=%s", n->config->name,
                     a->endpoint ? a->endpoint : "-", a->error, LOG_QUOTE(a->text ? a->text : ""));
 }

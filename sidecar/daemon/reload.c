@@ -26,8 +26,9 @@
 #include "util/wordlist.h"
 
 /* Options that change together. */
-#define ENDPOINT_OPTIONS "endpoints controller_endpoint own_node_first tls tls_ca tls_cert tls_key"
-#define SYNC_OPTIONS     "sync sync_exclude sync_key_file"
+#define ENDPOINT_OPTIONS                                                                                     \
+    "endpoints controller_endpoint own_node_first tls tls_ca tls_fingerprint tls_cert tls_key"
+#define SYNC_OPTIONS "sync sync_exclude sync_key_file"
 
 struct reload {
     struct node *node;

@@ -15,6 +15,9 @@ void warnings_check_config(const struct config *c)
         log_warning("address", "This host has no address in the network, so the list shows none",
                     "Fix the option address, or reload once the host has one", "lease=%s network=%s", c->name,
                     c->address_network);
+    if (c->experimental_pxc)
+        log_warning("server", "Percona XtraDB Cluster is " DIALECT_PXC_LABEL,
+                    "Run galera-lease hold before each long schema change", "lease=%s", c->name);
     if (c->standalone)
         log_warning(
             "standalone",

@@ -218,8 +218,10 @@ static void check_versions_agree(const struct doctor_facts *facts, struct findin
             if (!same_version(doctor_node_value(first, names[k]), doctor_node_value(n, names[k])))
                 findings_add(f, FINDING_WARN, "version", n->endpoint,
                              "finish the upgrade: run the same version on every node", "%s %s here, %s at %s",
-                             k == 0 ? "MariaDB" : "the Galera provider is", doctor_node_value(n, names[k]),
-                             doctor_node_value(first, names[k]), first->endpoint);
+                             k == 0 ? (n->server.server == SERVER_MARIADB ? "MariaDB" : "the server is")
+                                    : "the Galera provider is",
+                             doctor_node_value(n, names[k]), doctor_node_value(first, names[k]),
+                             first->endpoint);
         first = first ? first : n;
     }
     if (first)

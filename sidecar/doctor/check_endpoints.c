@@ -181,8 +181,11 @@ void doctor_check_replication(const struct doctor_facts *facts, struct findings 
             report_write_failure(&facts->nodes[i], writable, f);
     for (size_t i = 0; i < facts->node_count; i++)
         if (is_not_replicated(&facts->nodes[i]))
-            findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
-                         "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
-                         "it to binlog_do_db; then restart the server",
-                         "%s", facts->nodes[i].unusable_reason);
+            findings_add(
+                f, writable ? FINDING_WARN : FINDING_FAIL, "replication", facts->nodes[i].endpoint,
+                facts->nodes[i].server.server == SERVER_PXC
+                    ? "give every node a binary log, and remove all binlog_* and replicate-* filters"
+                    : "remove galera_lease from binlog_ignore_db in that server's configuration, or add "
+                      "it to binlog_do_db; then restart the server",
+                "%s", facts->nodes[i].unusable_reason);
 }

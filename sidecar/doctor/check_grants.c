@@ -75,7 +75,7 @@ static bool is_granted(const struct doctor_database *d, const struct need *need)
 static bool has_sidecar_role(const struct doctor_database *d)
 {
     for (size_t i = 0; i < d->grant_count; i++)
-        if (starts_with(d->grants[i], "GRANT `galera_lease_sidecar` TO "))
+        if (starts_with(d->grants[i], "GRANT `galera_lease_sidecar`"))
             return true;
     return false;
 }
@@ -104,7 +104,7 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
     for (size_t i = 0; i < ARRAY_SIZE(needed_grants); i++)
         count += add_if_missing(d, &needed_grants[i], missing);
     for (size_t i = 0; i < ACTION_COUNT; i++)
-        if (i != ACTION_RESTART || (d->schema.known && !d->schema.older_revision))
+        if (i != ACTION_RESTART || !schema_report_is_before(&d->schema, SCHEMA_REVISION_FOR_RESTART))
             count += add_if_missing(d, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(d, &sync_grants[i], missing);
@@ -186,7 +186,9 @@ void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
     check_hourly_limits(d, f);
     if (has_sidecar_role(d) && d->role[0] == '\0') {
         findings_add(f, FINDING_FAIL, "rights", NULL,
-                     DOCTOR_INIT_ADVICE ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account",
+                     d->server.server == SERVER_MARIADB ? DOCTOR_INIT_ADVICE
+                         ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account"
+                                                        : DOCTOR_INIT_ADVICE,
                      "the account has the role galera_lease_sidecar, but not as its default: the role's "
                      "rights do not apply");
         return;

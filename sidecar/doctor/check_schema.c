@@ -69,7 +69,7 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
 {
     const struct schema_report *r = &facts->database.schema;
 
-    if (r->known && (!r->older_revision || r->revision >= SCHEMA_REVISION_FOR_SET_PATH))
+    if (!schema_report_is_before(r, SCHEMA_REVISION_FOR_SET_PATH))
         return;
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/sql/version.h"
 #include "doctor/check.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -122,9 +123,15 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
 
     if (!protection_enabled(facts))
         return 0;
+    if (!dialect_of(d->server.server)->has_pulses) {
+        findings_add(f, FINDING_NOTE, "stall", NULL,
+                     "before each long schema change: galera-lease hold --for TIME --reason TEXT",
+                     "a long write stall stops the controller: pulses are off on Percona XtraDB Cluster");
+        return 1;
+    }
     size_t count = facts->config->priority > 0 ? check_roster(facts, f) : 0;
 
-    if (d->schema.older_revision || !d->schema.known)
+    if (schema_report_is_before(&d->schema, SCHEMA_REVISION_FOR_PULSES))
         return count +
                report_unprotected(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
     if (!d->pulse_readable)

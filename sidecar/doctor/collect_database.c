@@ -128,6 +128,8 @@ static void query_database(struct blocking *db, const struct doctor_login *l, st
     struct blocking_error error = {0};
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
+    d->server = *blocking_facts(db);
+    selftest_record_read(db, &d->selftest);
     query_grants(db, d);
     query_tables(db, d);
     schema_report_read(db, &d->schema);

@@ -176,7 +176,7 @@ static void read_stall_facts(struct blocking *db, const struct config *c, struct
     if (blocking_read_lease(db, false, c->name, &row, &found, &error) != BLOCKING_OK || !found)
         return;
     n->freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
-    if (c->stall_timeout_ns != 0)
+    if (c->stall_timeout_ns != 0 && blocking_dialect(db)->has_pulses)
         probe_pulse(db, c->name, n);
 }
 
@@ -203,7 +203,8 @@ static void probe_node(void *userdata)
     query_values(db, n, NODE_SETTINGS_SQL);
     query_values(db, n, NODE_STATUS_SQL);
     query_values(db, n, NODE_CERTIFICATE_END_SQL);
-    query_provider_options(db, n);
+    if (blocking_dialect(db)->has_wsrep)
+        query_provider_options(db, n);
     clocks_sleep(pause_ns);
     if (n->sample_count == 1)
         query_clock(db, n);

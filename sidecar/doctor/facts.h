@@ -6,6 +6,7 @@
 
 #include "config/running.h"
 #include "config/watchdog.h"
+#include "db/report/selftest_record.h"
 #include "systemd/shape.h"
 #include "systemd/startable.h"
 #include "db/report/crash_loop.h"
@@ -74,6 +75,8 @@ struct doctor_node {
 struct doctor_database {
     bool connected;
     const char *endpoint;
+    struct worker_facts server;
+    struct selftest_record selftest;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
     char lease_error_text[DOCTOR_TEXT_MAX];

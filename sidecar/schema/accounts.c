@@ -1,6 +1,7 @@
 /* Checks and creates the accounts of a schema_plan. */
 #include <string.h>
 
+#include "schema/grants.h"
 #include "schema/internal.h"
 #include "schema/login.h"
 #include "util/cleanup.h"
@@ -58,23 +59,17 @@ static bool count_is_positive(struct table *table)
     return count > 0;
 }
 
-/*
- * True if the account is used for something else: it has privileges, but init did not give it the role. (The
- * creator of a role also has it, as its administrator; that does not count.)
- */
+static bool account_matches(const struct sink *sink, const char *format, const struct schema_account *account,
+                            const char *role)
+{
+    return sink->db &&
+           count_is_positive(blocking_query_or_null(sink->db, format, account->user, account->host, role));
+}
+
+/* True if the account is used for something else. */
 static bool is_foreign(const struct sink *sink, const struct schema_account *account, const char *role)
 {
-    static const char sql[] =
-        "SELECT COUNT(*) FROM mysql.global_priv g WHERE g.User = '%s' AND g.Host = '%s' "
-        "AND NOT EXISTS (SELECT 1 FROM mysql.roles_mapping r WHERE r.User = g.User "
-        "AND r.Host = g.Host AND r.Role = '%s' AND r.Admin_option = 'N') "
-        "AND (COALESCE(JSON_VALUE(g.Priv, '$.access'), 0) <> 0 "
-        "OR EXISTS (SELECT 1 FROM mysql.db d WHERE d.User = g.User AND d.Host = g.Host) "
-        "OR EXISTS (SELECT 1 FROM mysql.tables_priv p WHERE p.User = g.User AND p.Host = g.Host) "
-        "OR EXISTS (SELECT 1 FROM mysql.roles_mapping o WHERE o.User = g.User AND o.Host = g.Host))";
-
-    return sink->db &&
-           count_is_positive(blocking_query_or_null(sink->db, sql, account->user, account->host, role));
+    return account_matches(sink, sink_dialect(sink)->accounts->count_foreign, account, role);
 }
 
 /* True if the login is as configured, or uses a plugin that an administrator chose. */
@@ -91,25 +86,16 @@ static bool login_needs_no_change(const struct sink *sink, const struct schema_a
 static bool account_needs_no_change(const struct sink *sink, const struct schema_account *account,
                                     const char *role)
 {
-    static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv g JOIN mysql.roles_mapping r "
-                              "ON r.User = g.User AND r.Host = g.Host AND r.Role = '%s' WHERE g.User = '%s' "
-                              "AND g.Host = '%s' AND JSON_VALUE(g.Priv, '$.default_role') = r.Role";
-
     if (!account->user)
         return true;
-    return sink->db &&
-           count_is_positive(blocking_query_or_null(sink->db, sql, role, account->user, account->host)) &&
+    return account_matches(sink, sink_dialect(sink)->accounts->count_default_role, account, role) &&
            (login_needs_no_change(sink, account) || is_foreign(sink, account, role));
 }
 
 /* Avoids granting the role again, which not every administrator may do. */
 static bool has_role(const struct sink *sink, const struct schema_account *account, const char *role)
 {
-    static const char sql[] =
-        "SELECT COUNT(*) FROM mysql.roles_mapping WHERE User = '%s' AND Host = '%s' AND Role = '%s'";
-
-    return sink->db &&
-           count_is_positive(blocking_query_or_null(sink->db, sql, account->user, account->host, role));
+    return account_matches(sink, sink_dialect(sink)->accounts->count_role, account, role);
 }
 
 static int set_up_account(struct sink *sink, const struct schema_account *account, const char *role,
@@ -130,8 +116,19 @@ static int set_up_account(struct sink *sink, const struct schema_account *accoun
     if (r == 0 && !has_role(sink, account, role))
         r = sink_runf(sink, step, "GRANT %s TO '%s'@'%s'", role, account->user, account->host);
     if (r == 0)
-        r = sink_runf(sink, step, "SET DEFAULT ROLE %s FOR '%s'@'%s'", role, account->user, account->host);
+        r = sink_runf(sink, step, sink_dialect(sink)->accounts->set_default_role, role, account->user,
+                      account->host);
     return r;
+}
+
+/* MySQL does not load it by default. */
+static bool lacks_socket_plugin(const struct sink *sink)
+{
+    return sink->server != SERVER_MARIADB &&
+           !count_is_positive(blocking_query_or_null(sink->db,
+                                                     "SELECT COUNT(*) FROM information_schema.plugins WHERE "
+                                                     "plugin_name = '%s' AND plugin_status = 'ACTIVE'",
+                                                     sink_dialect(sink)->accounts->socket_plugin));
 }
 
 /* Never change a login as a side effect: sidecars of other leases may use the account. */
@@ -150,6 +147,8 @@ int schema_accounts_check_logins(struct sink *sink, const struct schema_plan *pl
                    login_compare_account(sink->db, a->user, a->host, a->password) == LOGIN_DIFFERS) {
             return SCHEMA_LOGIN_DIFFERS;
         }
+        if (!a->password && lacks_socket_plugin(sink))
+            return SCHEMA_NO_SOCKET_LOGIN;
     }
     return 0;
 }
@@ -162,14 +161,16 @@ bool schema_accounts_ready(const struct sink *sink, const struct schema_plan *pl
     return schema_password_others_ready(sink, plan);
 }
 
-/* A role belongs to the account that first ran init. If it is missing, we create it and may grant it. */
+/* In MariaDB a role belongs to the account that first ran init. If it is missing, we create it. */
 int schema_accounts_check_grantable(struct sink *sink, const char *role)
 {
-    static const char sql[] = "SELECT COUNT(*) FROM mysql.global_priv WHERE User = '%s' AND Host = '' "
-                              "AND NOT EXISTS (SELECT 1 FROM information_schema.applicable_roles "
-                              "WHERE role_name = '%s' AND is_grantable = 'YES')";
+    _cleanup_(table_freep) struct table *own =
+        sink->server == SERVER_MARIADB ? NULL : blocking_query_or_null(sink->db, "SHOW GRANTS");
 
-    if (!count_is_positive(blocking_query_or_null(sink->db, sql, role, role)))
+    if (schema_grants_have_privilege("ROLE_ADMIN", NULL, own) ||
+        schema_grants_have_privilege("SUPER", NULL, own) ||
+        !count_is_positive(
+            blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->count_ungrantable, role, role)))
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "%s", role);
     return SCHEMA_ROLE_DENIED;

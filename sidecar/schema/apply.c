@@ -85,7 +85,7 @@ static int install_log_less(struct schema_work *w)
 
     if (r == 0)
         r = schema_work_record_revision(w);
-    bool refused = answer_classify(ANSWER_STAGE_WRITE, w->sink->error->error) == LEASE_RESULT_REFUSED;
+    bool refused = w->sink->error->outcome == LEASE_RESULT_REFUSED;
 
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
@@ -122,13 +122,13 @@ static int install(struct schema_work *w)
 
     if (w->version != SCHEMA_VERSION) {
         r = schema_work_run(w, from, SCHEMA_FILE_TABLES); /* safe if two inits run them */
-        if (r == 0)
+        if (r == 0 && w->sink->server == SERVER_MARIADB)
             wait_for_legacy_init(w->sink);
         if (r == 0)
             r = read_version(w->sink, &w->version);
         if (r == 0)
             r = schema_work_survey(w);
-        from = SCHEMA_FILE_FENCING;
+        from = SCHEMA_FILE_DIALECT;
     }
     if (r == 0 && !w->skip_schema)
         r = schema_work_run(w, from, SCHEMA_FILE_CLUSTER);
@@ -247,8 +247,12 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,
                  struct blocking_error *ret_error)
 {
-    struct sink sink = {.db = db, .error = ret_error, .step = ret_step, .warn = plan->warn};
-    struct schema_work work = {.sink = &sink, .plan = plan};
+    struct sink sink = {.server = blocking_facts(db)->server,
+                        .db = db,
+                        .error = ret_error,
+                        .step = ret_step,
+                        .warn = plan->warn};
+    struct schema_work work = {.sink = &sink, .plan = plan, .unrecorded_code.server = sink.server};
     struct schema_lock lock;
 
     ret_step[0] = '\0';
@@ -257,7 +261,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     int r = schema_lock_init(&lock, db);
 
     /* Needed even if the schema exists: accounts must be created on every node. */
-    if (r == 0)
+    if (r == 0 && sink_dialect(&sink)->has_wsrep)
         r = sink_run(&sink, "session", "SET SESSION wsrep_OSU_method = 'TOI'");
     if (r == 0)
         r = apply_missing(&work, &lock);

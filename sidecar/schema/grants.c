@@ -20,6 +20,10 @@ static bool normalise(const char *text, char ret[static GRANT_MAX])
     for (; *text; text++) {
         bool space = *text == ' ' || *text == '\n';
 
+        if (skip_prefix(text, "@`%`")) { /* the host of a role in MySQL */
+            text += strlen("@`%`") - 1;
+            continue;
+        }
         if (strchr("`'\\", *text) || (space && length > 0 && ret[length - 1] == ' '))
             continue;
         if (length + 1 == GRANT_MAX)
@@ -29,7 +33,7 @@ static bool normalise(const char *text, char ret[static GRANT_MAX])
             ret[length - 1] = ' ';
     }
     ret[length] = '\0';
-    return true;
+    return skip_prefix(ret, "GRANT "); /* MySQL also lists REVOKE */
 }
 
 struct privilege {
@@ -53,7 +57,7 @@ static bool next_privilege(const char **at, const char *end, struct privilege *r
         *at += ret->columns_length + 1;
     }
     if (*at < end)
-        *at += 2; /* ", " */
+        *at += 1 + ((*at)[1] == ' '); /* a comma, mostly with a space */
     return true;
 }
 

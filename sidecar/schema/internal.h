@@ -10,6 +10,7 @@
 
 /* The target of a plan: a database or a file. Functions return 0, positive to stop, or -errno. */
 struct sink {
+    enum server server;
     struct blocking *db;
     struct blocking_error *error;
     struct schema_lock *lock; /* NULL: none is needed */
@@ -19,6 +20,11 @@ struct sink {
     bool sent_password; /* in clear text */
     void (*warn)(const char *text);
 };
+
+static inline const struct dialect *sink_dialect(const struct sink *sink)
+{
+    return dialect_of(sink->server);
+}
 
 /* Converts an enum blocking_result. */
 static inline int sink_result(int r)
@@ -42,6 +48,7 @@ static inline bool sink_lost_race(const struct sink *sink)
 int sink_run(struct sink *sink, const char *step, const char *sql);
 int sink_runf(struct sink *sink, const char *step, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+int sink_run_part(struct sink *sink, const struct schema_part *part);
 int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows);
 int sink_insert_lease(struct sink *sink, const struct schema_plan *plan);
 void sink_warn(const struct sink *sink, const char *text);
@@ -49,7 +56,7 @@ void sink_pause(void); /* between two polls or attempts */
 
 /* proof.c: returns 0, SCHEMA_NOT_REPLICATED or an error. Creates the lock table if it is missing. */
 int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan);
-/* Returns 0, SCHEMA_GUARD_BROKEN or an error. After a failure the connection may be read-only. */
+/* Returns 0, SCHEMA_GUARD_BROKEN or an error. */
 int schema_proof_test_guard(struct sink *sink);
 
 /* pulse.c */

@@ -1,15 +1,17 @@
 #include "schema/login.h"
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <string.h>
 
 #include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/macro.h"
 
 #define SHA1_SIZE 20
 
-bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
+static bool native_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
 {
     unsigned char once[SHA1_SIZE], twice[SHA1_SIZE];
     bool ok = EVP_Digest(password, strlen(password), once, NULL, EVP_sha1(), NULL) == 1 &&
@@ -22,11 +24,17 @@ bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE])
     return ok;
 }
 
-enum login login_compare_priv(const char *priv, const char *password)
+bool login_hash(enum server server, const char *password, char ret[static LOGIN_HASH_SIZE])
+{
+    return server == SERVER_MARIADB ? native_hash(password, ret) : sha2_password_hash(password, ret);
+}
+
+/* @priv: that column of mysql.global_priv. */
+static enum login compare_mariadb(const char *priv, const char *password)
 {
     char wanted[LOGIN_HASH_SIZE] = "unix_socket";
 
-    if (password && !login_hash(password, wanted))
+    if (password && !native_hash(password, wanted))
         return LOGIN_NONE;
     /* Search all of it: an account may have several ways to log in. A hash may be in lowercase. */
     if (strcasestr(priv, wanted))
@@ -37,6 +45,30 @@ enum login login_compare_priv(const char *priv, const char *password)
     return known ? LOGIN_DIFFERS : LOGIN_OTHER_PLUGIN;
 }
 
+/* @stored: the plugin, a space, and its data in hexadecimal. */
+static enum login compare_mysql(const char *stored, const char *password)
+{
+    static const char sha2[] = "caching_sha2_password ";
+    char hash[SHA2_PASSWORD_SIZE] = "";
+    long size = 0;
+
+    if (starts_with(stored, "auth_socket "))
+        return password ? LOGIN_DIFFERS : LOGIN_SAME;
+    if (!starts_with(stored, sha2))
+        return LOGIN_OTHER_PLUGIN;
+    unsigned char *bytes = OPENSSL_hexstr2buf(stored + strlen(sha2), &size);
+
+    if (bytes && size == sizeof hash - 1)
+        memcpy(hash, bytes, sizeof hash - 1);
+    OPENSSL_free(bytes);
+    return password && sha2_password_matches(password, hash) ? LOGIN_SAME : LOGIN_DIFFERS;
+}
+
+enum login login_compare(enum server server, const char *stored, const char *password)
+{
+    return server == SERVER_MARIADB ? compare_mariadb(stored, password) : compare_mysql(stored, password);
+}
+
 enum login login_compare_account(struct blocking *db, const char *user, const char *host,
                                  const char *password)
 {
@@ -45,8 +77,9 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
 
     strbuf_init(&s, quoted, sizeof quoted);
     statement_add_quoted(&s, host, ENDPOINT_TEXT_MAX);
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
-        db, "SELECT Priv FROM mysql.global_priv WHERE User = '%s' AND Host = %s", user, quoted);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, blocking_dialect(db)->accounts->login, user, quoted);
 
-    return t && t->rows == 1 ? login_compare_priv(table_text(t, 0, 0), password) : LOGIN_NONE;
+    return t && t->rows == 1 ? login_compare(blocking_facts(db)->server, table_text(t, 0, 0), password)
+                             : LOGIN_NONE;
 }

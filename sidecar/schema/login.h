@@ -1,6 +1,7 @@
 #pragma once
 /* Compares the credentials of an existing account with the configured ones. Only reads. */
 #include "db/blocking/blocking.h"
+#include "schema/sha2_password.h"
 
 enum login {
     LOGIN_NONE,         /* no such account, or no privilege to read it */
@@ -9,13 +10,13 @@ enum login {
     LOGIN_OTHER_PLUGIN, /* unknown: it uses another authentication plugin */
 };
 
-#define LOGIN_HASH_SIZE 42
+#define LOGIN_HASH_SIZE SHA2_PASSWORD_SIZE /* the longer one */
 
-/* The hash that mysql_native_password stores. It allows password guessing, but no login by itself. */
-bool login_hash(const char *password, char ret[static LOGIN_HASH_SIZE]);
+/* The hash that the server stores. It allows password guessing, but no login by itself. */
+bool login_hash(enum server server, const char *password, char ret[static LOGIN_HASH_SIZE]);
 
-/* @priv: that column of mysql.global_priv. @password NULL: unix_socket. */
-enum login login_compare_priv(const char *priv, const char *password);
+/* @stored: from the query login of struct dialect_accounts. @password NULL: by the OS user. */
+enum login login_compare(enum server server, const char *stored, const char *password);
 
 /* The same for an account on the server. Sends neither the password nor its hash. */
 enum login login_compare_account(struct blocking *db, const char *user, const char *host,

@@ -2,15 +2,19 @@
 /* The statements of sql/, and what each one creates. sql/embed.py generates the tables. Thread: any. */
 #include <stddef.h>
 
+#include "db/sql/dialect.h"
+
 #define SCHEMA_PARTS_MAX 256
 
 /* In the order in which they run. */
 enum schema_file {
     SCHEMA_FILE_LOCK,
     SCHEMA_FILE_TABLES,
+    SCHEMA_FILE_DIALECT,
     SCHEMA_FILE_FENCING,
     SCHEMA_FILE_REPAIR,
     SCHEMA_FILE_OPERATOR,
+    SCHEMA_FILE_SELFTEST,
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
     SCHEMA_FILE_ROLES,
@@ -33,12 +37,21 @@ enum schema_part_kind {
 struct schema_part {
     enum schema_part_kind kind;
     enum schema_file file;
-    const char *step; /* like "001_tables.sql, statement 3" */
-    const char *name; /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
-    const char *sql;
-    const char *digest;         /* of sql */
+    const char *step;           /* like "001_tables.sql, statement 3" */
+    const char *name;           /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
+    const char *const *sql;     /* one statement, or on MySQL the steps that replace code; ends with NULL */
+    const char *permanent_body; /* SHA-256: a procedure with this body must not be dropped; mostly NULL */
+    const char *digest;         /* of its text in sql/ */
+    const char *table;          /* of an index: like "TABLE request" */
     const char *const *columns; /* of a table: definitions that begin with the name; ends with NULL */
 };
 
-extern const char *const schema_files[SCHEMA_FILE_LOG + 1]; /* whole texts, with comments */
-extern const struct schema_part schema_parts[];             /* in order; ends with a NULL sql */
+struct schema_text {
+    const struct schema_part *parts; /* in order; ends with a NULL sql */
+    const char *const *files;        /* by enum schema_file: scripts, with comments */
+};
+
+extern const struct schema_text schema_texts[SERVER_KINDS];
+
+#define SCHEMA_FOREACH_PART(part, server)                                                                    \
+    for (const struct schema_part *part = schema_texts[server].parts; (part)->sql; (part)++)

@@ -5,32 +5,15 @@
 #include <errno.h>
 #include <string.h>
 
+#include "db/sql/dialect_mariadb.h"
 #include "db/sql/statement.h"
 #include "schema/internal.h"
 #include "schema/login.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
-/*
- * Check this before sending a hash. Only the connected node would refuse it. The others would apply the
- * statement, and then vote that node out of the cluster.
- */
-#define HASH_REFUSED_SQL                                                                                     \
-    "@@strict_password_validation AND EXISTS (SELECT 1 FROM information_schema.plugins\n"                    \
-    "    WHERE plugin_type = 'PASSWORD VALIDATION' AND plugin_status = 'ACTIVE')"
-
 /* Otherwise default_password_lifetime would lock out all members on the same day. */
 #define NO_EXPIRY " PASSWORD EXPIRE NEVER"
-
-/* The accounts of one user name that were given the role. Its creator has the role as an administrator. */
-#define SIDECAR_ACCOUNTS                                                                                     \
-    "FROM mysql.global_priv g JOIN mysql.roles_mapping r USING (User, Host)\n"                               \
-    "    WHERE g.User = '%s' AND r.Role = 'galera_lease_sidecar' AND r.Admin_option = 'N'"
-
-/* ALTER USER would remove any other way to log in. */
-#define PLUGIN_SQL                                                                                           \
-    "IF(JSON_LENGTH(Priv, '$.auth_or') > 1, 'several plugins',\n"                                            \
-    "    COALESCE(JSON_VALUE(Priv, '$.plugin'), 'mysql_native_password'))"
 
 #define PRINTED_HASH "CONCAT('*', UPPER(SHA1(UNHEX(SHA1(@galera_lease_password)))))"
 
@@ -55,23 +38,43 @@ int schema_password_print_variables(struct sink *sink, const struct schema_accou
     int r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, "", sql);
 
     explicit_bzero(sql, sizeof sql);
-    if (r != 0)
+    if (r != 0 || sink->server != SERVER_MARIADB)
         return r;
     return sink_run(sink, "",
                     "-- Only the hash is replicated, unless a password plugin demands the password itself.\n"
                     "SET @galera_lease_hash = " PRINTED_HASH ";\n"
-                    "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " HASH_REFUSED_SQL ",\n"
+                    "SET @galera_lease_login = CONCAT(' IDENTIFIED BY ', IF(\n    " MARIADB_HASH_REFUSED_SQL
+                    ",\n"
                     "    QUOTE(@galera_lease_password), CONCAT('PASSWORD ', QUOTE(@galera_lease_hash))))");
+}
+
+/* MySQL has no function for its hash. */
+static int print_login(struct sink *sink, const char *verb, const struct schema_account *account)
+{
+    if (sink->server == SERVER_MARIADB)
+        return sink_runf(sink, "",
+                         "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "')",
+                         verb, account->user, account->host);
+    return sink_runf(sink, "",
+                     "SET @galera_lease_sql = CONCAT('%s ''%s''@''%s'' IDENTIFIED BY ', "
+                     "QUOTE(@galera_lease_password), '" NO_EXPIRY "');\n"
+                     "PREPARE galera_lease_login FROM @galera_lease_sql;\n"
+                     "EXECUTE galera_lease_login",
+                     verb, account->user, account->host);
 }
 
 static int print_other_accounts(struct sink *sink, const struct schema_account *account)
 {
+    if (sink->server != SERVER_MARIADB)
+        return sink_runf(sink, "", "-- If %s has accounts for other hosts, set their password, too",
+                         account->user);
     return sink_runf(
         sink, "",
         "-- the sidecars' accounts for other hosts\n"
         "SET @galera_lease_others = (SELECT GROUP_CONCAT(QUOTE(g.User), '@', QUOTE(g.Host),\n"
-        "    CONVERT(@galera_lease_login USING utf8mb3) COLLATE utf8mb3_bin)\n    " SIDECAR_ACCOUNTS "\n"
-        "    AND " PLUGIN_SQL " = 'mysql_native_password'\n"
+        "    CONVERT(@galera_lease_login USING utf8mb3) COLLATE utf8mb3_bin)\n    " MARIADB_SIDECAR_ACCOUNTS
+        "\n"
+        "    AND " MARIADB_PLUGIN_SQL " = 'mysql_native_password'\n"
         "    AND INSTR(BINARY Priv, BINARY @galera_lease_hash) = 0);\n"
         "EXECUTE IMMEDIATE COALESCE(CONCAT('ALTER USER ', @galera_lease_others, '" NO_EXPIRY "'), 'DO 0')",
         account->user);
@@ -83,14 +86,15 @@ static int add_password(struct sink *sink, struct strbuf *s, const char *passwor
 {
     _cleanup_(table_freep) struct table *t = NULL;
     char hash[LOGIN_HASH_SIZE];
-    int r = blocking_query(sink->db, false, "SELECT " HASH_REFUSED_SQL, &t, sink->error);
+    int r = blocking_query(sink->db, false, sink_dialect(sink)->accounts->hash_refused, &t, sink->error);
 
     if (r != BLOCKING_OK)
         return sink_result(r);
     if (table_equals(t, 0, 0, "0")) {
-        if (!login_hash(password, hash))
+        if (!login_hash(sink->server, password, hash))
             return -ENOSYS;
-        strbuf_add(s, " IDENTIFIED BY PASSWORD '%s'" NO_EXPIRY, hash);
+        strbuf_add(s, sink_dialect(sink)->accounts->identified_by_hash, hash);
+        strbuf_add(s, NO_EXPIRY);
         return 0;
     }
     if (!sink->sent_password)
@@ -112,9 +116,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     int r = 0;
 
     if (sink->file && account->password)
-        return sink_runf(sink, "",
-                         "EXECUTE IMMEDIATE CONCAT('%s ''%s''@''%s''', @galera_lease_login, '" NO_EXPIRY "')",
-                         verb, account->user, account->host);
+        return print_login(sink, verb, account);
     snprintf(step, sizeof step, "account %s", account->user);
     if (sink->step)
         strcpy(sink->step, step);
@@ -124,7 +126,7 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
     if (account->password)
         r = add_password(sink, &s, account->password);
     else
-        strbuf_add(&s, " IDENTIFIED VIA unix_socket");
+        strbuf_add(&s, "%s", sink_dialect(sink)->accounts->identified_by_socket);
     if (r == 0)
         r = statement_end(&s) < 0 ? statement_end(&s) : sink_run(sink, step, sql);
     explicit_bzero(sql, sizeof sql);
@@ -133,24 +135,25 @@ int schema_password_set(struct sink *sink, const char *verb, const struct schema
 
 /* ---- the sidecars' other accounts ---- */
 
-/* Host, plugin and Priv of each account. NULL if we may not read the grant tables. */
+/* Host, plugin and login of each account. NULL if we may not read the grant tables. */
 static struct table *read_accounts(const struct sink *sink, const struct schema_account *sidecar)
 {
-    return blocking_query_or_null(sink->db, "SELECT g.Host, " PLUGIN_SQL ", Priv " SIDECAR_ACCOUNTS,
-                                  sidecar->user);
+    return blocking_query_or_null(sink->db, sink_dialect(sink)->accounts->sidecar_logins, sidecar->user);
 }
 
 enum password_state { PASSWORD_CURRENT, PASSWORD_OUTDATED, PASSWORD_UNMANAGED };
 
 /* An account with only unix_socket has no password. Another lease may rely on it. */
-static enum password_state classify_password(const struct table *accounts, size_t row, const char *password)
+static enum password_state classify_password(const struct sink *sink, const struct table *accounts,
+                                             size_t row, const char *password)
 {
     const char *plugin = table_text(accounts, row, 1);
 
-    if (login_compare_priv(table_text(accounts, row, 2), password) == LOGIN_SAME ||
-        strcmp(plugin, "unix_socket") == 0)
+    if (login_compare(sink->server, table_text(accounts, row, 2), password) == LOGIN_SAME ||
+        strcmp(plugin, sink_dialect(sink)->accounts->socket_plugin) == 0)
         return PASSWORD_CURRENT;
-    return strcmp(plugin, "mysql_native_password") == 0 ? PASSWORD_OUTDATED : PASSWORD_UNMANAGED;
+    return strcmp(plugin, sink_dialect(sink)->accounts->password_plugin) == 0 ? PASSWORD_OUTDATED
+                                                                              : PASSWORD_UNMANAGED;
 }
 
 static bool must_change_others(const struct schema_plan *plan)
@@ -164,7 +167,7 @@ bool schema_password_others_ready(const struct sink *sink, const struct schema_p
         must_change_others(plan) ? read_accounts(sink, &plan->sidecar) : NULL;
 
     for (size_t i = 0; t && i < t->rows; i++)
-        if (classify_password(t, i, plan->sidecar.password) == PASSWORD_OUTDATED)
+        if (classify_password(sink, t, i, plan->sidecar.password) == PASSWORD_OUTDATED)
             return false;
     return true;
 }
@@ -181,7 +184,7 @@ int schema_password_others_change(struct sink *sink, const struct schema_plan *p
 
     for (size_t i = 0; r == 0 && t && i < t->rows; i++) {
         other.host = table_text(t, i, 0);
-        if (classify_password(t, i, other.password) == PASSWORD_OUTDATED)
+        if (classify_password(sink, t, i, other.password) == PASSWORD_OUTDATED)
             r = schema_password_set(sink, "ALTER USER", &other);
     }
     return r;
@@ -202,7 +205,7 @@ void schema_password_others_report(const struct sink *sink, const struct schema_
                   "other hosts, these keep the old password\n"
                   "      do: repeat this with a --user who may read it");
     for (size_t i = 0; t && i < t->rows; i++) {
-        enum password_state verdict = classify_password(t, i, plan->sidecar.password);
+        enum password_state verdict = classify_password(sink, t, i, plan->sidecar.password);
 
         if (verdict == PASSWORD_CURRENT || (verdict == PASSWORD_UNMANAGED && !plan->change_logins))
             continue;

@@ -1,13 +1,13 @@
-/* Prints a schema_plan as SQL for the mariadb client. */
+/* Prints a schema_plan as SQL for a command-line client. */
 #include <errno.h>
 
 #include "schema/internal.h"
 #include "schema/survey.h"
 
 /* Records the revision and digests of the code, for the next init and for check. */
-static int print_revision_record(FILE *file, enum schema_file from, enum schema_file to)
+static int print_revision_record(FILE *file, enum server server, enum schema_file from, enum schema_file to)
 {
-    struct schema_part_set code = schema_survey_pending_code(NULL, from, to);
+    struct schema_part_set code = schema_survey_pending_code(server, NULL, from, to);
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_record_sql(sql, sizeof sql, &code, true);
 
@@ -17,9 +17,9 @@ static int print_revision_record(FILE *file, enum schema_file from, enum schema_
 }
 
 /* If a file has code, its revision is recorded first (see claim_revision() in work.c). */
-static int print_file(FILE *file, enum schema_file index)
+static int print_file(FILE *file, enum server server, enum schema_file index)
 {
-    struct schema_part_set code = schema_survey_pending_code(NULL, index, index);
+    struct schema_part_set code = schema_survey_pending_code(server, NULL, index, index);
     char claim[WORKER_SQL_MAX];
     int r = schema_survey_claim_sql(claim, sizeof claim, &code);
 
@@ -27,7 +27,7 @@ static int print_file(FILE *file, enum schema_file index)
         return r;
     if (r > 0)
         fprintf(file, "%s;\n", claim);
-    fprintf(file, "%s\n", schema_files[index]);
+    fprintf(file, "%s\n", schema_texts[server].files[index]);
     return 0;
 }
 
@@ -45,23 +45,23 @@ static int print_lease_and_accounts(struct sink *sink, const struct schema_plan 
 }
 
 /* Statements that need special privileges come last, because the client stops at the first error. */
-int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file)
+int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file)
 {
     struct blocking_error error = {0};
-    struct sink sink = {.error = &error, .file = file, .hide_passwords = hide_passwords};
+    struct sink sink = {.server = server, .error = &error, .file = file, .hide_passwords = hide_passwords};
     int r = 0;
 
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
     for (enum schema_file i = 0; r == 0 && i < SCHEMA_FILE_LOG; i++)
-        r = print_file(file, i);
+        r = print_file(file, server, i);
     if (r == 0)
         r = print_lease_and_accounts(&sink, plan);
     if (r == 0)
-        r = print_revision_record(file, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
+        r = print_revision_record(file, server, SCHEMA_FILE_LOCK, SCHEMA_FILE_CLUSTER);
     if (r == 0)
-        r = print_file(file, SCHEMA_FILE_LOG);
+        r = print_file(file, server, SCHEMA_FILE_LOG);
     if (r == 0)
-        r = print_revision_record(file, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
+        r = print_revision_record(file, server, SCHEMA_FILE_LOG, SCHEMA_FILE_LOG);
     return ferror(file) ? -EIO : r;
 }

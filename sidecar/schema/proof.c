@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "db/link/pxc.h"
 #include "db/link/replication.h"
 #include "schema/internal.h"
 #include "util/cleanup.h"
@@ -21,11 +22,9 @@
     "SELECT @@wsrep_on, (SELECT engine FROM information_schema.tables WHERE table_schema = 'galera_lease' "  \
     "AND table_name = 'schema_lock')"
 
-/* No lease has this name, so the foreign key must refuse it (1452: ER_NO_REFERENCED_ROW_2). No row of a
- * real lease is locked. */
-#define GUARD_PROOF_SQL                                                                                      \
-    "BEGIN NOT ATOMIC DECLARE refused INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR 1452 SET refused = 1; "    \
-    "START TRANSACTION; CALL galera_lease.guard('', 1); ROLLBACK; SELECT refused; END"
+#define PXC_FILTERS_SQL                                                                                      \
+    "SELECT 1 FROM performance_schema.replication_applier_global_filters WHERE filter_rule <> '' UNION "     \
+    "SELECT 1 FROM performance_schema.replication_applier_filters WHERE filter_rule <> ''"
 
 /* Runs the test write. Retries after a conflict with another init, and creates the table if needed. */
 static int run_proof(struct sink *sink, struct table **ret_table)
@@ -73,6 +72,25 @@ static int explain_not_replicated(struct sink *sink)
     return SCHEMA_NOT_REPLICATED;
 }
 
+/* As db/link/pxc.h, whose procedures may not exist yet. */
+static int check_pxc_filters(struct sink *sink)
+{
+    _cleanup_(table_freep) struct table *log = NULL, *filters = NULL;
+    int r = blocking_query(sink->db, false, "SHOW BINARY LOG STATUS", &log, sink->error);
+
+    if (r == BLOCKING_OK)
+        r = blocking_query(sink->db, false, PXC_FILTERS_SQL, &filters, sink->error);
+    if (r != BLOCKING_OK)
+        return sink_result(r);
+    const char *problem = filters->rows > 0 ? PXC_FILTER_TEXT : pxc_binary_log_problem(log);
+
+    if (!problem)
+        return 0;
+    snprintf(sink->error->endpoint, sizeof sink->error->endpoint, "%s", blocking_endpoint(sink->db));
+    snprintf(sink->error->text, sizeof sink->error->text, "%s", problem);
+    return SCHEMA_NOT_REPLICATED;
+}
+
 int schema_proof_test_replication(struct sink *sink, const struct schema_plan *plan)
 {
     _cleanup_(table_freep) struct table *t = NULL;
@@ -80,6 +98,8 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
     if (plan->standalone || !blocking_facts(sink->db)->galera)
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test that rows reach the cluster");
+    if (sink_dialect(sink)->needs_proof)
+        return check_pxc_filters(sink);
     int r = run_proof(sink, &t);
 
     if (r == SCHEMA_FAILED && sink_denied(sink)) /* this user only manages accounts */
@@ -89,18 +109,29 @@ int schema_proof_test_replication(struct sink *sink, const struct schema_plan *p
     return strcmp(table_text(t, 0, 0), table_text(t, 0, 1)) != 0 ? 0 : explain_not_replicated(sink);
 }
 
+/* No lease has this name, so the foreign key must refuse it. No row of a real lease is locked. */
+static int call_guard(struct sink *sink)
+{
+    struct blocking_error ignored;
+    int r = blocking_exec(sink->db, "START TRANSACTION", NULL, sink->error);
+
+    if (r == BLOCKING_OK)
+        r = blocking_exec(sink->db, "CALL galera_lease.guard('', 1)", NULL, sink->error);
+    blocking_exec(sink->db, "ROLLBACK", NULL, &ignored);
+    return r;
+}
+
 int schema_proof_test_guard(struct sink *sink)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-
-    if (!blocking_facts(sink->db)->galera) /* guard() needs Galera */
+    if (sink_dialect(sink)->has_wsrep && !blocking_facts(sink->db)->galera) /* guard() needs wsrep_on */
         return 0;
     snprintf(sink->step, SCHEMA_STEP_SIZE, "the test of guard()");
     int r;
 
-    while ((r = blocking_query(sink->db, false, GUARD_PROOF_SQL, &t, sink->error)) == BLOCKING_FAILED &&
-           blocking_is_conflict(sink->error))
+    while ((r = call_guard(sink)) == BLOCKING_FAILED && blocking_is_conflict(sink->error))
         sink_pause();
+    if (r == BLOCKING_FAILED && sink->error->error == ER_NO_REFERENCED_ROW_2)
+        return 0;
     if (r == BLOCKING_FAILED && sink->error->error == ER_PROCACCESS_DENIED_ERROR) {
         sink_warn(sink, "guard() was not tested: this account may not call it");
         return 0;
@@ -109,8 +140,6 @@ int schema_proof_test_guard(struct sink *sink)
         return SCHEMA_GUARD_BROKEN;
     if (r != BLOCKING_OK)
         return sink_result(r);
-    if (table_equals(t, 0, 0, "1"))
-        return 0;
     strcpy(sink->error->text, "it accepts an epoch that no lease has, so a stale controller can commit");
     return SCHEMA_GUARD_BROKEN;
 }

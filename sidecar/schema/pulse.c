@@ -23,7 +23,7 @@ bool schema_pulse_ready(const struct sink *sink, const struct schema_plan *plan)
                               "AND FIND_IN_SET(CASE User WHEN 'galera_lease_reader' THEN 'Select' "
                               "WHEN 'galera_lease_sidecar' THEN 'Insert' END, Table_priv)";
 
-    if (!plan->lease || plan->standalone)
+    if (!plan->lease || plan->standalone || !sink_dialect(sink)->has_pulses)
         return true;
     _cleanup_(table_freep) struct table *t =
         sink->db ? blocking_query_or_null(sink->db, sql, plan->lease, plan->lease) : NULL;

@@ -38,10 +38,11 @@ struct schema_plan {
 enum schema_result {
     SCHEMA_OK = 0,
     SCHEMA_FAILED, /* see the error and @ret_step */
-    /* With the next six, nothing was changed. */
+    /* With the next seven, nothing was changed. */
     SCHEMA_TOO_NEW,         /* the database has a version that this program does not know */
     SCHEMA_FOREIGN_ACCOUNT, /* the account in @ret_step is used for something else */
     SCHEMA_LOGIN_DIFFERS,   /* the account in @ret_step has other credentials */
+    SCHEMA_NO_SOCKET_LOGIN, /* the account in @ret_step needs a plugin that is not loaded */
     SCHEMA_NO_PRIVILEGE,    /* parts are missing, and the account lacks what @ret_step names */
     SCHEMA_ROLE_DENIED,     /* the account may not give the role that @ret_step names */
     SCHEMA_WRONG_CLUSTER,   /* the leases belong to cluster @ret_step, or this one has no uuid */
@@ -50,8 +51,8 @@ enum schema_result {
     SCHEMA_BAD_PLAN,        /* a name, user, host or password that may not be used */
 };
 
-/* Writes the whole plan as SQL for the `mariadb` client. @hide_passwords puts a placeholder instead. */
-int schema_print(const struct schema_plan *plan, bool hide_passwords, FILE *file);
+/* Writes the whole plan as SQL for the client of @server. @hide_passwords puts a placeholder instead. */
+int schema_print(const struct schema_plan *plan, enum server server, bool hide_passwords, FILE *file);
 
 /* Runs it. 0, enum schema_result, or -errno. @ret_step (SCHEMA_STEP_SIZE bytes) says which part failed. */
 int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_step,

@@ -52,13 +52,22 @@ int sink_runf(struct sink *sink, const char *step, const char *format, ...)
     return r < 0 ? r : sink_run(sink, step, sql);
 }
 
+int sink_run_part(struct sink *sink, const struct schema_part *part)
+{
+    int r = 0;
+
+    for (const char *const *sql = part->sql; r == 0 && *sql; sql++)
+        r = sink_run(sink, part->step, *sql);
+    return r;
+}
+
 int sink_run_file(struct sink *sink, enum schema_file file, bool with_rows)
 {
     int r = 0;
 
-    for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
-        if (part->file == file && (with_rows || part->kind != SCHEMA_PART_ROWS))
-            r = sink_run(sink, part->step, part->sql);
+    SCHEMA_FOREACH_PART (part, sink->server)
+        if (r == 0 && part->file == file && (with_rows || part->kind != SCHEMA_PART_ROWS))
+            r = sink_run_part(sink, part);
     return r;
 }
 

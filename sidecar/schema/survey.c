@@ -7,25 +7,12 @@
 #include "schema/grants.h"
 #include "schema/schema.h"
 #include "util/cleanup.h"
-
-/*
- * Digests of the stored definitions, to detect manual edits. The server rewrites the text of a view, so we
- * cannot compute its digest in advance.
- */
-#define DIGESTS_SQL                                                                                          \
-    "SELECT CONCAT('VIEW ', table_name) AS object, MD5(CONCAT_WS(' ', definer, security_type, "              \
-    "view_definition)) AS shown FROM information_schema.views WHERE table_schema = 'galera_lease' UNION "    \
-    "ALL SELECT CONCAT('TRIGGER ', trigger_name), MD5(CONCAT_WS(' ', definer, sql_mode, action_timing, "     \
-    "event_manipulation, event_object_table, action_statement)) FROM information_schema.triggers WHERE "     \
-    "trigger_schema = 'galera_lease' UNION ALL SELECT CONCAT(type, ' ', name), MD5(CONCAT_WS(' ', definer, " \
-    "sql_mode, security_type, sql_data_access, is_deterministic, param_list, returns, comment, body)) FROM " \
-    "mysql.proc WHERE db = 'galera_lease'"
+#include "util/format.h"
 
 #define EXCEPT_PULSE_TABLES " AND table_name NOT LIKE 'pulse\\_%'" /* one for each lease */
 
 #define OTHER_OBJECTS_SQL                                                                                    \
-    " UNION ALL SELECT CONCAT(IF(Host = '', 'ROLE ', 'USER '), User, IF(Host = '', '', CONCAT('@', "         \
-    "Host))), '' FROM mysql.global_priv WHERE User LIKE 'galera\\_lease\\_%' UNION ALL SELECT "              \
+    "SELECT "                                                                                                \
     "CONCAT('TABLE ', table_name), '' FROM information_schema.tables WHERE table_schema = 'galera_lease' "   \
     "AND table_type = 'BASE TABLE'" EXCEPT_PULSE_TABLES                                                      \
     " UNION ALL SELECT DISTINCT CONCAT('INDEX ', index_name), '' FROM "                                      \
@@ -77,7 +64,11 @@ static int survey_ungranted_tables(struct blocking *db, struct schema_survey *re
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
 {
     *ret = (struct schema_survey){0};
-    int r = blocking_query(db, false, DIGESTS_SQL OTHER_OBJECTS_SQL, &ret->objects, error);
+    const struct dialect *dialect = blocking_dialect(db);
+    /* Digests detect manual edits. The server rewrites the text of a view, so we cannot compute them. */
+    const char *sql = FORMAT(WORKER_SQL_MAX, "%s UNION ALL %s UNION ALL %s", dialect->schema->digests,
+                             dialect->schema->accounts, OTHER_OBJECTS_SQL);
+    int r = blocking_query(db, false, sql, &ret->objects, error);
 
     if (r == BLOCKING_OK)
         r = blocking_query(db, false, COLUMNS_SQL, &ret->columns, error);
@@ -88,7 +79,7 @@ int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct bl
         r = BLOCKING_OK;
     if (r == BLOCKING_OK)
         r = survey_grants(db, ret, error);
-    if (r == BLOCKING_OK)
+    if (r == BLOCKING_OK && dialect->has_protected_tables)
         r = survey_ungranted_tables(db, ret, error);
     ret->known = r == BLOCKING_OK;
     return r == BLOCKING_FAILED && answer_permanent(error->error) ? BLOCKING_OK : r;
@@ -170,7 +161,7 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *s, c
     case SCHEMA_PART_ACCOUNT: return exists ? SCHEMA_PRESENT : SCHEMA_MISSING;
     case SCHEMA_PART_GRANT:
         for (size_t i = 0; i < SCHEMA_GRANTEES; i++)
-            if (schema_grants_cover_statement(part->sql, s->grants[i]))
+            if (schema_grants_cover_statement(part->sql[0], s->grants[i]))
                 return SCHEMA_PRESENT;
         return SCHEMA_MISSING;
     case SCHEMA_PART_COLUMNS:
@@ -191,16 +182,16 @@ uint64_t schema_survey_revision(const struct schema_survey *s)
 
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part)
 {
-    set->count += !set->has[part - schema_parts];
-    set->has[part - schema_parts] = true;
+    set->count += !set->has[part - schema_texts[set->server].parts];
+    set->has[part - schema_texts[set->server].parts] = true;
 }
 
-struct schema_part_set schema_survey_pending_code(const struct schema_survey *s, enum schema_file from,
-                                                  enum schema_file to)
+struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *s,
+                                                  enum schema_file from, enum schema_file to)
 {
-    struct schema_part_set code = {0};
+    struct schema_part_set code = {.server = server};
 
-    for (const struct schema_part *part = schema_parts; part->sql; part++)
+    SCHEMA_FOREACH_PART (part, server)
         if (part->kind == SCHEMA_PART_CODE && part->file >= from && part->file <= to &&
             (!s || schema_survey_part_state(s, part) != SCHEMA_PRESENT))
             schema_part_set_add(&code, part);
@@ -209,19 +200,21 @@ struct schema_part_set schema_survey_pending_code(const struct schema_survey *s,
 
 int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code)
 {
+    const struct schema_part *parts = schema_texts[code->server].parts;
     unsigned added = 0;
     struct strbuf s;
 
     strbuf_init(&s, sql, size);
     strbuf_add(&s, "REPLACE INTO galera_lease.schema_code (object, revision) VALUES ");
-    for (size_t i = 0; schema_parts[i].sql; i++)
+    for (size_t i = 0; parts[i].sql; i++)
         if (code->has[i])
-            strbuf_add(&s, "%s('%s', %d)", added++ > 0 ? ", " : "", schema_parts[i].name, SCHEMA_REVISION);
+            strbuf_add(&s, "%s('%s', %d)", added++ > 0 ? ", " : "", parts[i].name, SCHEMA_REVISION);
     return added > 0 ? statement_end(&s) : 0;
 }
 
 int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_set *code, bool shown)
 {
+    const struct schema_part *parts = schema_texts[code->server].parts;
     struct strbuf s;
 
     strbuf_init(&s, sql, size);
@@ -231,12 +224,12 @@ int schema_survey_record_sql(char *sql, size_t size, const struct schema_part_se
                "GREATEST(%d, COALESCE(MAX(revision), 0)) AS revision, '' AS source FROM "
                "galera_lease.schema_code WHERE object = 'SCHEMA'",
                SCHEMA_REVISION);
-    for (size_t i = 0; schema_parts[i].sql; i++)
+    for (size_t i = 0; parts[i].sql; i++)
         if (code->has[i])
-            strbuf_add(&s, "\n UNION ALL SELECT '%s', %d, '%s'", schema_parts[i].name, SCHEMA_REVISION,
-                       schema_parts[i].digest);
+            strbuf_add(&s, "\n UNION ALL SELECT '%s', %d, '%s'", parts[i].name, SCHEMA_REVISION,
+                       parts[i].digest);
     strbuf_add(&s, ") w\n LEFT JOIN (%s) s ON s.object = w.object",
-               shown ? DIGESTS_SQL : "SELECT '' AS object, '' AS shown");
+               shown ? dialect_of(code->server)->schema->digests : "SELECT '' AS object, '' AS shown");
     return statement_end(&s);
 }
 
@@ -254,7 +247,7 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
         return;
     ret->revision = schema_survey_revision(&(struct schema_survey){.code = code});
     ret->older_revision = ret->revision < SCHEMA_REVISION;
-    for (const struct schema_part *part = schema_parts; part->sql; part++) {
+    SCHEMA_FOREACH_PART (part, blocking_facts(db)->server) {
         if (part->file == SCHEMA_FILE_LOG ||
             (part->kind != SCHEMA_PART_TABLE && part->kind != SCHEMA_PART_CODE))
             continue;

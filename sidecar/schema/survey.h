@@ -38,8 +38,9 @@ enum schema_part_state schema_survey_part_state(const struct schema_survey *surv
 /* The revision that last completed the schema; 0: no revision is recorded. */
 uint64_t schema_survey_revision(const struct schema_survey *survey);
 
-/* Some of schema_parts[], by index. */
+/* Some parts of one server, by index. */
 struct schema_part_set {
+    enum server server;
     bool has[SCHEMA_PARTS_MAX];
     unsigned count;
 };
@@ -47,8 +48,8 @@ struct schema_part_set {
 void schema_part_set_add(struct schema_part_set *set, const struct schema_part *part);
 
 /* The code in these files that is missing or differs. @survey NULL: all of it. */
-struct schema_part_set schema_survey_pending_code(const struct schema_survey *survey, enum schema_file from,
-                                                  enum schema_file to);
+struct schema_part_set schema_survey_pending_code(enum server server, const struct schema_survey *survey,
+                                                  enum schema_file from, enum schema_file to);
 
 /* Builds the statement that records the revision before @code is replaced. The length, 0 (none) or -errno. */
 int schema_survey_claim_sql(char *sql, size_t size, const struct schema_part_set *code);
@@ -70,4 +71,10 @@ struct schema_report {
     unsigned missing_count, outdated_count;
     char missing[300], outdated[300]; /* as many names as fit */
 };
+
+static inline bool schema_report_is_before(const struct schema_report *r, unsigned revision)
+{
+    return !r->known || (r->older_revision && r->revision < revision);
+}
+
 void schema_report_read(struct blocking *db, struct schema_report *ret);

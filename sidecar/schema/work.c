@@ -6,24 +6,18 @@
 #include "db/sql/statement.h"
 #include "schema/grants.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
-/*
- * The facts that decide which privileges init needs. SUPER included SET USER before version 11. Triggers and
- * functions need SUPER, even in Galera without a binary log (measured). Existing tables may lack a column.
- */
-#define SERVER_FACTS_SQL                                                                                     \
-    "SELECT VERSION() < '11', (@@GLOBAL.log_bin OR @@wsrep_on) AND NOT "                                     \
-    "@@GLOBAL.log_bin_trust_function_creators, EXISTS (SELECT 1 FROM information_schema.tables WHERE "       \
-    "table_schema = 'galera_lease' AND table_name = 'lease')"
-
 /* Lists the privileges that sql/ needs and that neither the account nor its active role has. */
-static void list_missing_privileges(const struct table *grants, const struct table *facts, char *buf,
-                                    size_t size)
+static void list_missing_privileges(enum server server, const struct table *grants, const struct table *facts,
+                                    char *buf, size_t size)
 {
-    bool v10 = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
+    bool super_defines = table_equals(facts, 0, 0, "1"), needs_super = table_equals(facts, 0, 1, "1"),
          exists = table_equals(facts, 0, 2, "1");
+    bool has_super = schema_grants_have_privilege("SUPER", NULL, grants);
+    bool mysql = server != SERVER_MARIADB, pxc = server == SERVER_PXC;
     static const char ours[] = "galera_lease";
     const struct {
         const char *name, *schema; /* NULL: a privilege on *.* */
@@ -40,10 +34,19 @@ static void list_missing_privileges(const struct table *grants, const struct tab
         {"GRANT OPTION", ours, true},
         {"INSERT", ours, true},
         {"SELECT", ours, true},
-        {"SET USER", NULL, !v10 || !schema_grants_have_privilege("SUPER", NULL, grants)},
+        {dialect_of(server)->schema->definer_privilege, NULL, !super_defines || !has_super},
         {"SUPER", NULL, needs_super},
         {"TRIGGER", ours, true},
-        {"UPDATE", "mysql", !exists}, /* for the default role of the account */
+        {"UPDATE", "mysql", !exists && !mysql}, /* for the default role of the account */
+        {"EXECUTE", ours, mysql},
+        {"INDEX", ours, mysql},
+        {"REFERENCES", ours, mysql},
+        {"ROLE_ADMIN", NULL, mysql && !has_super},
+        {"SELECT", "*", mysql}, /* else it cannot read the routines of the owner */
+        {"SHOW VIEW", ours, mysql},
+        {"UPDATE", ours, mysql},
+        {"GRANT OPTION", "*", pxc},
+        {"REPLICATION CLIENT", NULL, pxc},
     };
 
     buf[0] = '\0';
@@ -51,7 +54,9 @@ static void list_missing_privileges(const struct table *grants, const struct tab
         if (privileges[i].needed &&
             !schema_grants_have_privilege(privileges[i].name, privileges[i].schema, grants))
             strbuf_append_or_cut(buf, size, "%s%s%s", buf[0] ? ", " : "", privileges[i].name,
-                                 privileges[i].schema && privileges[i].schema != ours ? " ON mysql.*" : "");
+                                 privileges[i].schema && privileges[i].schema != ours
+                                     ? FORMAT(16, " ON %s.*", privileges[i].schema)
+                                     : "");
 }
 
 int schema_work_survey(struct schema_work *w)
@@ -70,7 +75,7 @@ int schema_work_survey(struct schema_work *w)
     w->role_to_grant[0] = '\0';
     w->skip_schema = !w->survey.known && w->version == SCHEMA_VERSION;
     w->older_revision = schema_survey_revision(&w->survey) < SCHEMA_REVISION;
-    for (const struct schema_part *part = schema_parts; part->sql; part++) {
+    SCHEMA_FOREACH_PART (part, w->sink->server) {
         enum schema_part_state need = schema_survey_part_state(&w->survey, part);
 
         if (need == SCHEMA_MISSING && part->kind == SCHEMA_PART_GRANT && !strstr(part->name, " ON "))
@@ -117,9 +122,10 @@ int schema_work_check_privileges(struct schema_work *w)
         return SCHEMA_ROLE_DENIED;
     if (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision) ||
         blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
-        blocking_query(w->sink->db, false, SERVER_FACTS_SQL, &facts, &error) != BLOCKING_OK)
+        blocking_query(w->sink->db, false, sink_dialect(w->sink)->schema->privilege_facts, &facts, &error) !=
+            BLOCKING_OK)
         return 0;
-    list_missing_privileges(grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
+    list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;
     if (w->parts_missing)
@@ -137,7 +143,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
     for (const char *const *column = table->columns; *column; column++) {
         if (schema_survey_has_column(&w->survey, table, *column, name))
             continue;
-        int r = sink_runf(w->sink, table->step, "ALTER TABLE galera_lease.%s ADD COLUMN IF NOT EXISTS %s",
+        int r = sink_runf(w->sink, table->step, sink_dialect(w->sink)->schema->add_column,
                           table->name + strlen("TABLE "), *column);
 
         if (r != 0)
@@ -147,6 +153,30 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
     return 0;
 }
 
+/* On MySQL a routine is dropped first, and loses its grants: also those that an administrator has made. */
+static int replace_code(struct sink *sink, const struct schema_part *part)
+{
+    const struct dialect_schema *d = sink_dialect(sink)->schema;
+    _cleanup_(table_freep) struct table *grants = NULL, *same = NULL;
+    const char *type = FORMAT(16, "%.*s", (int)strcspn(part->name, " "), part->name);
+    const char *name = part->name + strlen(type) + 1;
+    int r = BLOCKING_OK;
+
+    utf8_copy(sink->step, SCHEMA_STEP_SIZE, part->step);
+    if (part->permanent_body)
+        r = blocking_query(sink->db, false, FORMAT(1024, d->has_body, name, part->permanent_body), &same,
+                           sink->error);
+    if (r == BLOCKING_OK && d->routine_grants)
+        r = blocking_query(sink->db, false, FORMAT(1024, d->routine_grants, name, type), &grants,
+                           sink->error);
+    if (r != BLOCKING_OK || table_equals(same, 0, 0, "1"))
+        return sink_result(r);
+    r = sink_run_part(sink, part);
+    for (size_t i = 0; r == 0 && grants && i < grants->rows; i++)
+        r = sink_run(sink, part->step, table_text(grants, i, 0));
+    return r;
+}
+
 static int run_part(struct schema_work *w, const struct schema_part *part)
 {
     bool exists = schema_survey_has_object(&w->survey, part->name);
@@ -154,12 +184,16 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
     bool sets_version = w->version != SCHEMA_VERSION && strcmp(part->name, "ROWS schema_version") == 0;
 
     if (part->kind == SCHEMA_PART_SESSION || sets_version)
-        return sink_run(w->sink, part->step, part->sql);
+        return sink_run_part(w->sink, part);
     if (schema_survey_part_state(&w->survey, part) == SCHEMA_PRESENT)
         return 0;
+    if (part->kind == SCHEMA_PART_INDEX && w->survey.known &&
+        !schema_survey_has_object(&w->survey, part->table))
+        return 0; /* CREATE TABLE has just made it */
     if (part->kind == SCHEMA_PART_TABLE && exists)
         return add_columns(w, part);
-    int r = sink_run(w->sink, part->step, part->sql);
+    int r =
+        part->kind == SCHEMA_PART_CODE && exists ? replace_code(w->sink, part) : sink_run_part(w->sink, part);
 
     if (r != 0)
         return r;
@@ -178,7 +212,7 @@ static int run_part(struct schema_work *w, const struct schema_part *part)
  */
 static int claim_revision(struct schema_work *w, enum schema_file file)
 {
-    struct schema_part_set code = schema_survey_pending_code(&w->survey, file, file);
+    struct schema_part_set code = schema_survey_pending_code(w->sink->server, &w->survey, file, file);
     char sql[WORKER_SQL_MAX];
     int r = schema_survey_claim_sql(sql, sizeof sql, &code);
 
@@ -191,8 +225,8 @@ int schema_work_run(struct schema_work *w, enum schema_file from, enum schema_fi
 
     for (enum schema_file file = from; r == 0 && file <= to; file++) {
         r = claim_revision(w, file);
-        for (const struct schema_part *part = schema_parts; r == 0 && part->sql; part++)
-            if (part->file == file)
+        SCHEMA_FOREACH_PART (part, w->sink->server)
+            if (r == 0 && part->file == file)
                 r = run_part(w, part);
     }
     return r;
@@ -243,7 +277,7 @@ int schema_work_record_revision(struct schema_work *w)
 
     if (r == SCHEMA_FAILED && sink_denied(w->sink))
         r = write_revision_record(w, false);
-    w->unrecorded_code = (struct schema_part_set){0};
+    w->unrecorded_code = (struct schema_part_set){.server = w->sink->server};
     w->older_revision = false;
     return r;
 }

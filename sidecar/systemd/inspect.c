@@ -42,13 +42,22 @@ static bool runs_database(const struct unit_info *u)
            wordlist_has("mariadbd mysqld mariadbd-safe mysqld_safe garbd", basename(program.word));
 }
 
+static void find_database_cgroup(struct manager *m, char ret[CGROUP_PATH_MAX])
+{
+    WORDLIST_FOREACH (name, "mariadb.service mysql.service mysqld.service mysql@bootstrap.service") {
+        _cleanup_(unit_info_deinit) struct unit_info database = {0};
+
+        if (unit_info_read(m, name.word, &database) == 0 && (!ret[0] || database.main_pid > 0))
+            unit_info_cgroup(&database, ret);
+    }
+}
+
 void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
 {
-    _cleanup_(unit_info_deinit) struct unit_info database = {0};
     char database_cgroup[CGROUP_PATH_MAX] = "", cgroup[CGROUP_PATH_MAX], main_cgroup[CGROUP_PATH_MAX];
 
-    if (unit_set_has_role(s->set, UNIT_SLICE) && unit_info_read(m, "mariadb.service", &database) == 0)
-        unit_info_cgroup(&database, database_cgroup);
+    if (unit_set_has_role(s->set, UNIT_SLICE))
+        find_database_cgroup(m, database_cgroup);
     s->systemd_version = manager_get_version(m);
     s->run_dir_on_disk = is_on_disk(run_dir);
     for (size_t i = 0; i < s->set->count; i++) {

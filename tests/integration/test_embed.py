@@ -51,3 +51,24 @@ def test_digest_covers_the_text_that_released_versions_send():
     (sql,) = embed.split(text)
     assert sql == f"{REPLACE} VIEW galera_lease.v AS\n-- inside\nSELECT 1;\n2"
     assert embed.Part("CODE", "", "abc").digest == "ba7816bf8f01cfea414140de5dae2223"  # of SHA-256
+
+
+def test_marks_select_the_lines_of_a_server():
+    text = "a\n-- only: mariadb\nb\n-- only: mysql pxc\nc\n-- end only\nd\n"
+    assert [embed.select(text, server) for server in embed.SERVERS] == ["a\nb\nd\n", *["a\nc\nd\n"] * 2]
+    for wrong in ("-- only: oracle\n-- end only\n", "-- only:\n-- end only\n", "-- only: pxc\n"):
+        with pytest.raises(ValueError):
+            embed.select(wrong, "pxc")
+
+
+@pytest.mark.parametrize("server", ["mysql", "pxc"])
+def test_permanent_procedures_never_change(server):
+    """init would have to drop them, and a stale controller could commit meanwhile. Keep the digests."""
+    text = (pathlib.Path(embed.__file__).parent / "002_fencing.sql").read_text()
+    digests = {
+        part.name: part.digest for part in map(embed.classify, embed.split(embed.select(text, server)))
+    }
+    assert [digests[name] for name in embed.PERMANENT] == [
+        "08b1714befae0d07485ddfa53c9f4ff3",
+        "c03e04a153735d280bd3611167b08db7",
+    ]

@@ -68,7 +68,7 @@ def run_against_fake_server(command, plugin, environment=None, capabilities=0):
     return done.stderr, received.result()
 
 
-def list_verb(directory, tls=False):
+def list_verb(directory, tls=False, option=""):
     def command(port):
         (directory / "password").write_bytes(PASSWORD)
         (directory / "password").chmod(0o600)
@@ -76,6 +76,7 @@ def list_verb(directory, tls=False):
             f'name = "x"; endpoints = ("127.0.0.1:{port}"); password_file = "{directory}/password";\n'
             f'run_dir = "{directory}/run"; user = "lease"; controller_command = "/bin/true";\n'
             + (f'tls_ca = "{Authority(directory).certificate}";\n' if tls else "")
+            + option
         )
         return [BINARY, "list", "--config", directory / "x.conf"]
 
@@ -117,10 +118,19 @@ def test_old_connector_demands_tls_on_loopback(tmp_path):
     assert "the server does not support it" in message
 
 
-def test_refused_login_names_mysql_and_keeps_its_advice(tmp_path):
+def test_refused_login_of_a_proxy_keeps_its_advice(tmp_path):
     """A proxy for MariaDB may greet as MySQL, too."""
     message, _ = run_against_fake_server(
         list_verb(tmp_path, tls=not CONNECTOR_RESTRICTS_AUTH), b"mysql_native_password", capabilities=MYSQL
     )
-    assert "a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported" in message
     assert ("do: check user and" if CONNECTOR_RESTRICTS_AUTH else "do: check the server's") in message
+
+
+@pytest.mark.parametrize("option", ["", "standalone = true;"])
+def test_mysql_login_is_refused_without_tls(tmp_path, option):
+    """That plugin would encrypt the password with any key that the server sends."""
+    message, received = run_against_fake_server(list_verb(tmp_path, option=option), b"caching_sha2_password")
+    assert "Access denied" not in message and PASSWORD not in received
+    assert (
+        "does not allow" if CONNECTOR_RESTRICTS_AUTH and not option else "without TLS is refused"
+    ) in message

@@ -96,3 +96,8 @@ class Authority:
             "-out",
             certificate,
         )
+
+
+def fingerprint(certificate):
+    command = ["openssl", "x509", "-noout", "-fingerprint", "-sha1", "-in", certificate]
+    return subprocess.check_output(command, text=True).strip().partition("=")[2]

@@ -26,10 +26,8 @@ DDL_COMMANDS = (
     "grant",
     "grant_role",
 )
-DDL_COUNT = (
-    "SELECT SUM(variable_value) FROM information_schema.global_status WHERE variable_name IN ({})".format(
-        ", ".join(f"'Com_{name}'" for name in DDL_COMMANDS)
-    )
+DDL_COUNT = "SHOW GLOBAL STATUS WHERE variable_name IN ({})".format(
+    ", ".join(f"'Com_{name}'" for name in DDL_COMMANDS)
 )
 
 
@@ -62,9 +60,9 @@ def applier_held(lab, index):
         other.query("INSERT INTO app.lock_target VALUES ()")
         wait_for("the applier held", lambda: node.query(waiting, ())[0][0] == 1, 5)
         yield
-        assert node.query(waiting, ())[0][0] == 1, (
-            "the applier was not held all the time: this test proves nothing"
-        )
+        assert (
+            node.query(waiting, ())[0][0] == 1
+        ), "the applier was not held all the time: this test proves nothing"
     finally:
         locker.connection.close()
 

@@ -282,6 +282,8 @@ class Node:
 
 class Lab:
     server_options = ()  # they override those that a node starts with
+    standalone = False
+    dialect, client, dump = "mariadb", "mariadb", "mariadb-dump"
 
     def __init__(self, binlog=False):
         """With BINLOG, every node writes a binary log, which records the cluster's commit order."""
@@ -294,12 +296,16 @@ class Lab:
         self.bridge = f"glb{self.tag}"
         self.nodes = [Node(self, i) for i in (1, 2, 3)]
 
-    def up(self):
+    def _make_network(self):
         sh("ip", "link", "add", self.bridge, "type", "bridge")
         sh("ip", "link", "set", self.bridge, "up")
-        self.authority = Authority(self.dir / "tls")
         for node in self.nodes:
             self._connect_to_bridge(node)
+
+    def up(self):
+        self._make_network()
+        self.authority = Authority(self.dir / "tls")
+        for node in self.nodes:
             node.dir.mkdir()
             node.binlog.mkdir()
             node.issue_certificate()

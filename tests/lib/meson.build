@@ -14,3 +14,6 @@ dep_mariadb_headers = dep_mariadb.partial_dependency(includes: true, compile_arg
 shared_library('tls_fallback', 'tls_fallback.c', dependencies: [dep_dl, dep_mariadb_headers])
 lib_old_connector = shared_library('old_connector', 'old_connector.c', include_directories: inc_sidecar,
   dependencies: [dep_dl, dep_mariadb_headers])
+# These two run inside mariadbd, which has no sanitizer.
+shared_library('fast_clock', 'fast_clock.c', dependencies: dep_threads, override_options: 'b_sanitize=none')
+static_library('faulty_provider', 'faulty_provider.c', override_options: 'b_sanitize=none')

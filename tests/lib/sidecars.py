@@ -104,7 +104,8 @@ class Sidecar:
     def write_config(self):
         self.state.mkdir(exist_ok=True)
         (self.state / "process.conf").write_text(f'COMMAND="{self.command}"\n')
-        nodes = [self.node] + [n for n in self.group.lab.nodes if n is not self.node]
+        standalone = {"standalone": True} if self.group.lab.standalone else {}
+        nodes = [self.node] + [n for n in self.group.lab.nodes if n is not self.node and not standalone]
         endpoints = self.endpoints or [f"unix:{nodes[0].socket}"] + [f"{n.address}:3306" for n in nodes[1:]]
         plain = CONNECTOR_RESTRICTS_AUTH or "tls" in self.options
         tls = {"tls": False} if plain else {"tls_ca": str(self.group.lab.authority.certificate)}
@@ -116,6 +117,7 @@ class Sidecar:
                 "user": "sidecar",
                 "password_file": str(self.group.dir / "password"),
                 **tls,
+                **standalone,
                 "state_dir": str(self.state),
                 "run_dir": str(self.run),
                 "libexec_dir": str(LIBEXEC),

@@ -19,6 +19,7 @@ pytest.register_assert_rewrite(
     "member_http",
     "member_steps",
     "mixed_versions",
+    "selftest_steps",
     "sql_leases",
     "sql_session",
     "stall_steps",
@@ -31,6 +32,7 @@ from canary import Canary
 from event_log import contradictions, first_missing, merged_events
 from expected_events import FAULT_MODULES, expected_sequences
 from lab import Lab
+from mysql_lab import MySQLLab
 from observer import Observer
 from sidecars import Group, closest_wait, wait_for
 
@@ -50,13 +52,30 @@ STALL_MAX = 0.05  # seconds that one callback may block a sidecar's loop
 HIGH_PRESSURE, BUSY_STALL_MAX = 0.25, 0.1
 
 
+def pytest_addoption(parser):
+    parser.addoption("--mysql", action="store_true", help="use one MySQL server in place of the cluster")
+
+
+def runs_on(mysql, item):
+    marks = {mark.name for mark in item.iter_markers()}
+    if "mysql_only" in marks:
+        return mysql
+    return not mysql or ("any_server" in marks and "mariadb_only" not in marks)
+
+
+def pytest_collection_modifyitems(config, items):
+    mysql = config.getoption("mysql")
+    config.hook.pytest_deselected(items=[item for item in items if not runs_on(mysql, item)])
+    items[:] = [item for item in items if runs_on(mysql, item)]
+
+
 def pytest_sessionfinish(session):
     role_coverage.write("system")
 
 
 @pytest.fixture(scope="session")
-def lab():
-    lab = Lab()
+def lab(request):
+    lab = MySQLLab() if request.config.getoption("mysql") else Lab()
     try:
         yield lab.up()
     finally:
@@ -148,9 +167,9 @@ def group(lab, tmp_path, request):
         request.node.user_properties.append(("longest_stall_s", (max(stalls.values()), canary_s)))
     # A delay that also hit the canary is not the sidecar's fault.
     bound = (BUSY_STALL_MAX if pressure > HIGH_PRESSURE else STALL_MAX) + canary_s
-    assert all(s <= bound for s in stalls.values()), (
-        f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
-    )
+    assert all(
+        s <= bound for s in stalls.values()
+    ), f"the loop stalled: {stalls} s, canary {canary_s} s, CPU pressure {pressure:.0%}"
 
 
 def check_events(group, node, lines):

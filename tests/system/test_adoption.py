@@ -5,6 +5,8 @@ import pytest
 from adoption import BOOT_ID
 from sidecars import wait_for
 
+pytestmark = pytest.mark.any_server
+
 
 @pytest.mark.deep
 def test_adopted_controller_runs_until_its_sidecar_dies(group, adoptable_controller):

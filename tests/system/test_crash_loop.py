@@ -10,6 +10,8 @@ from member_http import add_http_member, metrics, read_dashboard
 from member_steps import hook_script
 from sidecars import wait_for
 
+pytestmark = pytest.mark.any_server
+
 CRASH_LOOP_METRIC = "galera_lease_crash_loop"
 
 

@@ -11,6 +11,8 @@ from member_steps import hook_script, published_priority, reload, start_follower
 from sidecars import Raw, wait_for
 from stall_steps import TTL, assert_undisturbed, start_members
 
+pytestmark = pytest.mark.any_server
+
 AFTER_S = 1
 AMPLE_S = AFTER_S + 3  # a failback would have been asked for by then
 
@@ -107,6 +109,7 @@ def test_no_failback_in_a_hold(members):
 
 @pytest.mark.deep
 @pytest.mark.full
+@pytest.mark.mariadb_only("several nodes")
 def test_stall_begins_the_wait_again(members, lab):
     first, _, best = members
     wait_marked(first.group)

@@ -22,8 +22,11 @@ from sql_session import (
     assert_blocked,
 )
 
+pytestmark = pytest.mark.any_server
+
 
 @pytest.mark.parametrize("guarded", [False, True])
+@pytest.mark.mariadb_only("several nodes")
 def test_commit_after_takeover_is_rejected(lease, lab, guarded):
     """The stale transaction is on a node that has not applied the takeover; its commit is ordered after
     it."""
@@ -43,6 +46,7 @@ def test_commit_after_takeover_is_rejected(lease, lab, guarded):
 
 
 @pytest.mark.parametrize("guarded", [False, True])
+@pytest.mark.mariadb_only("several nodes")
 def test_stale_commit_on_lagging_node_is_rejected(lease, lab, guarded):
     stale = Session(lab.nodes[1])
     with applier_held(lab, 2):
@@ -72,6 +76,7 @@ def test_guard_refuses_once_takeover_is_applied(lease, lab):
     assert lease.committed_work() == [(2, "current")]
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_open_transaction_blocks_only_local_takeover(lease, lab):
     stale = Session(lab.nodes[0])
     stale("START TRANSACTION", lease.guard_sql(1), lease.work_sql(1, "stale"))
@@ -86,6 +91,7 @@ def test_open_transaction_blocks_only_local_takeover(lease, lab):
     assert lease.committed_work() == []
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_guard_survives_rollback_to_savepoint(lease, lab):
     stale = Session(lab.nodes[1])
     stale(
@@ -105,6 +111,7 @@ def test_guard_survives_rollback_to_savepoint(lease, lab):
     assert lease.committed_work() == []
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_late_claim_does_not_reopen_epoch(lease, lab):
     """A claim for epoch 2 goes to a lagging node. Meanwhile others take epochs 2 and 3 through another
     node."""
@@ -152,7 +159,8 @@ def test_guard_refuses_unsafe_session(lease, lab):
     session = Session(lab.nodes[0])
     assert session(lease.guard_sql(1)) == SIGNAL  # autocommit: it would guard only itself
     assert session("SET autocommit = 0", lease.guard_sql(1), "ROLLBACK", "SET autocommit = 1") == ()
-    for setting, value in (("foreign_key_checks", 0), ("wsrep_trx_fragment_size", 1000), ("wsrep_on", 0)):
+    galera_settings = () if lab.standalone else (("wsrep_trx_fragment_size", 1000), ("wsrep_on", 0))
+    for setting, value in (("foreign_key_checks", 0), *galera_settings):
         assert (
             session(
                 f"SET @was = @@{setting}", f"SET {setting} = {value}", "START TRANSACTION", lease.guard_sql(1)
@@ -175,7 +183,7 @@ def test_guard_refuses_unsafe_session(lease, lab):
 
 
 @pytest.mark.parametrize("autocommit", [0, 1])
-@pytest.mark.parametrize("snapshot", [0, 1])
+@pytest.mark.parametrize("snapshot", [0, pytest.param(1, marks=pytest.mark.mariadb_only("that setting"))])
 def test_nothing_commits_after_guard_error(lease, lab, snapshot, autocommit):
     """An error ends only the statement. With innodb_snapshot_isolation, MariaDB 11.8's default, even the
     current epoch can get an error."""
@@ -223,6 +231,7 @@ def test_guard_refuses_statement_in_trigger(lease, lab):
     assert lease.rows("app.job") == ((1, 1),)
 
 
+@pytest.mark.mariadb_only("idle_write_transaction_timeout")
 def test_idle_transaction_delays_takeover_briefly(lease, lab):
     idle = Session(lab.nodes[0])
     idle(
@@ -239,6 +248,7 @@ def test_idle_transaction_delays_takeover_briefly(lease, lab):
 
 
 @pytest.mark.parametrize("mode", ["unguarded", "guard", "protected"])
+@pytest.mark.mariadb_only("several nodes")
 def test_no_stale_commit_under_load(lease, lab, mode):
     """Writers on two nodes continue for a while after each takeover, like stale controllers. Galera's
     sequence numbers give the order. The unguarded case is the control: some stale work must commit there."""

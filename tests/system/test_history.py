@@ -20,6 +20,8 @@ from expected_events import (
 from observer import wait_watched
 from sidecars import wait_for, wait_value
 
+pytestmark = pytest.mark.any_server
+
 TTL = 6.0
 
 

@@ -14,6 +14,8 @@ from expected_events import LEADS, THEN_RESUMES, expect_events
 from lease_row import send_request, wait_outcome
 from sidecars import Sidecar, wait_for
 
+pytestmark = pytest.mark.any_server
+
 TTL = 6.0
 
 
@@ -105,6 +107,7 @@ def test_lease_is_released_after_host_reset_in_hold(two_member_group):
 
 @pytest.mark.deep
 @expect_events(LEADS + "; L hold hold 1")
+@pytest.mark.mariadb_only("several nodes")
 def test_cloned_disk_does_not_release_held_lease(two_member_group):
     """The original is cut off and keeps leading, as the hold allows. The copy has the same name and state
     file, and sees no renewals. It must not release the lease."""

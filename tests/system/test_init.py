@@ -11,6 +11,8 @@ import pytest
 from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import BINARY, wait_for
 
+pytestmark = pytest.mark.any_server
+
 HOSTS = 10
 ROUNDS = int(os.environ.get("INIT_ROUNDS", 3))  # for each initial state
 # Seconds that an ordinary INSERT may be blocked. A deadlock never ends, and one DDL on a busy disk can take a

@@ -1,8 +1,13 @@
 """init creates narrow accounts, and leaves the accounts and passwords of others alone."""
 
+import pytest
+
 from sql_session import execute
 
+pytestmark = pytest.mark.any_server
 
+
+@pytest.mark.mariadb_only("several nodes")
 def test_init_limits_account_hosts_to_endpoints(group, lab):
     member = group.add(1)
     member.write_config()
@@ -38,13 +43,14 @@ def test_init_leaves_foreign_account_unchanged(group, lab):
     execute(root, "CREATE OR REPLACE USER other@localhost IDENTIFIED BY 'its own'")
     execute(root, "CREATE DATABASE IF NOT EXISTS app")
     text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
+    login = "SELECT plugin, HEX(authentication_string) FROM mysql.user WHERE user = 'other'"
 
     def init(grant=None):
         if grant:
             execute(root, grant)
-        before = execute(root, "SHOW CREATE USER other@localhost")
+        before = execute(root, login)
         done = member.cli("init", "--socket", str(member.node.socket))
-        return done, before == execute(root, "SHOW CREATE USER other@localhost")
+        return done, before == execute(root, login)
 
     member.config.write_text(
         "\n".join([*text, f'endpoints = ("unix:{member.node.socket}");', 'user = "other";']) + "\n"
@@ -105,6 +111,7 @@ def test_init_changes_password_only_on_request(group, lab):
     execute(root, "DROP USER shared@localhost")
 
 
+@pytest.mark.mariadb_only("roles that belong to their creator")
 def test_second_administrator_needs_admin_option(group, lab):
     member = group.add(1)
     group.init()

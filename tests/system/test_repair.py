@@ -10,7 +10,7 @@ from observer import spans
 from released import SECOND
 from sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 
 LIMIT, UINT64_MAX, DAY_MS = 2**62 - 1, 2**64 - 1, 86400000
 SET_HELD = "state = 'held', nonce = REPEAT('x', 16), mark = NULL"
@@ -114,12 +114,16 @@ def editable_lease(group):
 
 
 def full_only_except(table, *names):
-    return [name if name in names else pytest.param(name, marks=pytest.mark.full) for name in table]
+    marks = {name: [] if name in names else [pytest.mark.full] for name in table}
+    marks.get("ttl_zero", []).append(pytest.mark.mariadb_only("a session that breaks a CHECK"))
+    return [pytest.param(name, marks=marks[name]) for name in table]
 
 
 @pytest.mark.parametrize("name", full_only_except(BLOCKING_EDITS, "everything", "free_with_a_nonce"))
 def test_release_fixes_damaged_row(editable_lease, name):
     edit, repaired = BLOCKING_EDITS[name]
+    if editable_lease.group.lab.dialect != "mariadb":  # there no session can break a CHECK
+        edit = edit.replace("ttl_ms = 0", "ttl_ms = 100")
     member, key = editable_lease.member, editable_lease.group.lease
     editable_lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
     first = editable_lease.lead_once()

@@ -14,6 +14,8 @@ from lease_row import send_request, wait_outcome
 from member_steps import hook_script
 from sidecars import BINARY, wait_for
 
+pytestmark = pytest.mark.any_server
+
 UNKNOWN_OUTCOME = "unknown: the sidecar that had begun it ended; the history tells what came of it"
 FAILED = 1
 

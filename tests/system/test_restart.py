@@ -9,6 +9,8 @@ import pytest
 from member_steps import hook_script, start_follower, start_leader
 from sidecars import boottime_ns, wait_for
 
+pytestmark = pytest.mark.any_server
+
 
 def events(group, what):
     sql = "SELECT epoch, reason FROM galera_lease.event WHERE lease = %s AND what = %s ORDER BY epoch"
@@ -57,7 +59,7 @@ def test_unfit_leader_refuses_restart(group):
     group.init()
     start_leader(leader)
     full.write_text("the disk is full\n")
-    wait_for("the failed precheck", lambda: "why=\"the disk is full" in leader.log_text(), 10)
+    wait_for("the failed precheck", lambda: 'why="the disk is full' in leader.log_text(), 10)
     done = leader.cli("restart")
     assert done.returncode == 1 and "nothing was stopped" in done.stdout, done
     assert "Its precheck does not let it lead: the disk is full" in done.stdout

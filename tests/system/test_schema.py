@@ -12,6 +12,8 @@ from db_faults import DDL_COUNT, LatencyProbe
 from sidecars import wait_for
 from sql_session import execute, login
 
+pytestmark = pytest.mark.any_server
+
 # The damage, and how init reports its repair.
 DAMAGE = {
     "DROP TABLE galera_lease.event": "added TABLE event",
@@ -60,7 +62,7 @@ def test_init_repairs_damaged_objects(initialized_member, group, lab):
     for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
-        assert repair in repairs and len(repairs) <= 18, (damage, repairs)  # a role and its grants
+        assert repair in repairs and len(repairs) <= 23, (damage, repairs)  # a role and its grants
         before = execute(root, DDL_COUNT)
         assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease
@@ -113,6 +115,7 @@ def test_init_keeps_objects_of_later_revision(initialized_member, lab):
         execute(root, "DELETE FROM galera_lease.schema_code WHERE object IN ('VIEW alarms', 'SCHEMA')")
 
 
+@pytest.mark.mariadb_only("protect_table")
 def test_init_restores_rights_on_protected_tables(initialized_member, group, lab):
     """The owner's rights were dropped too, so no account could write to the tables."""
     root = lab.nodes[0].connect()
@@ -145,12 +148,12 @@ def test_init_completes_dump_without_routines(group, lab):
     node = lab.nodes[0]
     client = ["--no-defaults", f"--socket={node.socket}", "--user=root"]
     dump = subprocess.run(
-        ["mariadb-dump", *client, "--single-transaction", "--databases", "galera_lease"],
+        [lab.dump, *client, "--single-transaction", "--databases", "galera_lease"],
         stdout=subprocess.PIPE,
         check=True,
     ).stdout
     node.query_retry("DROP DATABASE galera_lease")
-    restored = subprocess.run(["mariadb", *client], input=dump, capture_output=True)
+    restored = subprocess.run([lab.client, *client], input=dump, capture_output=True)
     assert restored.returncode == 1 and b"file_drift does not exist" in restored.stderr
     repairs = init(member)
     assert {"added FUNCTION file_drift", "added VIEW controllers", "added PROCEDURE switchover"} <= set(
@@ -164,11 +167,13 @@ def test_init_completes_dump_without_routines(group, lab):
 def test_printed_sql_equals_init(initialized_member, lab):
     """The printed SQL is for an administrator to run. Afterwards init has nothing to do."""
     node = lab.nodes[0]
-    sql = initialized_member.cli("init", "--print-sql").stdout.replace("<password>", "'secret'")
+    sql = initialized_member.cli("init", "--print-sql", "--dialect", lab.dialect).stdout.replace(
+        "<password>", "'secret'"
+    )
     node.query_retry("DROP VIEW galera_lease.leader")
     node.query_retry("DELETE FROM galera_lease.schema_code")
     subprocess.run(
-        ["mariadb", "--no-defaults", f"--socket={node.socket}", "--user=root"],
+        [lab.client, "--no-defaults", f"--socket={node.socket}", "--user=root"],
         input=sql,
         text=True,
         check=True,
@@ -198,11 +203,13 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
         "--password-file",
         str(group.dir / "dba"),
     )
+    lacks = {
+        "mariadb": "CREATE USER, SET USER, SUPER",
+        "mysql": "CREATE USER, SET_ANY_DEFINER, SUPER, ROLE_ADMIN, SELECT ON *.*",
+    }[lab.dialect]
     before = execute(root, DDL_COUNT)
     done = initialized_member.cli(*arguments)
-    assert (
-        done.returncode == 1 and "it lacks CREATE USER, SET USER, SUPER. Nothing was changed" in done.stderr
-    ), done.stderr
+    assert done.returncode == 1 and f"it lacks {lacks}. Nothing was changed" in done.stderr, done.stderr
     assert execute(root, DDL_COUNT) == before
     execute(
         root,
@@ -210,10 +217,9 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
         "epoch BIGINT, PRIMARY KEY (lease, account))",
     )
     done = initialized_member.cli(*arguments)  # the remaining difference does no harm
-    assert (
-        done.returncode == 0
-        and "schema: left as it is: this account lacks CREATE USER, SET USER, SUPER\n" in done.stdout
-    ), done.stdout + done.stderr
+    assert done.returncode == 0 and f"schema: left as it is: this account lacks {lacks}\n" in done.stdout, (
+        done.stdout + done.stderr
+    )
     execute(root, "DROP TABLE galera_lease.writer")
     execute(root, "DROP USER dba3@localhost")
     assert {"added TABLE writer", "replaced VIEW alarms"} <= set(init(initialized_member))
@@ -258,6 +264,7 @@ def test_init_replaces_older_bodies_and_keeps_rows(held_lease, lab):
     ) == ((8,),)
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_init_reaches_all_nodes_under_rsu(group, lab):
     member = group.add(1)
     member.write_config()

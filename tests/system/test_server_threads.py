@@ -1,4 +1,4 @@
-"""In a write stall, a member holds at most eight server threads on a node (sidecar/db/client/route_stall.h)."""
+"""In a write stall, a member holds at most eight server threads on a node (db/client/route_stall.h)."""
 
 import contextlib
 import time
@@ -217,4 +217,4 @@ def test_history_survives_stall(group, lab):
         ),
         5,
     )
-    assert "It is not stored" not in member.log_text()
+    assert "refused a history entry" not in member.log_text()

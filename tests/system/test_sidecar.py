@@ -22,6 +22,8 @@ from expected_events import (
 from member_steps import hook_script
 from sidecars import LIBEXEC, TICKER, boottime_ns, wait_for, wait_value
 
+pytestmark = pytest.mark.any_server
+
 TTL = 6.0
 
 

@@ -1,12 +1,16 @@
 """The SQL interface for operators: the procedures, their errors, and the views."""
 
+import concurrent.futures
 import json
+import re
 import shlex
 
 import pytest
 
 from sidecars import ROOT, wait_for
 from sql_session import execute, login, signal_text
+
+pytestmark = pytest.mark.any_server
 
 
 def test_history_shows_newest_500_events(held_lease):
@@ -279,12 +283,55 @@ def test_views_show_members_and_leader(held_lease, lab):
     )
     assert execute(
         reader, f"SELECT leader, state, address FROM galera_lease.leader WHERE lease = '{held_lease.lease}'"
-    ) == ((None, "free", None),)
+    ) == (
+        (None, "free", None),
+    )
     # A member that reports "leader" without holding the lease is not shown as leader.
     assert execute(
         reader,
         f"SELECT standing FROM galera_lease.controllers WHERE name = 'm1' AND lease = '{held_lease.lease}'",
     ) == (("unclear",),)
+
+
+# The member, its role, and whether its heartbeats go on. Then its standing in the view, its state in `list`,
+# and what both comments say. m1 holds the lease.
+MEMBER_STATES = [
+    ("m1", "leader", False, "not seen", "-", r"Not seen since .*t holds the lease\."),
+    ("a", "follower", True, "follower", "f", r"Accepting heartbeats\."),
+    ("b", "follower", False, "not seen", "-", r"Not seen since [-0-9 :.]*"),
+    ("c", "ended", False, "ended", "-", r"Ended at .*"),
+    ("d", "leader", True, "unclear", "?", ".*"),
+    ("e", "demoting", True, "demoting", "?", ".*"),
+]
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize(
+    "holder",
+    [MEMBER_STATES[0], ("m1", "leader", True, "leader", "l", r"Acting as leader\.")],
+    ids=["silent", "live"],
+)
+def test_view_and_list_agree_on_member_states(held_lease, holder):
+    root, key, cases = held_lease.root, f"'{held_lease.lease}'", [holder, *MEMBER_STATES[1:]]
+    execute(root, f"UPDATE galera_lease.lease SET renewed_at = '2020-01-01' WHERE name = {key}")
+    for name, role, alive, *_ in cases:
+        execute(
+            root,
+            "REPLACE INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, seen_at, "
+            f"role, why_not, port) VALUES ({key}, '{name}', 'x', 1, 7, UTC_TIMESTAMP(3) - INTERVAL 1 HOUR, "
+            f"'{role}', 'Another member holds the lease.', {alive})",
+        )
+    beat = "UPDATE galera_lease.member SET heartbeat = heartbeat + 1, seen_at = UTC_TIMESTAMP(3)"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        listing = pool.submit(held_lease.members[0].cli, "list", "--json")
+        while concurrent.futures.wait([listing], 0.2).not_done:
+            execute(root, f"{beat} WHERE lease = {key} AND port = 1")
+    listed = {m["name"]: m for m in json.loads(listing.result().stdout)["members"]}
+    view = f"SELECT standing, comment FROM galera_lease.controllers WHERE lease = {key}"
+    for name, _, _, standing, state, comment in cases:
+        (row,) = execute(root, f"{view} AND name = '{name}'")
+        assert (row[0], listed[name]["state"]) == (standing, state), name
+        assert re.fullmatch(comment, row[1]) and re.fullmatch(comment, listed[name]["comment"]), name
 
 
 # A member's files, the leader's files, and the message.
@@ -345,9 +392,9 @@ def test_history_records_events_and_caller(group):
     assert done.returncode == 0, done.stderr
     other = group.wait_leader(10, other_than=leader)
     line = next(row for row in leader.log_text().splitlines() if " event=request " in row)
-    assert shlex.split(line).count("level=error") == 0 and f"why={INJECTING_REASON}" in shlex.split(line), (
+    assert shlex.split(line).count("level=error") == 0 and f"why={INJECTING_REASON}" in shlex.split(
         line
-    )
+    ), line
     assert ' who="sidecar@' in line
 
     def rows():
@@ -422,6 +469,8 @@ def test_man_page_examples_run(group, lab):
         assert not isinstance(execute(root, sql), int), sql
     request = 0
     for sql in man_page_examples():
+        if "protect_table" in sql and lab.dialect != "mariadb":
+            continue
         got = execute(root, sql.replace("request_outcome(1)", f"request_outcome({request})"))
         assert not isinstance(got, int), (sql, got)
         if sql.startswith("CALL galera_lease.switchover"):

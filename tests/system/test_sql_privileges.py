@@ -6,6 +6,8 @@ import pytest
 from sql_leases import ROLES
 from sql_session import execute, login
 
+pytestmark = pytest.mark.any_server
+
 TABLE_DENIED, COLUMN_DENIED, PROCEDURE_DENIED = 1142, 1143, 1370
 # Each row has a statement and the roles that may run it. All other roles must get one of the listed errors.
 MATRIX = [
@@ -52,7 +54,7 @@ MATRIX = [
     ("UPDATE galera_lease.event SET what = ''", "", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET counter = counter + 1", "sidecar", TABLE_DENIED),
     # moves the epoch row with the owner's right
-    ("UPDATE galera_lease.lease SET epoch = epoch + 1", "sidecar", TABLE_DENIED),
+    ("UPDATE galera_lease.lease SET epoch = epoch + 1 WHERE name = '{lease}'", "sidecar", TABLE_DENIED),
     ("UPDATE galera_lease.lease SET name = 'x'", "", (TABLE_DENIED, COLUMN_DENIED)),
     ("UPDATE galera_lease.lease SET created_at = NOW()", "", (TABLE_DENIED, COLUMN_DENIED)),
     ("UPDATE galera_lease.lease_and_epoch SET counter = 1", "", TABLE_DENIED),
@@ -104,7 +106,9 @@ MATRIX = [
     ("CALL galera_lease.guard_writer('{lease}')", "", PROCEDURE_DENIED),
     ("CALL galera_lease.guard_account('{lease}')", "", PROCEDURE_DENIED),
     ("CALL galera_lease.write_receipt('{lease}')", "", PROCEDURE_DENIED),
-    ("CALL galera_lease.prune_receipts()", "sidecar", PROCEDURE_DENIED),
+    ("SELECT * FROM galera_lease.selftest", "reader operator sidecar", TABLE_DENIED),
+    ("DELETE FROM galera_lease.selftest", "", TABLE_DENIED),
+    ("DELETE FROM galera_lease.selftest_row", "sidecar", TABLE_DENIED),
     ("CALL galera_lease.prune_requests('{lease}', 90)", "sidecar", PROCEDURE_DENIED),
     ("CALL galera_lease.repair_version('{lease}')", "", PROCEDURE_DENIED),
     ("CALL galera_lease.allow_writer('x', '{lease}', 'm1')", "", PROCEDURE_DENIED),
@@ -120,16 +124,18 @@ MATRIX = [
     ("DROP TRIGGER galera_lease.lease_moves_epoch", "", (TABLE_DENIED, 1419)),
     ("CREATE USER x", "", 1227),
 ]
+PRUNE = {"mariadb": "prune_receipts()", "mysql": "prune_history('{lease}', 90)"}
 
 
 @pytest.mark.deep
 def test_roles_have_exactly_their_privileges(held_lease, lab):
     wrong = []
+    prune = (f"CALL galera_lease.{PRUNE[lab.dialect]}", "sidecar", PROCEDURE_DENIED)
     request = execute(held_lease.root, f"CALL galera_lease.unhold('{held_lease.lease}')")[0][0]
     for role in ROLES:
         # The accounts were created on this node, so they exist here already.
         connection = login(lab.nodes[0], f"sql_{role}")
-        for sql, allowed, errors in MATRIX:
+        for sql, allowed, errors in [*MATRIX, prune]:
             execute(connection, "START TRANSACTION")
             got = execute(connection, sql.format(lease=held_lease.lease, request=request))
             execute(connection, "ROLLBACK")
@@ -137,6 +143,9 @@ def test_roles_have_exactly_their_privileges(held_lease, lab):
             expected = (0,) if role in allowed.split() else errors if isinstance(errors, tuple) else (errors,)
             if refused not in expected:
                 wrong.append(f"{role}: {sql}: {refused}, not {expected}")
+        if role != "sidecar":  # these commit
+            for call in ("selftest_triggers()", "selftest_record('passed', '', '')"):
+                assert execute(connection, f"CALL galera_lease.{call}") == PROCEDURE_DENIED
         connection.close()
     assert wrong == []
     assert execute(

@@ -11,7 +11,7 @@ from mixed_versions import TTL_S, run_init, run_verb
 from observer import wait_stopped, wait_watched
 from sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 
 REASON_ARGS = ("--reason", "vendor's upgrade")
 
@@ -153,6 +153,7 @@ def test_retired_lease_waits_for_last_member(group, adoptable_controller):
 
 @pytest.mark.full
 @released.each((released.FIRST, released.SECOND))
+@pytest.mark.mariadb_only("released sidecars")
 def test_old_sidecars_obey_stop(group, mixed_members):
     old, new = mixed_members
     run_init(old)

@@ -4,7 +4,7 @@ import pytest
 
 from sql_session import SIGNAL, execute, login, signal_text
 
-pytestmark = pytest.mark.deep
+pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 
 WRITES = {
     "renew": "state = 'held'",

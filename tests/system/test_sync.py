@@ -27,6 +27,8 @@ from synced import (
     write_and_store,
 )
 
+pytestmark = pytest.mark.any_server
+
 NOBODY = 65534
 
 

@@ -1,8 +1,11 @@
 """What the database itself enforces of file sync (R18), without sidecars."""
 
 import pytest
+from pymysql.constants.SERVER_STATUS import SERVER_STATUS_IN_TRANS
 
 from sql_session import NO_REFERENCED_ROW, RECORD_CHANGED, SIGNAL, execute, login, signal_text
+
+pytestmark = pytest.mark.any_server
 
 EPOCH = 7  # of held_lease
 TABLES = ("file_head", "file_snapshot", "file_chunk")
@@ -31,7 +34,8 @@ class Store:
             f"x'{chunks}', x'{dropped}', '{prune}', {snapshot})",
         )
         self.token += result == ()
-        assert execute(self.connection, "SELECT @@in_transaction") == ((0,),)
+        self.connection.ping()
+        assert not self.connection.server_status & SERVER_STATUS_IN_TRANS
         return result
 
     def select(self, columns, table):

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from certificates import Authority
+from certificates import Authority, fingerprint
 from sidecars import BUILD, wait_for
 
 
@@ -150,3 +150,25 @@ def test_plain_tcp_must_be_explicit(group):
     member.write_config()
     accepted = member.cli("run", "--check-config")
     assert accepted.returncode == 0 and "warning" in accepted.stderr
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [None, use_wrong_host, use_unknown_authority, disable_tls],
+    ids=["same", "other_certificate", "unknown_authority", "without_tls"],
+)
+def test_fingerprint_admits_only_its_certificate(tls_lab, group, damage):
+    """A server that is refused must not see a login: with MySQL that would have the password."""
+    node, accepted = tls_lab.nodes[2], not damage
+    use_wrong_host(group, node)
+    certificate = node.dir / node.query("SELECT @@ssl_cert")[0][0]
+    member = add_remote_member(group, tls_fingerprint=fingerprint(certificate))
+    member.endpoints = member.endpoints[1:]
+    member.write_config()
+    if damage:
+        damage(group, node)
+        (group.dir / "password").write_text("wrong\n")
+    denied = "SHOW GLOBAL STATUS LIKE 'Access_denied_errors'"
+    before = node.causal(denied)
+    done = member.cli("history", inside=True)
+    assert (done.returncode != 4) == accepted and node.query(denied) == before, done.stderr

@@ -12,7 +12,7 @@ from member_steps import hook_script
 from scheduler_hook import run_scheduler_hook
 from sidecars import wait_for
 
-pytestmark = pytest.mark.deep
+pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 # Terminal commands in 7 and 8 bits, a change of direction, a forged line, and the syntax of each reader.
 HOSTILE_ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
 HOSTILE = "\x9b\u202e" + HOSTILE_ASCII
@@ -100,6 +100,7 @@ def test_every_output_escapes_database_text(group):
         m.node.query("DELETE FROM galera_lease.event WHERE lease = %s AND epoch = 99", (group.lease,))
 
 
+@pytest.mark.mariadb_only("the event scheduler hook")
 def test_event_name_cannot_inject_sql(event_schema, tmp_path):
     """In GBK, the last byte of this name's first character in UTF-8 would swallow a backtick."""
     first, second, _ = event_schema.nodes
@@ -113,10 +114,13 @@ def test_event_name_cannot_inject_sql(event_schema, tmp_path):
     assert second.query(
         "SELECT EVENT_NAME, STATUS, CHARACTER_SET_CLIENT FROM information_schema.EVENTS "
         "WHERE EVENT_SCHEMA = 'ev'"
-    ) == ((name, "ENABLED", "gbk"),)
+    ) == (
+        (name, "ENABLED", "gbk"),
+    )
     assert second.query("SHOW TABLES FROM ev") == (("t",),)
 
 
+@pytest.mark.mariadb_only("protect_table")
 def test_init_escapes_table_name(group):
     m = group.add(1)
     group.init()

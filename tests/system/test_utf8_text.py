@@ -2,7 +2,11 @@
 
 import json
 
+import pytest
+
 from sidecars import wait_for
+
+pytestmark = pytest.mark.any_server
 
 REASON = "Wartung für José – 保守 🔧"
 

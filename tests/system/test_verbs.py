@@ -14,6 +14,8 @@ from member_steps import hook_script
 from sidecars import BINARY, wait_for
 from sql_leases import APP_SCHEMA
 
+pytestmark = pytest.mark.any_server
+
 OK, FAILED, USAGE, NO_LEADER, UNREACHABLE, TIMEOUT = range(6)
 CHECK_FAIL = 2
 
@@ -30,6 +32,7 @@ VERBS = {
     "list": [],
     "status": [],
     "check": [],
+    "selftest": [],
     "step-down": ["--reason", "test"],
     "switchover": [],
     "restart": [],
@@ -115,12 +118,15 @@ def assert_fails_quickly(member, verb, limit, code, text, *extra):
     got, answer, stderr, took = run_json(member, verb, *extra)
     if verb == "check":
         assert got == CHECK_FAIL and answer["result"] == "FAIL", (verb, got, stderr)
+    elif verb == "selftest":
+        assert got == 3 and answer["result"] == "inconclusive", (verb, got, stderr)
     else:
         assert got == code and text in stderr, (verb, got, stderr)
         assert answer is None, (verb, answer)
     assert took < limit, (verb, took)
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_every_verb_fails_quickly_without_quorum(group):
     member = group.add(1)
     group.init()
@@ -145,6 +151,7 @@ def test_every_verb_fails_quickly_without_quorum(group):
             node.heal()
 
 
+@pytest.mark.mariadb_only("several nodes")
 def test_every_verb_fails_quickly_without_database(group):
     member = group.add(1)
     member.endpoints = [f"unix:{member.dir}/none", "127.0.0.1:1"]
@@ -199,6 +206,7 @@ def test_timed_out_request_is_reported_as_unknown(running_group):
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.parametrize("endpoints", [1, 2])
+@pytest.mark.mariadb_only("several nodes")
 def test_request_survives_death_of_its_node(group, endpoints):
     """Another endpoint can report the outcome. Without one, the verb must not report a failure, because the
     request continues."""
@@ -234,6 +242,7 @@ def test_request_survives_death_of_its_node(group, endpoints):
 
 
 @pytest.mark.deep
+@pytest.mark.mariadb_only("several nodes")
 def test_outcome_is_read_when_first_node_hangs(group, lab):
     """The node neither resets the connection nor answers. Waiting only for this node would use up the time
     limit."""
@@ -273,6 +282,7 @@ def test_outcome_is_read_when_first_node_hangs(group, lab):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("catches_up", [True, False])
+@pytest.mark.mariadb_only("several nodes")
 def test_release_refuses_on_lagging_node(group, lab, catches_up):
     """On the lagging node, the lease row and the member table show the leader as gone. But it renews through
     another node."""
@@ -431,6 +441,7 @@ def test_old_member_rows_do_not_hide_live_members(group):
 
 
 @pytest.mark.deep
+@pytest.mark.mariadb_only("several nodes")
 def test_watch_continues_after_endpoint_loss(running_group):
     """The output is not a terminal, so it is printed in blocks. The first endpoint fails and returns. Ctrl-C
     ends the watch."""

@@ -22,6 +22,7 @@
 #include "db/sql/statement.h"
 #include "db/sql/table.h"
 #include "db/sql/version.h"
+#include "util/macro.h"
 
 static void test_versions_below_minimum_are_too_old(void **state)
 {
@@ -53,7 +54,7 @@ static void test_versions_below_minimum_are_too_old(void **state)
         {"11.8.3-MariaDB-0+deb13u1 from Debian", VERSION_OK},
         {"12.0.0-MariaDB", VERSION_OK},
         {"8.0.43-0ubuntu0.24.04.1", VERSION_FOREIGN},
-        {"8.4.5", VERSION_FOREIGN},
+        {"8.4.5", VERSION_OK},
         {"8.0.42-33.1", VERSION_FOREIGN}, /* Percona XtraDB Cluster */
         {"10.11-MariaDB", VERSION_FOREIGN},
         {"MariaDB", VERSION_FOREIGN},
@@ -68,11 +69,11 @@ static void test_versions_below_minimum_are_too_old(void **state)
             fail_msg("%s", versions[i].text);
         assert_string_equal(wanted, versions[i].wanted ? versions[i].wanted : "");
     }
-    assert_string_equal(version_mysql_product("MySQL Community Server - GPL"), "MySQL");
-    assert_string_equal(version_mysql_product("Percona Server (GPL), Release 33"),
-                        "Percona Server for MySQL");
-    assert_string_equal(version_mysql_product("Percona XtraDB Cluster (GPL), Release rel33"),
-                        "Percona XtraDB Cluster");
+    assert_true(version_is_tested("10.11.14-MariaDB-log") && version_is_tested("11.8.1-MariaDB"));
+    assert_false(version_is_tested("10.6.21-MariaDB") || version_is_tested("11.80.1-MariaDB") ||
+                 version_is_tested("8.4.5-5.1"));
+    assert_true(version_same_series("8.4.2-2.1", "8.4.10-10.1"));
+    assert_false(version_same_series("11.4.5-MariaDB", "11.8.5-MariaDB") || version_same_series("", ""));
 }
 
 static void test_server_is_writable_only_with_read_only_off(void **state)
@@ -94,7 +95,7 @@ static void test_uncertain_write_errors_are_unknown(void **state)
         enum lease_result write;
         bool closes;
     } expected[] = {
-        {ER_LOCK_DEADLOCK, LEASE_RESULT_REFUSED, false},
+        {ER_LOCK_DEADLOCK, LEASE_RESULT_UNKNOWN, false}, /* see tests/system/test_late_deadlock.py */
         {ER_LOCK_WAIT_TIMEOUT, LEASE_RESULT_REFUSED, false},
         {ER_STATEMENT_TIMEOUT, LEASE_RESULT_REFUSED, false},
         {ER_CHECKREAD, LEASE_RESULT_REFUSED, false},
@@ -143,9 +144,12 @@ static void test_uncertain_write_errors_are_unknown(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
-        assert_int_equal(answer_classify(ANSWER_STAGE_WRITE, expected[i].error), expected[i].write);
-        assert_int_equal(answer_classify(ANSWER_STAGE_READ, expected[i].error), LEASE_RESULT_REFUSED);
-        assert_int_equal(answer_classify(ANSWER_STAGE_CONNECT, expected[i].error), LEASE_RESULT_REFUSED);
+        assert_int_equal(answer_classify(SERVER_MARIADB, ANSWER_STAGE_WRITE, expected[i].error),
+                         expected[i].write);
+        assert_int_equal(answer_classify(SERVER_MARIADB, ANSWER_STAGE_READ, expected[i].error),
+                         LEASE_RESULT_REFUSED);
+        assert_int_equal(answer_classify(SERVER_MARIADB, ANSWER_STAGE_CONNECT, expected[i].error),
+                         LEASE_RESULT_REFUSED);
         assert_int_equal(answer_must_close(expected[i].error), expected[i].closes);
         assert_int_equal(answer_non_primary(expected[i].error), expected[i].error == ER_UNKNOWN_COM_ERROR);
     }
@@ -483,11 +487,62 @@ static void test_refusing_endpoints_cause_no_retry_loop(void **state)
     free(status);
 }
 
+static void test_error_numbers_belong_to_their_server(void **state)
+{
+    (void)state;
+    assert_int_equal(answer_classify(SERVER_MARIADB, ANSWER_STAGE_WRITE, 4025), LEASE_RESULT_REFUSED);
+    assert_int_equal(answer_classify(SERVER_PXC, ANSWER_STAGE_WRITE, 4025), LEASE_RESULT_UNKNOWN);
+    assert_int_equal(answer_classify(SERVER_MARIADB, ANSWER_STAGE_WRITE, 3819), LEASE_RESULT_UNKNOWN);
+    assert_int_equal(answer_classify(SERVER_PXC, ANSWER_STAGE_WRITE, 3819), LEASE_RESULT_REFUSED);
+}
+
+static void add_variable(struct table *t, const char *name, const char *value)
+{
+    char *row[] = {strdupa(name), strdupa(value)};
+
+    assert_true(table_add_row(t, row, (unsigned long[]){strlen(name), strlen(value)}));
+}
+
+static void test_only_allowed_servers_are_used(void **state)
+{
+    static const struct {
+        const char *version, *variable;
+        struct dialect_allowed allowed;
+        const char *refusal;
+    } cases[] = {
+        {"10.11.19-MariaDB", "max_statement_time", {}, NULL},
+        {"8.4.2", "other", {.standalone = true}, NULL},
+        {"8.4.2", "other", {.pxc = true}, "needs standalone"},
+        {"8.40.2", "other", {.standalone = true}, "only the series"},
+        {"8.4.2", "group_replication_group_name", {.standalone = true}, "Group Replication"},
+        {"8.4.2", "wsrep_provider", {.pxc = true}, "other than Percona's"},
+        {"8.4.3-3.1", "pxc_strict_mode", {.pxc = true}, NULL},
+        {"8.4.3-3.1", "pxc_strict_mode", {}, "needs experimental_pxc"},
+        {"8.4.3-3.1", "pxc_strict_mode", {.standalone = true, .pxc = true}, "with standalone"},
+        {"8.0.36-28.1", "pxc_strict_mode", {.pxc = true}, "only the series"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct table *t = table_new(2);
+        char refusal[DIALECT_REFUSAL_SIZE] = "";
+        enum server server;
+
+        add_variable(t, "version", cases[i].version);
+        add_variable(t, cases[i].variable, "set");
+        assert_int_equal(dialect_detect(t, cases[i].allowed, &server, refusal), !cases[i].refusal);
+        assert_non_null(strstr(refusal, cases[i].refusal ?: ""));
+        table_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_server_is_writable_only_with_read_only_off),
         cmocka_unit_test(test_uncertain_write_errors_are_unknown),
+        cmocka_unit_test(test_error_numbers_belong_to_their_server),
+        cmocka_unit_test(test_only_allowed_servers_are_used),
         cmocka_unit_test(test_versions_below_minimum_are_too_old),
         cmocka_unit_test(test_malformed_lease_row_is_rejected),
         cmocka_unit_test(test_members_and_requests_are_checked_and_sanitised),

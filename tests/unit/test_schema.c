@@ -25,22 +25,28 @@
         (text), sizeof(text) - 1                                                                             \
     }
 
+static void assert_parts_fit(enum server server, enum schema_file last)
+{
+    unsigned code = 0;
+    enum schema_file file = SCHEMA_FILE_LOCK;
+
+    SCHEMA_FOREACH_PART (part, server) {
+        assert_in_range(part->file, file, file + 1);
+        for (const char *const *sql = part->sql; *sql; sql++)
+            assert_in_range(strlen(*sql), 1, WORKER_SQL_MAX);
+        file = part->file;
+        code += part->kind == SCHEMA_PART_CODE;
+    }
+    assert_true(code > 25);
+    assert_int_equal(file, last);
+}
+
 static void test_parts_are_ordered_and_within_size_limit(void **state)
 {
-    unsigned kinds[SCHEMA_PART_ROWS + 1] = {0};
-    enum schema_file file = SCHEMA_FILE_LOCK;
     (void)state;
-
-    for (const struct schema_part *part = schema_parts; part->sql; part++) {
-        assert_in_range(part->file, file, file + 1);
-        assert_in_range(strlen(part->sql), 1, WORKER_SQL_MAX);
-        file = part->file;
-        kinds[part->kind]++;
-    }
-    for (size_t i = 0; i <= SCHEMA_PART_ROWS; i++)
-        assert_true(kinds[i] > 0);
-    assert_true(kinds[SCHEMA_PART_CODE] > 25);
-    assert_int_equal(file, SCHEMA_FILE_LOG);
+    assert_parts_fit(SERVER_MARIADB, SCHEMA_FILE_LOG);
+    assert_parts_fit(SERVER_MYSQL, SCHEMA_FILE_CLUSTER);
+    assert_parts_fit(SERVER_PXC, SCHEMA_FILE_CLUSTER);
 }
 
 static void test_grant_is_found_in_show_grants(void **state)
@@ -149,7 +155,7 @@ static void test_printed_sql_hides_the_password(void **state)
     (void)state;
 
     FILE *file = open_memstream(&text, &size);
-    assert_int_equal(schema_print(&plan, true, file), 0);
+    assert_int_equal(schema_print(&plan, SERVER_MARIADB, true, file), 0);
     fclose(file);
     assert_non_null(strstr(text, "CREATE TABLE IF NOT EXISTS galera_lease.lease"));
     /* Pasted unchanged, the statement fails. A quoted placeholder would become the password. */
@@ -160,7 +166,7 @@ static void test_printed_sql_hides_the_password(void **state)
     assert_null(strstr(text, "it\\'s"));
     free(text);
     plan.sidecar.host = "x' OR '";
-    assert_int_equal(schema_print(&plan, true, stdout), SCHEMA_BAD_PLAN);
+    assert_int_equal(schema_print(&plan, SERVER_MARIADB, true, stdout), SCHEMA_BAD_PLAN);
 }
 
 int main(void)

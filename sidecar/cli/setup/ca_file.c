@@ -59,6 +59,20 @@ bool ca_file_same(const char *a, const char *b)
     return first && second && strcmp(first, second) == 0;
 }
 
+bool ca_file_is_generated(const char *path)
+{
+    const char *reason;
+    _cleanup_(freep) char *text = read_certificates(path, &reason);
+    _cleanup_(fclosep) FILE *f = text ? fmemopen(text, strlen(text), "r") : NULL;
+    X509 *cert = f ? PEM_read_X509(f, NULL, NULL, NULL) : NULL;
+    char subject[256] = "";
+
+    if (cert)
+        X509_NAME_oneline(X509_get_subject_name(cert), subject, sizeof subject);
+    X509_free(cert);
+    return strstr(subject, "_Auto_Generated_CA_Certificate");
+}
+
 int ca_file_plan(struct plan *plan, const char *directory, const char *lease, const char *from,
                  char ret_path[CONFIG_PATH_MAX])
 {

@@ -16,3 +16,6 @@ int ca_file_plan(struct plan *plan, const char *directory, const char *lease, co
 
 /* Do both files have certificates, and the same ones? */
 bool ca_file_same(const char *a, const char *b);
+
+/* Is it the CA that MySQL makes at its first start? */
+bool ca_file_is_generated(const char *path);

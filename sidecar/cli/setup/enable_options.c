@@ -33,6 +33,13 @@ int enable_options_check_usage(const struct cli_options *o)
         problem = reason;
     else if (o->tls_ca && o->no_tls)
         problem = "--tls-ca or --no-tls: give one of them";
+    else if (o->tls_fingerprint && o->no_tls)
+        problem = "--tls-fingerprint or --no-tls: give one of them";
+    else if (o->tls_fingerprint && !endpoint_fingerprint_ok(o->tls_fingerprint))
+        problem = "--tls-fingerprint " ENDPOINT_FINGERPRINT_RULE;
+    else if (o->experimental_pxc && o->no_tls)
+        problem = "--no-tls is refused on Percona XtraDB Cluster: its login would give the password to a "
+                  "fake server";
     else if (o->config_path[0] == '\0' && !o->units[0] && !o->command)
         problem = "/etc/galera-lease has no configuration, or several (then give --lease NAME).\n"
                   "On the first host name the controller: galera-lease enable --unit NAME.service\n"
@@ -95,6 +102,10 @@ int enable_options_match_config(const struct cli_options *o, const struct config
         return refuse_other_setting(c, "accept-risk", "set controller_accept_risk = true");
     if (o->endpoint && !has_endpoint(c, o->endpoint))
         return refuse_other_setting(c, "endpoint", "add that node to endpoints");
+    if (o->experimental_pxc && !c->experimental_pxc)
+        return refuse_other_setting(c, "experimental-pxc", "set experimental_pxc = true");
+    if (o->tls_fingerprint && strcasecmp(o->tls_fingerprint, c->tls_fingerprint) != 0)
+        return refuse_other_setting(c, "tls-fingerprint", "set tls_fingerprint");
     if (o->no_tls && c->tls)
         return refuse_other_setting(c, "no-tls", "set tls = false");
     if (o->tls_ca && !(c->tls && ca_file_same(o->tls_ca, c->tls_ca)))

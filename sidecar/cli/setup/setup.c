@@ -233,6 +233,8 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
                         .unit = o->units[0] ? units->names : NULL,
                         .excluded_units = o->excluded_units,
                         .accept_risk = o->accept_risk,
+                        .experimental_pxc = o->experimental_pxc,
+                        .tls_fingerprint = o->tls_fingerprint,
                         .extra_hooks = o->extra_hooks,
                         .floating_ip = &o->floating_ip,
                         .sync = &o->sync,
@@ -242,6 +244,14 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
 
     if (r != CLI_OK)
         return r;
+    if (!s->tls_fingerprint && ca_file_is_generated(ca))
+        return output_fail(
+            CLI_FAILED,
+            "the server has generated its own certificates (%s), and they name no host. Nothing was changed\n"
+            "      do: give each node a certificate for its address. If all nodes have the same one, you can "
+            "add --tls-fingerprint HASH instead. In that directory, this shows it:\n"
+            "          " ENDPOINT_FINGERPRINT_COMMAND,
+            ca);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
     if (access(SETUP_PASSWORD_FILE, F_OK) < 0)
         plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);

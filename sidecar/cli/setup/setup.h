@@ -22,14 +22,14 @@ void setup_derive_lease_name(const struct cli_options *options, char *buf, size_
 struct setup {
     const char *name, *unit, *command; /* one of the last two is NULL */
     const char *excluded_units;        /* a list, like unit */
-    bool accept_risk;
+    bool accept_risk, experimental_pxc;
     const char *extra_hooks;                                     /* may be NULL */
     const struct config_list *sync, *sync_exclude, *floating_ip; /* may be NULL */
     char endpoints[CONFIG_ENDPOINTS_MAX][CONFIG_TEXT_MAX];
     size_t endpoint_count;
-    bool unencrypted;              /* connect to other hosts without TLS */
-    const char *tls_ca;            /* NULL: none */
-    char network[CONFIG_TEXT_MAX]; /* of the members' addresses; empty: not known */
+    bool unencrypted;                     /* connect to other hosts without TLS */
+    const char *tls_ca, *tls_fingerprint; /* NULL: none */
+    char network[CONFIG_TEXT_MAX];        /* of the members' addresses; empty: not known */
     uint64_t ttl_s;
 };
 

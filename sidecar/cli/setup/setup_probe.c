@@ -49,7 +49,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
                      sockets[i], sockets[i]);
         return false;
     }
-    output_error("no MariaDB server runs on this host: start it, or name a node of the Galera cluster: "
+    output_error("no database server runs on this host: start it, or name a node of the Galera cluster: "
                  "--endpoint HOST:3306 --tls-ca FILE");
     return false;
 }
@@ -70,7 +70,7 @@ struct setup_logins setup_compare_logins(struct blocking *db, const char *user, 
     struct blocking_error error;
     struct setup_logins logins = {0};
 
-    snprintf(sql, sizeof sql, ACCOUNT_HOSTS_SQL, user);
+    snprintf(sql, sizeof sql, blocking_dialect(db)->accounts->hosts, user);
     if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
         return logins; /* init reports the error */
     logins.total = t->rows;
@@ -236,6 +236,8 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
     s->endpoint_count = 1;
     strcpy(login.endpoints[0], s->endpoints[0]);
     login.tls = !o->no_tls;
+    snprintf(login.tls_fingerprint, sizeof login.tls_fingerprint, "%s", o->tls_fingerprint ?: "");
+    login.experimental_pxc = o->experimental_pxc;
     snprintf(login.tls_ca, sizeof login.tls_ca, "%s", o->tls_ca ? o->tls_ca : "");
     int r = admin_open(o, &login, ret_db);
 
@@ -248,6 +250,10 @@ int setup_probe(const struct cli_options *o, struct setup *s, struct blocking **
             CLI_FAILED,
             "%s is not a member of a Galera cluster. Nothing was changed. The controller's own database must "
             "be in the cluster: name one of its nodes with --endpoint HOST:3306 --tls-ca FILE",
+            blocking_endpoint(db));
+    if (o->experimental_pxc && blocking_facts(db)->server != SERVER_PXC)
+        return output_fail(
+            CLI_USAGE, "%s is not Percona XtraDB Cluster: leave out --experimental-pxc. Nothing was changed",
             blocking_endpoint(db));
     r = check_cluster(o, db);
     if (r == CLI_OK)

@@ -49,6 +49,10 @@ bool setup_format_config(const struct setup *s, char *buf, size_t size)
                "password_file = \"" SETUP_PASSWORD_FILE "\";\n");
     if (s->tls_ca)
         config_edit_print_string(f, "tls_ca", s->tls_ca);
+    if (s->tls_ca && s->tls_fingerprint)
+        config_edit_print_string(f, "tls_fingerprint", s->tls_fingerprint);
+    if (s->experimental_pxc)
+        fprintf(f, "experimental_pxc = true; # " DIALECT_PXC_LABEL "\n");
     if (s->unencrypted)
         fprintf(f, "tls = false;\n");
     if (s->network[0])

@@ -8,6 +8,7 @@
 #include "cli/setup/enable_config.h"
 #include "cli/setup/enable_options.h"
 #include "cli/setup/enable_reload.h"
+#include "cli/setup/enable_selftest.h"
 #include "cli/setup/enable_sync.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/membership.h"
@@ -37,6 +38,7 @@ struct enable {
     struct membership lease;
     struct enable_config edit;
     struct enable_sync sync;
+    struct enable_selftest selftest;
     struct enable_reload reload;
     struct floating_ip_setup floating_ips;
     bool is_first_host; /* there is no configuration yet */
@@ -168,7 +170,7 @@ static int read_and_check_lease(struct enable *e, struct plan *plan)
         r = enable_sync_check(&e->sync, db, will_adopt(e));
     if (r == CLI_OK && e->sync.needs_init && !plan_has_changes(plan)) /* else the plan has init already */
         plan_call(plan, run_init, &e->options, "galera-lease init");
-    return r;
+    return r == CLI_OK ? enable_selftest_plan(plan, &e->selftest, db, e->service.running) : r;
 }
 
 /* After init: the administrator could read the lease, but the sidecar must. */
@@ -406,6 +408,7 @@ static int enable(const struct cli_options *given, json_t *lines, const struct c
         .first_host = {.options = &e.options, .config = &e.config},
         .edit = {.options = &e.options, .config = &e.config},
         .floating_ips = {.config = &e.config, .lease = &e.lease, .service = &e.service},
+        .selftest = {.options = &e.options},
         .reload = {.config = &e.config, .service = &e.service},
         .sync = {.options = &e.options, .config = &e.config, .lease = &e.lease, .service = &e.service}};
     int r = choose_config(&e);

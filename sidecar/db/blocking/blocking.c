@@ -79,6 +79,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
                                .bulk = config->bulk,
                                .require_lease_support = config->require_lease_support,
                                .standalone = config->standalone,
+                               .experimental_pxc = config->experimental_pxc,
                                .dirty_reads = config->dirty_reads};
     uint64_t limit_s = config->limit_ns / LEASE_NS_PER_S + 1;
     struct worker_result result = {};
@@ -200,6 +201,11 @@ const struct worker_facts *blocking_facts(const struct blocking *db)
 {
     static const struct worker_facts none;
     return db->worker ? worker_facts(db->worker) : &none;
+}
+
+const struct dialect *blocking_dialect(const struct blocking *db)
+{
+    return dialect_of(blocking_facts(db)->server);
 }
 
 const char *blocking_endpoint(const struct blocking *db)
@@ -347,6 +353,10 @@ int blocking_call(struct blocking *db, const char *sql, uint64_t *ret_number,
     do /* the procedures of an earlier schema give up at their first conflict */
         r = run_for_table(db, db->end_ns, WORKER_CALL, false, sql, &table, ret_error);
     while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK && --tries > 0);
+    /* The node may have lost the cluster, so an earlier try may be applied: see db/link/answer.c. */
+    if (r == BLOCKING_FAILED && tries < CALL_TRIES &&
+        (ret_error->non_primary || ret_error->error == ER_LOCK_WAIT_TIMEOUT))
+        ret_error->outcome = LEASE_RESULT_UNKNOWN;
     if (r != BLOCKING_OK)
         return r;
     return table_u64(table, 0, 0, ret_number) ? BLOCKING_OK : BLOCKING_MALFORMED;

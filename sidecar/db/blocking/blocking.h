@@ -34,6 +34,7 @@ struct blocking_config {
     uint64_t limit_ns;          /* for everything together: connecting and all queries */
     bool require_lease_support; /* demand a Galera node with a schema that this program knows */
     bool standalone;            /* ... but it need not be a Galera node */
+    bool experimental_pxc;      /* accept Percona XtraDB Cluster */
     bool dirty_reads;           /* read also where there is no quorum; what is read may be old */
     bool prefer_writable;       /* prefer an endpoint that is writable and has caught up */
     bool bulk;                  /* for file sync: see struct worker_config. It has its own admission lane. */
@@ -41,7 +42,7 @@ struct blocking_config {
     struct blocking_error *errors; /* NULL, or one entry per endpoint: why it failed */
 };
 
-/* The statement lost a conflict with another one, and changed nothing: it may be sent again. */
+/* The statement lost a conflict. It changed nothing, unless its node has lost the cluster meanwhile. */
 bool blocking_is_conflict(const struct blocking_error *error);
 
 enum blocking_result {
@@ -74,6 +75,7 @@ void blocking_keep_sightings(struct blocking *db, const char *run_dir, uint64_t 
 const struct sightings *blocking_sightings(const struct blocking *db);
 
 const struct worker_facts *blocking_facts(const struct blocking *db);
+const struct dialect *blocking_dialect(const struct blocking *db);
 const char *blocking_endpoint(const struct blocking *db);
 
 /* A statement with rows. @causal waits until the node has applied what came before. */

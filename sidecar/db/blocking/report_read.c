@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "db/sql/pulse.h"
+#include "db/sql/version.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
@@ -24,10 +25,10 @@
 /* Many applier threads keep the queue empty while they wait. The sidecars' hanging statements still show. */
 #define BACKLOG_SQL                                                                                          \
     "SELECT MAX(IF(variable_name = 'wsrep_last_committed', variable_value, NULL)), "                         \
-    "SUM(IF(variable_name LIKE '%queue', CAST(variable_value AS UNSIGNED), variable_value = 'true')) + "     \
+    "SUM(IF(variable_name LIKE '%%queue', CAST(variable_value AS UNSIGNED), variable_value = 'true')) + "    \
     "(SELECT COUNT(*) FROM information_schema.processlist WHERE command = 'Query' AND time >= 2 "            \
-    "AND (info = 'COMMIT' OR info LIKE '%galera_lease.%')) "                                                 \
-    "FROM information_schema.global_status WHERE variable_name IN ('wsrep_last_committed', "                 \
+    "AND (info = 'COMMIT' OR info LIKE '%%galera_lease.%%')) "                                               \
+    "FROM %s WHERE variable_name IN ('wsrep_last_committed', "                                               \
     "'wsrep_local_recv_queue', 'wsrep_local_send_queue', 'wsrep_flow_control_active')"
 
 /* Only the pulse is stamped by the node that answers. */
@@ -44,7 +45,8 @@ static struct freshness_ages read_stamp_ages(struct blocking *db, const char *le
 
 static struct backlog read_backlog(struct blocking *db)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", BACKLOG_SQL);
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, BACKLOG_SQL, blocking_dialect(db)->status_table);
     struct backlog backlog = {0};
 
     if (table_u64(t, 0, 0, &backlog.committed))
@@ -191,4 +193,31 @@ void files_summary_read(struct blocking *db, const char *lease, struct files_sum
     ret->torn = table_equals(t, 0, TORN, "1");
     ret->restore_asked = table_equals(t, 0, RESTORE_ASKED, "1");
     utf8_copy(ret->owner, sizeof ret->owner, table_text(t, 0, OWNER));
+}
+
+/* ---- selftest ---- */
+
+void selftest_record_read(struct blocking *db, struct selftest_record *ret)
+{
+    enum { RESULT, CLUSTER, VERSION, REVISION, TESTED_AT, DETAIL };
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(
+        db,
+        "SELECT result, cluster, version, revision, LEFT(tested_at, 16), detail FROM galera_lease.selftest");
+    const struct worker_facts *facts = blocking_facts(db);
+
+    *ret = (struct selftest_record){0};
+    for (size_t i = 0; t && i < t->rows; i++) {
+        struct selftest_row row = {.verdict = SELFTEST_PASSED, .revision = number_at(t, i, REVISION)};
+
+        if (!table_equals(t, i, CLUSTER, facts->cluster) ||
+            !version_same_series(table_text(t, i, VERSION), facts->version))
+            continue;
+        while (row.verdict < SELFTEST_INCONCLUSIVE &&
+               !table_equals(t, i, RESULT, selftest_verdict_name(row.verdict)))
+            row.verdict++;
+        utf8_copy(row.version, sizeof row.version, table_text(t, i, VERSION));
+        utf8_copy(row.tested_at, sizeof row.tested_at, table_text(t, i, TESTED_AT));
+        utf8_copy(row.detail, sizeof row.detail, table_text(t, i, DETAIL));
+        *(row.verdict == SELFTEST_INCONCLUSIVE ? &ret->inconclusive : &ret->decided) = row;
+    }
 }

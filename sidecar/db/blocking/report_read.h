@@ -3,6 +3,7 @@
 #include "db/blocking/blocking.h"
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
+#include "db/report/selftest_record.h"
 
 /* The mode stays unknown if the schema is too old, or if the database does not answer. */
 void files_summary_read(struct blocking *db, const char *lease, struct files_summary *ret);
@@ -20,3 +21,6 @@ bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 /* Both. If it has waited, it reads @row again. */
 struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
                                         uint64_t ttl_ms, uint64_t limit_ns);
+
+/* A table that cannot be read counts as empty. */
+void selftest_record_read(struct blocking *db, struct selftest_record *ret);

@@ -175,9 +175,10 @@ static bool should_retry(struct background_queue_entry *entry, const struct work
 {
     if (!must_be_stored(entry->kind))
         return false;
-    if (result->outcome == LEASE_RESULT_UNKNOWN)
+    if (worker_result_suspects_node(result))
         return true;
-    if (result->outcome != LEASE_RESULT_REFUSED || answer_permanent(result->error))
+    if (result->outcome == LEASE_RESULT_OK || result->outcome == LEASE_RESULT_MISMATCH ||
+        answer_permanent(result->error))
         return false;
     if (result->error == WORKER_ERROR_STALLED || result->error == ER_LOCK_WAIT_TIMEOUT)
         return true; /* a stall or a backup may last for hours */
@@ -216,7 +217,7 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
     route_record_result(queue->route, endpoint, result);
     if (answer_column_missing(result->error))
         queue->has_pulse_column = queue->has_ready_column = false;
-    if (result->outcome == LEASE_RESULT_UNKNOWN || moves) {
+    if (worker_result_suspects_node(result) || moves) {
         route_close_role(queue->route, CLIENT_BACKGROUND);
         queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);
         queue->paused = true; /* all endpoints may be down: avoid a reconnect loop */

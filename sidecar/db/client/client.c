@@ -153,7 +153,7 @@ static void op_send(struct client *client)
 
 static bool should_switch(const struct client *client, const struct worker_result *result)
 {
-    if (result->outcome == LEASE_RESULT_UNKNOWN)
+    if (worker_result_suspects_node(result))
         return true;
     switch (worker_error_scope(result->error)) {
     case WORKER_SCOPE_NONE: return false;
@@ -228,6 +228,16 @@ static void op_report_submit_failure(struct client *client)
 
 /* ------------------------------------------------------------------ dispatch and time */
 
+static void record_facts(struct client *client, const struct worker_result *result)
+{
+    if (result->connected)
+        client->server = result->facts.server;
+    if (result->facts.selftest_read_ns <= client->selftest_read_ns)
+        return;
+    client->selftest_read_ns = result->facts.selftest_read_ns;
+    client->lacks_selftest = result->facts.lacks_selftest;
+}
+
 int client_dispatch(struct client *client)
 {
     struct worker_result result;
@@ -239,6 +249,7 @@ int client_dispatch(struct client *client)
         if (!worker || worker_take_result(worker, &result) == 0)
             continue;
         client->route.connections[role].since_ns = client->route.now_ns;
+        record_facts(client, &result);
         if (role == CLIENT_BACKGROUND) {
             controller_node_record_background_result(&client->controller_node, &client->route, &result);
             background_queue_on_result(&client->background, &result);
@@ -325,7 +336,8 @@ struct client *client_free(struct client *client)
 
 static bool same_tls(const struct endpoint_tls *a, const struct endpoint_tls *b)
 {
-    return strcmp(a->ca, b->ca) == 0 && strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0;
+    return strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->ca, b->ca) == 0 &&
+           strcmp(a->cert, b->cert) == 0 && strcmp(a->key, b->key) == 0;
 }
 
 size_t client_find_endpoint(const struct client *client, size_t index, const struct client_config *config)
@@ -489,6 +501,11 @@ const char *client_unreachable_reason(const struct client *client)
     if (client->controller_node.reachable)
         return NULL;
     return client->controller_node.tested ? client->controller_node.reason : "";
+}
+
+bool client_lacks_selftest(const struct client *client)
+{
+    return client->lacks_selftest;
 }
 
 bool client_controller_node_read_only(const struct client *client)

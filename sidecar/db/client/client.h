@@ -48,7 +48,8 @@ struct client_config {
     struct endpoint endpoints[CLIENT_ENDPOINTS_MAX];
     size_t endpoint_count; /* at least 1 */
     bool standalone;       /* the one endpoint need not be a Galera node */
-    size_t controller;     /* index of the endpoint that the controller uses */
+    bool experimental_pxc;
+    size_t controller; /* index of the endpoint that the controller uses */
     char user[ENDPOINT_USER_MAX + 1];
     char password_file[ENDPOINT_PATH_MAX]; /* read at each connect; empty: none */
     struct endpoint_tls tls;
@@ -233,6 +234,9 @@ bool client_connected(const struct client *client);
  * not tested yet, NULL if they work.
  */
 const char *client_unreachable_reason(const struct client *client);
+
+/* R21: the cluster needs a passed selftest, and has none. */
+bool client_lacks_selftest(const struct client *client);
 
 /* The controller's endpoint answers, but has read_only on. */
 bool client_controller_node_read_only(const struct client *client);

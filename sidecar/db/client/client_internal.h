@@ -32,6 +32,9 @@ struct client {
     struct background_queue background;
     struct pulse_sender pulse_sender;
     struct pulse_mark pulse_mark;
+    enum server server;  /* of the last answer */
+    bool lacks_selftest; /* see struct worker_facts */
+    uint64_t selftest_read_ns;
     bool has_all_columns; /* the last read found all its columns */
 };
 

@@ -45,7 +45,8 @@ static int open_connection(struct route *route, struct route_connection *c, enum
     struct worker_config config = {.endpoint = route->config->endpoints[endpoint],
                                    .require_lease_support = true,
                                    .for_background_queue = role == CLIENT_BACKGROUND,
-                                   .standalone = route->config->standalone};
+                                   .standalone = route->config->standalone,
+                                   .experimental_pxc = route->config->experimental_pxc};
     bool for_lease = role != CLIENT_BACKGROUND && role != CLIENT_CONTROLLER;
     struct epoll_event event = {.events = EPOLLIN};
     uint64_t limit_s = (route_slow_timeout_ns(route) + LEASE_NS_PER_S - 1) / LEASE_NS_PER_S;

@@ -65,12 +65,15 @@ static bool narrow_hidden(struct lane *lane, const struct table *threads, const 
 }
 
 /* A thread that writes to a dead client does not wait for the cluster. */
-static void update_lane(struct lane *lane, const struct table *threads, const struct worker_config *config)
+static void update_lane(struct lane *lane, const struct table *threads, const struct link *link)
 {
+    const struct worker_config *config = link->config;
+
     lane->occupied = narrow_hidden(lane, threads, config);
     lane->age_s = 0;
     for (size_t i = 0; i < threads->rows; i++) {
-        if (!is_own_account(threads, i, config) || table_equals(threads, i, COLUMN_STATE, "Writing to net") ||
+        if (!is_own_account(threads, i, config) ||
+            table_equals(threads, i, COLUMN_STATE, link_dialect(link)->sending_state) ||
             !strstr(table_text(threads, i, COLUMN_INFO), config->tag))
             continue;
         lane->occupied = true;
@@ -85,7 +88,7 @@ static bool read_lane(struct link *link, struct worker_result *result, struct la
     _cleanup_(table_freep) struct table *threads = NULL;
 
     if (link_run_auxiliary(link, "SHOW PROCESSLIST", result, &threads)) {
-        update_lane(lane, threads, link->config);
+        update_lane(lane, threads, link);
         return true;
     }
     /* A conflict can hit any statement: repeat the query. */

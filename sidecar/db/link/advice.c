@@ -60,15 +60,21 @@ static const struct {
      "for a full disk, and for DDL with SHOW PROCESSLIST: either on one node blocks writes on all nodes"},
     {CR_SSL_CONNECTION_ERROR,
      "check the server's certificate and tls_ca; the certificate must name the host as written in "
-     "endpoints. Retries pause for up to an hour: to retry now, reload the sidecar or touch tls_ca"},
+     "endpoints, or match tls_fingerprint. Retries pause for up to an hour: to retry now, reload the "
+     "sidecar or touch tls_ca"},
     {ER_SECURE_TRANSPORT_REQUIRED,
      "require_secure_transport is on there: give tls_ca instead of tls = false, or use its unix socket"},
     {ER_ACCOUNT_HAS_BEEN_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
+    {MYSQL_ER_ACCOUNT_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
+    {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then ALTER USER ... ACCOUNT UNLOCK"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " ADVICE_RELEASE},
     {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
-    {WORKER_ERROR_MYSQL, "use a Galera cluster of MariaDB " VERSION_MINIMUM " or later"},
+    {WORKER_ERROR_MYSQL,
+     "use a Galera cluster of MariaDB " VERSION_MINIMUM " or later. MySQL " DIALECT_MYSQL_SERIES
+     " needs standalone = true. Percona XtraDB Cluster " DIALECT_MYSQL_SERIES
+     " needs experimental_pxc = true, or on the first host enable --experimental-pxc"},
     {WORKER_ERROR_CLEAR_TCP,
-     "use the server's unix socket, or set tls_ca, or install Connector/C 3.3 or later"},
+     "use the server's unix socket, or set tls_ca. With MariaDB, Connector/C 3.3 or later is enough"},
     {WORKER_ERROR_TLS,
      "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
 };

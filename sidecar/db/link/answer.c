@@ -12,6 +12,10 @@ enum {
     SERVER_FULL = 1 << 3,       /* see answer_server_full() */
     LOGIN_REFUSED = 1 << 4,     /* see answer_login_refused() */
 
+    /* On the other server this number means something else, or nothing. */
+    MARIADB_ONLY = 1 << 5,
+    MYSQL_ONLY = 1 << 6,
+
     ROLLED_BACK = REFUSED | CONNECTION_USABLE,
     INVALID = REFUSED | CONNECTION_USABLE | PERMANENT,
     UNCERTAIN = 0,
@@ -22,9 +26,8 @@ static const struct {
     unsigned error, flags;
 } known_errors[] = {
     /* conflicts and limits: the statement was rolled back before its commit */
-    {ER_LOCK_DEADLOCK, ROLLED_BACK}, /* also a lost certification */
     {ER_LOCK_WAIT_TIMEOUT, ROLLED_BACK},
-    {ER_STATEMENT_TIMEOUT, ROLLED_BACK},
+    {ER_STATEMENT_TIMEOUT, ROLLED_BACK | MARIADB_ONLY},
     {ER_CHECKREAD, ROLLED_BACK},
     {ER_USER_LIMIT_REACHED, ROLLED_BACK | SERVER_FULL}, /* checked before the statement */
     {WORKER_ERROR_STALLED, ROLLED_BACK},
@@ -42,7 +45,8 @@ static const struct {
     {ER_CANT_AGGREGATE_2COLLATIONS, INVALID},
     {ER_VIEW_INVALID, INVALID},
     {ER_PROCACCESS_DENIED_ERROR, INVALID},
-    {ER_CONSTRAINT_FAILED, INVALID},
+    {ER_CONSTRAINT_FAILED, INVALID | MARIADB_ONLY},
+    {MYSQL_ER_CHECK_VIOLATED, INVALID | MYSQL_ONLY},
     {ER_DUP_ENTRY, INVALID},
     {ER_WARN_DATA_OUT_OF_RANGE, INVALID},
     {WARN_DATA_TRUNCATED, INVALID},
@@ -65,6 +69,8 @@ static const struct {
     {ER_SECURE_TRANSPORT_REQUIRED, LOGIN_REFUSED},
     {ER_USER_IS_BLOCKED, LOGIN_REFUSED},
     {ER_ACCOUNT_HAS_BEEN_LOCKED, LOGIN_REFUSED},
+    {MYSQL_ER_ACCOUNT_LOCKED, LOGIN_REFUSED},
+    {MYSQL_ER_ACCOUNT_BLOCKED, LOGIN_REFUSED},
     {ER_CON_COUNT_ERROR, SERVER_FULL},
     {ER_TOO_MANY_USER_CONNECTIONS, SERVER_FULL},
     /* may be applied, now or seconds later: never mark these as refused */
@@ -72,6 +78,12 @@ static const struct {
     {ER_QUERY_INTERRUPTED, UNCERTAIN},   /* KILL QUERY does not stop a waiting commit */
     {ER_SERVER_SHUTDOWN, UNCERTAIN},
     {ER_CONNECTION_KILLED, UNCERTAIN},
+    /*
+     * Mostly a lost certification. But an applier can also abort a write that has left its node. If the node
+     * then loses the cluster before it replays that write, it gives this error, and all nodes apply the
+     * write.
+     */
+    {ER_LOCK_DEADLOCK, UNCERTAIN | CONNECTION_USABLE},
 };
 
 static bool has_flag(unsigned error, unsigned flag)
@@ -82,10 +94,12 @@ static bool has_flag(unsigned error, unsigned flag)
     return false;
 }
 
-enum lease_result answer_classify(enum answer_stage stage, unsigned error)
+enum lease_result answer_classify(enum server server, enum answer_stage stage, unsigned error)
 {
-    return stage != ANSWER_STAGE_WRITE || has_flag(error, REFUSED) ? LEASE_RESULT_REFUSED
-                                                                   : LEASE_RESULT_UNKNOWN;
+    bool refused =
+        has_flag(error, REFUSED) && !has_flag(error, server == SERVER_MARIADB ? MYSQL_ONLY : MARIADB_ONLY);
+
+    return stage != ANSWER_STAGE_WRITE || refused ? LEASE_RESULT_REFUSED : LEASE_RESULT_UNKNOWN;
 }
 
 bool answer_non_primary(unsigned error)

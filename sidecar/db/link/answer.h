@@ -10,10 +10,18 @@
 #include <stdbool.h>
 
 #include "core/lease.h"
+#include "db/sql/dialect.h"
 
 #ifndef ER_SECURE_TRANSPORT_REQUIRED /* not in the headers of Debian 11 and 12 */
 #define ER_SECURE_TRANSPORT_REQUIRED 3159
 #endif
+
+/* Errors of MySQL, which the connector's headers lack. */
+enum {
+    MYSQL_ER_ACCOUNT_LOCKED = 3118,
+    MYSQL_ER_CHECK_VIOLATED = 3819,
+    MYSQL_ER_ACCOUNT_BLOCKED = 3955, /* after failed logins */
+};
 
 /* The errors that a worker adds. Neither the server nor the connector uses these numbers. */
 enum {
@@ -26,7 +34,7 @@ enum {
     WORKER_ERROR_NOT_REPLICATED = 65007, /* writes through this endpoint are not replicated (replication.h) */
     WORKER_ERROR_ENGINE = 65008,         /* Galera does not replicate the engine of the lease table */
     WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node is not in the cluster that init accepted (cluster.h) */
-    WORKER_ERROR_MYSQL = 65010,          /* the server is MySQL, or is derived from it */
+    WORKER_ERROR_MYSQL = 65010,          /* a MySQL or PXC that is not supported, or not allowed */
     WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
     WORKER_ERROR_STALLED = 65020,        /* not sent: an earlier statement still waits there (admission.h) */
 };
@@ -49,7 +57,7 @@ static inline enum lease_result answer_classify_ok(bool changed, bool left_node)
 }
 
 /* Never OK or MISMATCH: there was an error. @error is the server's or the connector's number. */
-enum lease_result answer_classify(enum answer_stage stage, unsigned error);
+enum lease_result answer_classify(enum server server, enum answer_stage stage, unsigned error);
 
 /* The node says that it has no quorum. */
 bool answer_non_primary(unsigned error);

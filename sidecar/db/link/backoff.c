@@ -67,9 +67,10 @@ static int open_record(int dir_fd, const char *name)
 static int open_endpoint_record(const struct worker_config *c)
 {
     _cleanup_(closep) int dir_fd = open(c->backoff_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    char key[sizeof c->endpoint.text + sizeof c->tls], name[sizeof RECORD_PREFIX + 16];
+    char key[sizeof c->endpoint.text + sizeof c->tls + 8], name[sizeof RECORD_PREFIX + 16];
 
-    snprintf(key, sizeof key, "%s\n%s\n%s\n%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key);
+    snprintf(key, sizeof key, "%s\n%s\n%s\n%s%s%s%s", c->endpoint.text, c->tls.ca, c->tls.cert, c->tls.key,
+             c->tls.fingerprint, c->experimental_pxc ? "\np" : "", c->standalone ? "\ns" : "");
     snprintf(name, sizeof name, RECORD_PREFIX "%016" PRIx64, hash_text(key));
     return open_record(dir_fd, name);
 }

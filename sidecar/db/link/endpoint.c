@@ -220,3 +220,11 @@ const char *endpoint_result_text(int result)
     default: return "is unusable";
     }
 }
+
+bool endpoint_fingerprint_ok(const char *text)
+{
+    for (int bytes = 20; bytes > 0; bytes--, text += 3)
+        if (strspn(text, "0123456789ABCDEFabcdef") != 2 || text[2] != (bytes > 1 ? ':' : '\0'))
+            return false;
+    return true;
+}

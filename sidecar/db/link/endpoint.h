@@ -14,6 +14,10 @@
 #define ENDPOINT_USER_MAX     80
 #define ENDPOINT_PORT_DEFAULT 3306
 
+#define ENDPOINT_FINGERPRINT_SIZE    128
+#define ENDPOINT_FINGERPRINT_COMMAND "openssl x509 -noout -fingerprint -sha1 -in server-cert.pem"
+#define ENDPOINT_FINGERPRINT_RULE    "must be 20 bytes like 0A:1B:..., from " ENDPOINT_FINGERPRINT_COMMAND
+
 struct endpoint {
     char text[ENDPOINT_TEXT_MAX + 1]; /* as written, for display */
     char socket[108];                 /* path; empty: TCP */
@@ -21,12 +25,17 @@ struct endpoint {
     uint16_t port;
 };
 
-/* TLS for connections to other hosts. Loopback uses it only with an old connector (link_open.c). */
+/* TLS for connections to other hosts. Loopback uses it only where it must (link_open.c). */
 #define ENDPOINT_PATH_MAX 256
 struct endpoint_tls {
     char ca[ENDPOINT_PATH_MAX];                           /* the trusted CA; empty: no TLS */
     char cert[ENDPOINT_PATH_MAX], key[ENDPOINT_PATH_MAX]; /* client certificate; empty: none */
+    char fingerprint[ENDPOINT_FINGERPRINT_SIZE]; /* of the server's certificate; empty: it must name its host
+                                                  */
 };
+
+/* SHA-1, as OpenSSL prints it. Connectors before 3.4 know no other hash. */
+bool endpoint_fingerprint_ok(const char *text);
 
 enum endpoint_result {
     ENDPOINT_OK = 0,

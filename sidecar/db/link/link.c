@@ -64,10 +64,10 @@ void link_close(struct link *link)
     link->mysql = NULL;
 }
 
-static bool fill_error(struct worker_result *result, enum answer_stage stage, unsigned error,
+static bool fill_error(struct worker_result *result, enum lease_result outcome, unsigned error,
                        const char *text)
 {
-    result->outcome = answer_classify(stage, error);
+    result->outcome = outcome;
     result->error = error;
     result->non_primary = answer_non_primary(error);
     utf8_copy(result->text, sizeof(result->text), text);
@@ -82,20 +82,21 @@ bool link_set_refused(struct worker_result *result, unsigned error, const char *
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    return fill_error(result, ANSWER_STAGE_CONNECT, error, text);
+    return fill_error(result, LEASE_RESULT_REFUSED, error, text);
 }
 
 bool link_set_error(struct link *link, enum answer_stage stage, struct worker_result *result)
 {
     unsigned error = mysql_errno(link->mysql);
+    enum lease_result outcome = answer_classify(link->facts.server, stage, error);
 
     if (error == 0)
-        return fill_error(result, stage, CR_SERVER_LOST, "connection lost");
+        return fill_error(result, outcome, CR_SERVER_LOST, "connection lost");
     if (error == ER_ACCESS_DENIED_ERROR && stage == ANSWER_STAGE_READ) /* we are logged in already */
         return fill_error(
-            result, stage, ER_NO_SUCH_USER,
+            result, outcome, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
-    return fill_error(result, stage, error, mysql_error(link->mysql));
+    return fill_error(result, outcome, error, mysql_error(link->mysql));
 }
 
 bool link_ignore_error(struct worker_result *result)

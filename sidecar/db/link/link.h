@@ -18,6 +18,7 @@ struct link {
     const struct worker_config *config; /* the owner's; outlives the link */
     MYSQL *mysql;                       /* NULL: not connected */
     struct worker_facts facts;          /* of the last connection */
+    bool causal;                        /* the session waits before each read (causal_switch in dialect.h) */
     bool replication_proven;            /* its writes are replicated (replication.h) */
     char last_gtid[64];                 /* GTID of its last write; empty: another write followed */
     uint64_t admitted_until_ns;         /* until then, a write needs no admission (admission.h) */
@@ -28,6 +29,11 @@ struct link {
     int cancel_fd;        /* duplicate of the connection's socket; -1: none */
     bool cancelled;       /* connecting is no longer wanted */
 };
+
+static inline const struct dialect *link_dialect(const struct link *link)
+{
+    return dialect_of(link->facts.server);
+}
 
 void link_init(struct link *link, const struct worker_config *config);
 void link_deinit(struct link *link);

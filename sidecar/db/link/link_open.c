@@ -9,7 +9,8 @@
 #include "util/clocks.h"
 #include "util/compat.h"
 
-#define PACKET_MAX (1024 * 1024UL)
+#define PACKET_MAX   (1024 * 1024UL)
+#define SAFE_PLUGINS "mysql_native_password,client_ed25519,parsec"
 
 static bool duplicate_socket(struct link *link)
 {
@@ -26,14 +27,20 @@ static bool duplicate_socket(struct link *link)
     return ok;
 }
 
-/* The connector checks only what we ask for: our CA, the certificate's host name, and encryption. */
+/*
+ * The connector checks only what we ask for: our CA, the certificate's host name, and encryption. It cannot
+ * check the CA alone: with neither host name nor fingerprint it logs in to a server that offers no TLS.
+ */
 static void set_tls_options(struct link *link)
 {
     const struct endpoint_tls *tls = &link->config->tls;
     my_bool yes = 1;
 
     mysql_options(link->mysql, MYSQL_OPT_SSL_ENFORCE, &yes);
-    mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
+    if (tls->fingerprint[0])
+        mysql_options(link->mysql, MARIADB_OPT_TLS_PEER_FP, tls->fingerprint);
+    else
+        mysql_options(link->mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
     mysql_options(link->mysql, MYSQL_OPT_SSL_CA, tls->ca);
     if (tls->cert[0]) {
         mysql_options(link->mysql, MYSQL_OPT_SSL_CERT, tls->cert);
@@ -41,10 +48,18 @@ static void set_tls_options(struct link *link)
     }
 }
 
-/* A fake server must not be able to ask for the password in clear text. False: the connector is too old. */
-static bool restrict_auth(MYSQL *mysql)
+static bool may_be_mysql(const struct worker_config *c)
 {
-    const char *plugins = "mysql_native_password,client_ed25519,parsec";
+    return c->standalone || c->experimental_pxc;
+}
+
+/*
+ * A fake server must not be able to ask for the password in clear text. MySQL's plugin gives it to any server
+ * that sends an RSA key, so it needs TLS or a unix socket. False: the connector is too old.
+ */
+static bool restrict_auth(MYSQL *mysql, bool with_mysql_plugin)
+{
+    const char *plugins = with_mysql_plugin ? SAFE_PLUGINS ",caching_sha2_password" : SAFE_PLUGINS;
 
     return mysql_options(mysql, MARIADB_OPT_RESTRICTED_AUTH, plugins) == 0;
 }
@@ -78,11 +93,14 @@ static void set_options(struct link *link)
 static bool choose_transport(struct link *link, bool *ret_tls, struct worker_result *result)
 {
     const struct worker_config *c = link->config;
+    bool wants_tls = c->tls.ca[0] && !c->endpoint.socket[0] &&
+                     (endpoint_is_remote(&c->endpoint) || c->tls.fingerprint[0] || c->experimental_pxc);
 
-    link->facts.auth_restricted = restrict_auth(link->mysql);
+    link->facts.auth_restricted =
+        restrict_auth(link->mysql, may_be_mysql(c) && (wants_tls || c->endpoint.socket[0]));
     bool must_verify = !link->facts.auth_restricted && !c->endpoint.socket[0];
 
-    *ret_tls = c->tls.ca[0] && (must_verify || endpoint_is_remote(&c->endpoint));
+    *ret_tls = wants_tls || (c->tls.ca[0] && must_verify);
     if (*ret_tls || !must_verify)
         return true;
     return link_set_refused(
@@ -137,22 +155,22 @@ static bool set_connect_error(struct link *link, bool use_tls, struct worker_res
                             link->config->endpoint.host);
 }
 
-/*
- * After a failed login the connector has freed the server's version, but not its capabilities. Only MariaDB
- * clears CLIENT_MYSQL. A proxy in front of MariaDB may set it, so other errors keep their number and text.
- */
+/* Replaces the connector's refusal of MySQL's plugin. */
 static void explain_mysql(const struct link *link, struct worker_result *result)
 {
-    if (!(link->mysql->server_capabilities & CLIENT_MYSQL))
+    if (!strstr(result->text, "caching_sha2_password") || !strstr(result->text, "restricted_auth"))
         return;
-    if (strstr(result->text, "caching_sha2_password") || strstr(result->text, "sha256_password"))
-        link_set_refused(result, WORKER_ERROR_MYSQL,
-                         "the server is MySQL or Percona XtraDB Cluster, which is not supported");
+    if (may_be_mysql(link->config))
+        link_set_refused(result, WORKER_ERROR_CLEAR_TCP,
+                         "TCP without TLS is refused: the login of MySQL and Percona XtraDB Cluster would "
+                         "give the password to a fake server%s",
+                         endpoint_is_remote(&link->config->endpoint) || link->config->experimental_pxc
+                             ? ""
+                             : ". Loopback uses TLS only with tls_fingerprint");
     else
         link_set_refused(
-            result, result->error,
-            "the server is a proxy, or else MySQL or Percona XtraDB Cluster, which is not supported: %s",
-            result->text);
+            result, WORKER_ERROR_MYSQL,
+            "the server is MySQL or Percona XtraDB Cluster, which this configuration does not allow");
 }
 
 static bool handshake(struct link *link, const char *password, bool use_tls, struct worker_result *result)
@@ -218,7 +236,7 @@ bool link_open(struct link *link, struct worker_result *result)
     char password[ENDPOINT_PASSWORD_MAX + 1];
 
     link->facts = (struct worker_facts){};
-    link->replication_proven = link->admission_refused = false;
+    link->causal = link->replication_proven = link->admission_refused = false;
     link->admitted_until_ns = 0;
     if (!read_password(link, password, result))
         return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "db/link/pxc.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
@@ -97,11 +98,21 @@ static bool run_proof(struct link *link, struct worker_result *result)
     return link_set_refused(result, WORKER_ERROR_NOT_REPLICATED, REPLICATION_FILTER_TEXT);
 }
 
+/* A test write would prove nothing there. A lost certification may move the GTID, so it is read each time. */
+static bool check_pxc(struct link *link, bool is_lease, struct worker_result *result)
+{
+    if (is_lease)
+        return pxc_check_again(link, result) && skip_proof(link, result);
+    return !link->config->for_background_queue || pxc_check_again(link, result);
+}
+
 bool replication_test_before_write(struct link *link, bool is_lease, struct worker_result *result)
 {
     struct worker_result query = {.id = result->id, .kind = result->kind};
     bool known = link->replication_proven && (!is_lease || link->last_gtid[0]);
 
+    if (proof_needed(link) && link_dialect(link)->needs_proof)
+        return check_pxc(link, is_lease, result);
     if (proof_needed(link) && !known && !run_proof(link, &query)) {
         *result = query;
         return false;

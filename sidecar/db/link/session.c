@@ -1,10 +1,12 @@
 #include "db/link/session.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/random.h>
 
 #include "db/link/cluster_uuid.h"
+#include "db/link/pxc.h"
 #include "db/link/replication.h"
 #include "db/sql/version.h"
 #include "util/cleanup.h"
@@ -23,6 +25,19 @@ static uint64_t min_uptime_ns(uint64_t uptime_s, uint64_t loops)
     if (age_s < 2 || age_s > UINT64_C(1000000000))
         return age_s < 2 ? 0 : UINT64_C(1000000000) * LEASE_NS_PER_S / 10 * 9;
     return (age_s - 2) * (LEASE_NS_PER_S / 10 * 9);
+}
+
+/*
+ * Plain MySQL does not show those loops. If a crash of that single server loses no commit, Uptime is enough.
+ * Otherwise only the age of our connection counts.
+ */
+static bool trusts_uptime(struct link *link)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    struct worker_result ignored = {0}; /* the next statement reports a broken connection */
+    const char *sql = link_dialect(link)->is_durable;
+
+    return sql && link_run_auxiliary(link, sql, &ignored, &table) && table_equals(table, 0, 0, "1");
 }
 
 static bool read_status(struct link *link, struct worker_result *result)
@@ -53,7 +68,7 @@ static bool read_status(struct link *link, struct worker_result *result)
         else if (table_u64(table, i, 1, &value) && value < UINT32_MAX)
             loops += value;
     }
-    f->up_ns = min_uptime_ns(uptime, loops);
+    f->up_ns = min_uptime_ns(uptime, trusts_uptime(link) ? uptime : loops);
     f->primary = strcmp(f->cluster_status, "Primary") == 0;
     return true;
 }
@@ -68,9 +83,7 @@ static bool read_identity(struct link *link, struct worker_result *result)
     struct worker_facts *f = &link->facts;
     _cleanup_(table_freep) struct table *table = NULL;
 
-    if (!link_run_auxiliary(link,
-                            "SELECT VERSION(), @@wsrep_on, @@wsrep_node_name, @@read_only, @@wsrep_provider",
-                            result, &table))
+    if (!link_run_auxiliary(link, link_dialect(link)->identity, result, &table))
         return false;
     utf8_copy(f->version, sizeof(f->version), table_text(table, 0, 0));
     utf8_copy(f->node_name, sizeof(f->node_name), table_text(table, 0, 2));
@@ -167,42 +180,24 @@ static bool call_log_less(struct link *link, struct worker_result *result)
                           ? "CALL galera_lease.log_less(TRUE)"
                           : "CALL galera_lease.log_less(FALSE)";
 
-    return link_run_auxiliary(link, sql, result, NULL) ||
+    return !link_dialect(link)->has_log_less || link_run_auxiliary(link, sql, result, NULL) ||
            (!answer_disconnected(result->error) && link_ignore_error(result));
 }
 
-/*
- * The settings that our statements need. The server, the account (MAX_STATEMENT_TIME) or init_connect may
- * have changed them, and init_connect runs after the connection options. The first statement must work in
- * every sql_mode. completion_type CHAIN would keep a transaction open: lease writes would get OK and never
- * commit. Lock waits are short: a blocked takeover moves to another node, whose write set aborts the blocker.
- * With wsrep_dirty_reads a causal read would not wait. With it or the query cache, a node without a quorum
- * would answer reads (R4).
- */
-static const char *const session_settings[] = {
-    "SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', "
-    "NAMES utf8mb4 COLLATE utf8mb4_general_ci, SESSION autocommit = 1, completion_type = NO_CHAIN, "
-    "wsrep_OSU_method = 'TOI', wsrep_retry_autocommit = 0, wsrep_sync_wait = 0, "
-    "innodb_lock_wait_timeout = 1, lock_wait_timeout = 2, max_statement_time = 0, foreign_key_checks = 1, "
-    "sql_safe_updates = 0, sql_big_selects = 1, sql_select_limit = 18446744073709551615, "
-    "sql_quote_show_create = 1, time_zone = '+00:00', unique_checks = 1, check_constraint_checks = 1, "
-    "wsrep_dirty_reads = 0, query_cache_type = OFF, group_concat_max_len = 1048576",
-    /* Ends a transaction that init_connect has left open. A node without a quorum would refuse ROLLBACK. */
-    "SET SESSION autocommit = 0, autocommit = 1",
-    "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE",
-};
-
-/* MySQL and its derivatives reject the settings: all lack max_statement_time. Replaces that error. */
-static void explain_foreign_server(struct link *link, struct worker_result *result)
+/* Only MariaDB clears CLIENT_MYSQL. A proxy in front of it may set that, too. */
+static bool detect_server(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
-    struct worker_result ignored = {0};
+    struct dialect_allowed allowed = {link->config->standalone, link->config->experimental_pxc};
+    char refusal[DIALECT_REFUSAL_SIZE];
 
-    if (result->error == ER_UNKNOWN_SYSTEM_VARIABLE &&
-        link_run_auxiliary(link, "SELECT @@version, @@version_comment", &ignored, &table) &&
-        version_check(table_text(table, 0, 0), NULL) == VERSION_FOREIGN)
-        link_set_refused(result, WORKER_ERROR_MYSQL, "the server is %s %.40s, which is not supported",
-                         version_mysql_product(table_text(table, 0, 1)), table_text(table, 0, 0));
+    if (!(link->mysql->server_capabilities & CLIENT_MYSQL))
+        return true;
+    /* A limit of the session would hide rows, and so a reason to refuse. */
+    return link_run_auxiliary(link, "SET SESSION sql_select_limit = 100, NAMES utf8mb4", result, NULL) &&
+           link_run_auxiliary(link, DIALECT_DETECT_SQL, result, &table) &&
+           (dialect_detect(table, allowed, &link->facts.server, refusal) ||
+            link_set_refused(result, WORKER_ERROR_MYSQL, "%s", refusal));
 }
 
 /* MariaDB 10.5 rejects this setting while wsrep is off. Nothing is streamed then. */
@@ -214,12 +209,17 @@ static bool disable_streaming(struct link *link, struct worker_result *result)
 
 static bool set_up_session(struct link *link, struct worker_result *result)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(session_settings); i++)
-        if (!link_run_auxiliary(link, session_settings[i], result, NULL)) {
-            explain_foreign_server(link, result);
+    const char *const statements[] = {
+        link_dialect(link)->settings,
+        /* Ends a transaction that init_connect has left open. Without a quorum, ROLLBACK is refused. */
+        "SET SESSION autocommit = 0, autocommit = 1",
+        "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ WRITE",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(statements); i++)
+        if (!link_run_auxiliary(link, statements[i], result, NULL))
             return false;
-        }
-    return disable_streaming(link, result);
+    return !link_dialect(link)->has_wsrep || disable_streaming(link, result);
 }
 
 static bool check_galera(struct link *link, struct worker_result *result)
@@ -236,13 +236,41 @@ static bool check_galera(struct link *link, struct worker_result *result)
 
 bool session_start(struct link *link, struct worker_result *result)
 {
-    if (!set_up_session(link, result) ||
-        (link->config->dirty_reads &&
+    if (!detect_server(link, result) || !set_up_session(link, result) ||
+        (link->config->dirty_reads && link_dialect(link)->has_wsrep &&
          !link_run_auxiliary(link, "SET SESSION wsrep_dirty_reads = 1", result, NULL)) ||
         !read_status(link, result) || !read_identity(link, result))
         return false;
     if (!link->config->require_lease_support)
         return read_schema_version(link, result);
     return check_galera(link, result) && read_schema_version(link, result) && read_revision(link, result) &&
-           (link->config->standalone || (check_cluster(link, result) && call_log_less(link, result)));
+           (link->config->standalone || (check_cluster(link, result) && pxc_check_at_connect(link, result) &&
+                                         call_log_less(link, result)));
+}
+
+bool session_set_causal(struct link *link, bool causal, struct worker_result *result)
+{
+    const char *format = link_dialect(link)->causal_switch;
+    char sql[64];
+
+    if (!format || link->causal == causal)
+        return true;
+    snprintf(sql, sizeof sql, format, causal);
+    link->causal = causal;
+    if (link_run_auxiliary(link, sql, result, NULL))
+        return true;
+    link_close(link);
+    return false;
+}
+
+void session_complete_error(struct link *link, struct worker_result *result)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    struct worker_result ignored = {0};
+    size_t length = strlen(result->text);
+
+    if (result->error == ER_SIGNAL_EXCEPTION && length > 3 && strcmp(result->text + length - 3, "...") == 0 &&
+        link_run_auxiliary(link, "SELECT @galera_lease_error", &ignored, &table) &&
+        strncmp(table_text(table, 0, 0), result->text, length - 3) == 0)
+        utf8_copy(result->text, sizeof result->text, table_text(table, 0, 0));
 }

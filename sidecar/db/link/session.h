@@ -10,3 +10,9 @@ bool session_parse_writable(const char *read_only);
 
 /* Fills link->facts. Returns false if the connection is unusable; @result says why. */
 bool session_start(struct link *link, struct worker_result *result);
+
+/* Call before each operation. False: the link is closed, because the setting is not known. */
+bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
+
+/* Restores the text of an error that MySQL allowed only in part: see fail() in sql/002_dialect.sql. */
+void session_complete_error(struct link *link, struct worker_result *result);

@@ -16,6 +16,7 @@
 #include "db/link/link.h"
 #include "db/link/local_account.h"
 #include "db/link/replication.h"
+#include "db/link/session.h"
 #include "util/clocks.h"
 #include "util/thread.h"
 
@@ -109,11 +110,10 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
     }
     if (!worker->link.mysql && !connect_link(worker, result))
         return;
-    if (kind == WORKER_CONNECT)
+    if (kind == WORKER_CONNECT || !session_set_causal(&worker->link, causal, result))
         return;
-    /* For this statement only, so that a lost answer cannot leave the session changed. */
     size_t length = (size_t)snprintf(prefix, sizeof(prefix), "%s%s", waits ? worker->config.tag : "",
-                                     causal ? "SET STATEMENT wsrep_sync_wait = 1 FOR " : "");
+                                     causal ? link_dialect(&worker->link)->causal_prefix : "");
     const char *text = memcpy(worker->op_sql - length, prefix, length);
     uint64_t started_ns = clocks_boot_ns();
 
@@ -121,13 +121,14 @@ static void run_operation(struct worker *worker, enum worker_kind kind, bool cau
          (!writes || replication_test_before_write(&worker->link, kind == WORKER_LEASE_WRITE, result)) &&
          link_run_submitted(&worker->link, stage, text, result, writes ? NULL : &result->table) &&
          (kind != WORKER_LEASE_WRITE || replication_confirm_write(&worker->link, result));
+    session_complete_error(&worker->link, result);
     if (ok && !causal)
         result->took_ns = clocks_boot_ns() - started_ns;
     if (writes)
         admission_record_write(&worker->link, ok);
     if (ok && writes && result->changed_rows == 0)
         result->outcome = LEASE_RESULT_MISMATCH;
-    if (!ok && (result->outcome == LEASE_RESULT_UNKNOWN || answer_must_close(result->error))) {
+    if (!ok && (worker_result_suspects_node(result) || answer_must_close(result->error))) {
         link_close(&worker->link);
         backoff_allow_one_try(&worker->config);
     }

@@ -49,6 +49,7 @@ struct worker_config {
     uint32_t io_timeout_s;
     bool require_lease_support; /* demand a Galera node and a known schema; false for init and the doctor */
     bool standalone;            /* ... but accept a single server without Galera */
+    bool experimental_pxc;      /* accept Percona XtraDB Cluster */
     bool dirty_reads;           /* read also where there is no quorum, for the doctor */
     bool for_background_queue;  /* background connection: never writes the lease */
     bool bulk;                  /* for file sync: long statements, and large cells in answers */
@@ -61,7 +62,7 @@ struct worker_config {
     bool for_command;                    /* it belongs to a command, not to the sidecar */
 };
 
-/* Facts about the server, read when we connected. Only up_ns is updated with each answer. */
+/* Facts about the server, read when we connected. Only up_ns and lacks_selftest change later. */
 struct worker_facts {
     uint64_t instance; /* identity of this start of the server: hash of its wsrep_gcomm_uuid; 0: not Galera */
     /*
@@ -73,6 +74,9 @@ struct worker_facts {
      * server would always report it as newly started (R4).
      */
     uint64_t up_ns;
+    enum server server;
+    bool lacks_selftest;       /* R21: no member may be elected ... */
+    uint64_t selftest_read_ns; /* ... as of this clocks_boot_ns(); 0: it needs none */
     bool galera;
     bool wsrep_off; /* a provider is set but wsrep_on is OFF: counts as no cluster */
     bool primary;
@@ -165,6 +169,13 @@ static inline struct worker_result worker_timeout_result(bool writes)
     return (struct worker_result){.outcome = writes ? LEASE_RESULT_UNKNOWN : LEASE_RESULT_REFUSED,
                                   .error = CR_SERVER_LOST,
                                   .text = WORKER_TIMEOUT_TEXT};
+}
+
+/* The write may still wait on that node, so the next one needs another. A conflict has ended it there. */
+static inline bool worker_result_suspects_node(const struct worker_result *result)
+{
+    return result->outcome == LEASE_RESULT_UNKNOWN &&
+           (result->error != ER_LOCK_DEADLOCK || result->changed_rows > 0);
 }
 
 void worker_result_deinit(struct worker_result *result);

@@ -24,7 +24,10 @@
 
 #define NODE_CERTIFICATE_END_SQL "SHOW SESSION STATUS LIKE 'Ssl_server_not_after'"
 
-#define NODE_CA_FILE_SQL "SELECT COALESCE(@@global.ssl_ca, '')"
+/* MySQL names a generated CA relative to its data directory. */
+#define NODE_CA_FILE_SQL                                                                                     \
+    "SELECT COALESCE(CONCAT(IF(LEFT(@@global.ssl_ca, 1) IN ('', '/'), '', @@global.datadir), "               \
+    "@@global.ssl_ca), '')"
 
 #define NODE_ADDRESSES_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_incoming_addresses'"
 
@@ -34,6 +37,6 @@
 
 #define NODE_FLOW_CONTROL_SQL "SHOW GLOBAL STATUS LIKE 'wsrep_flow_control_active'"
 
-#define NODE_ROLE_SQL "SELECT CURRENT_ROLE()"
+#define NODE_ROLE_SQL "SELECT NULLIF(CURRENT_ROLE(), 'NONE')"
 
 #define NODE_GRANTS_SQL "SHOW GRANTS"

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <mysqld_error.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -400,18 +399,12 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     return statement_end(&s);
 }
 
-int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days)
+int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days)
 {
     if (!rows_name_ok(lease))
         return -EINVAL;
-    /* An earlier schema lacks the procedures. The server adds up the rows of all parts. */
-    return statement_format(
-        buffer, size,
-        "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d, %d BEGIN END; "
-        "DELETE FROM galera_lease.event WHERE lease = '%s' AND at < UTC_TIMESTAMP(3) - INTERVAL %u DAY "
-        "AND (NOT alarm OR acked_at IS NOT NULL) LIMIT 100; CALL galera_lease.prune_receipts(); "
-        "CALL galera_lease.prune_requests('%s', %u); END",
-        ER_SP_DOES_NOT_EXIST, ER_PROCACCESS_DENIED_ERROR, lease, (unsigned)days, lease, (unsigned)days);
+    return statement_format(buffer, size, dialect_of(server)->prune, lease, (unsigned)days, lease,
+                            (unsigned)days);
 }
 
 /* Each part uses an index and a limit, so a long history does not slow the query. */

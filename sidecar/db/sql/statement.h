@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "core/lease.h"
+#include "db/sql/dialect.h"
 #include "util/strbuf.h"
 
 #define STATEMENT_HISTORY_MAX 40
@@ -98,7 +99,7 @@ int statement_write_heartbeat(char *buffer, size_t size, const char *lease, cons
 int statement_insert_event(char *buffer, size_t size, const char *lease, const char *member,
                            const struct lease_nonce *incarnation, const struct statement_event *event);
 /* Deletes a limited number of events that are older than @days. */
-int statement_prune_events(char *buffer, size_t size, const char *lease, uint32_t days);
+int statement_prune_events(char *buffer, size_t size, enum server server, const char *lease, uint32_t days);
 /*
  * Selects the history for display, unordered. Columns: kind, at, member, epoch, what, reason, who, alarm,
  * number. The kinds are:

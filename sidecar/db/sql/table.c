@@ -34,6 +34,14 @@ const char *table_text_or_null(const struct table *table, size_t row, size_t col
     return cell && cell->size == strlen(cell->data) ? cell->data : NULL;
 }
 
+const char *table_find_value(const struct table *table, const char *name)
+{
+    for (size_t i = 0; table && i < table->rows; i++)
+        if (strcasecmp(table_text(table, i, 0), name) == 0)
+            return table_text(table, i, 1);
+    return NULL;
+}
+
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value)
 {
     const char *text = table_text_or_null(table, row, column);

@@ -36,6 +36,9 @@ bool table_equals(const struct table *table, size_t row, size_t column, const ch
 /* Text of a cell; NULL when there is none, or when it contains a NUL. */
 const char *table_text_or_null(const struct table *table, size_t row, size_t column);
 
+/* For SHOW VARIABLES and SHOW STATUS: the value of @name; NULL: it is not listed. */
+const char *table_find_value(const struct table *table, const char *name);
+
 /* false: not there, or not a plain decimal number that fits. */
 bool table_u64(const struct table *table, size_t row, size_t column, uint64_t *ret_value);
 

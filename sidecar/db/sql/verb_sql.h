@@ -97,5 +97,3 @@
 
 #define NEWEST_MEMBER_ADDRESS_SQL                                                                            \
     "SELECT IF(address = '', name, address) FROM galera_lease.member ORDER BY seen_at DESC LIMIT 1"
-
-#define ACCOUNT_HOSTS_SQL "SELECT Host FROM mysql.global_priv WHERE User = '%s'"

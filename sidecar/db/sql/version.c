@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "db/sql/dialect.h"
 #include "util/macro.h"
 
 /*
@@ -33,6 +34,8 @@ enum version_result version_check(const char *text, const char **ret_wanted)
 
     if (strncmp(text, "5.5.5-10.", 9) == 0) /* old servers add this prefix for MySQL replicas */
         text += 6;
+    if (starts_with(text, DIALECT_MYSQL_SERIES ".")) /* dialect_detect() has judged it */
+        return VERSION_OK;
     if (!strcasestr(text, "mariadb") || !parse_version(text, &server))
         return VERSION_FOREIGN;
     for (size_t i = 0; i < ARRAY_SIZE(minimum_versions); i++) {
@@ -54,9 +57,15 @@ bool version_has_set_path(const char *text)
     return strcasestr(text, "mariadb") && parse_version(text, &server) && server.series >= 12003;
 }
 
-const char *version_mysql_product(const char *comment)
+bool version_same_series(const char *a, const char *b)
 {
-    if (strcasestr(comment, "XtraDB Cluster"))
-        return "Percona XtraDB Cluster";
-    return strcasestr(comment, "Percona") ? "Percona Server for MySQL" : "MySQL";
+    struct version_number first, second;
+
+    return parse_version(a, &first) && parse_version(b, &second) && first.series == second.series;
+}
+
+bool version_is_tested(const char *text)
+{
+    return strcasestr(text, "mariadb") &&
+           (starts_with(text, "10.5.") || starts_with(text, "10.11.") || starts_with(text, "11.8."));
 }

@@ -8,7 +8,7 @@
  */
 #define SCHEMA_VERSION 1
 /* Rises with every change of sql/ (tests/lint/check-schema): init replaces no text of a later revision. */
-#define SCHEMA_REVISION    10
+#define SCHEMA_REVISION    11
 #define SCHEMA_VERSION_SQL "SELECT MAX(version) FROM galera_lease.schema_version"
 
 #define VERSION_MINIMUM "10.5.28" /* for the oldest supported series */
@@ -25,11 +25,16 @@ enum version_result {
  */
 enum version_result version_check(const char *text, const char **ret_wanted);
 
-#define SCHEMA_REVISION_FOR_SYNC 10
+#define SCHEMA_REVISION_FOR_PULSES   7
+#define SCHEMA_REVISION_FOR_RESTART  10
+#define SCHEMA_REVISION_FOR_SYNC     10
+#define SCHEMA_REVISION_FOR_SELFTEST 11
 
 /* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */
 #define SCHEMA_REVISION_FOR_SET_PATH 8
 bool version_has_set_path(const char *text);
 
-/* Names a server that is not MariaDB, by its @@version_comment. */
-const char *version_mysql_product(const char *comment);
+/* Do our own tests run a cluster of this series? */
+bool version_is_tested(const char *text);
+
+bool version_same_series(const char *a, const char *b);

@@ -17,7 +17,7 @@ static const struct {
     const char *message; /* on stdout for 0, else on stderr */
 } runs[] = {
     {{NULL}, CLI_USAGE, "usage: galera-lease VERB"},
-    {{"--help"},
+    {{"history", "--help"},
      CLI_OK,
      "exit: 0 done, 1 failed, 2 usage or configuration, 3 no leader or nothing found,\n"
      "      4 no database or no quorum, 5 time limit passed, 6 the name is in use\n"},

@@ -1,0 +1,128 @@
+-- galera-lease, schema version 1, part 2: the owner, and what each kind of server does in its own way.
+
+-- The definer of all triggers, procedures and views. It is locked, and has no password that a password plugin
+-- could refuse. With an administrator as the definer, every takeover would fail with error 1449 once that
+-- account is dropped (measured).
+-- only: mariadb
+CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED VIA unix_socket ACCOUNT LOCK;
+-- only: mysql pxc
+CREATE USER IF NOT EXISTS galera_lease_owner@localhost IDENTIFIED WITH caching_sha2_password
+    AS '$A$005$NoPasswordHasThisHashNoPasswordHasThisHashNoPasswordHasThisHash' ACCOUNT LOCK;
+-- end only
+GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON galera_lease.* TO galera_lease_owner@localhost;
+-- only: pxc
+GRANT REPLICATION CLIENT ON *.* TO galera_lease_owner@localhost;
+GRANT SELECT ON performance_schema.replication_applier_global_filters TO galera_lease_owner@localhost;
+GRANT SELECT ON performance_schema.replication_applier_filters TO galera_lease_owner@localhost;
+-- end only
+
+DELIMITER $$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.fail(IN error_text TEXT)
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'for the other procedures: raises an error'
+BEGIN
+-- only: mysql pxc
+    -- MySQL allows 128 characters. The verbs read the whole text from the variable.
+    IF CHAR_LENGTH(error_text) > 128 THEN
+        SET @galera_lease_error = error_text, error_text = CONCAT(LEFT(error_text, 125), '...');
+    END IF;
+-- end only
+    SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = error_text;
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.count_tries(OUT tries INT)
+    CONTAINS SQL
+    SQL SECURITY DEFINER
+    COMMENT 'for after_conflict: 1 inside the caller''s transaction'
+BEGIN
+-- only: mariadb
+    SET tries = IF(@@autocommit AND NOT @@in_transaction, 20, 1);
+-- only: mysql pxc
+    -- Outside a transaction, a savepoint is gone at once.
+    DECLARE EXIT HANDLER FOR 1305 SET tries = 20;
+
+    SAVEPOINT galera_lease_probe;
+    RELEASE SAVEPOINT galera_lease_probe;
+    SET tries = 1;
+-- end only
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.catch_up()
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'waits until this node has applied what the cluster has committed'
+BEGIN
+-- only: mariadb
+    DECLARE ignored INT;
+
+    SET STATEMENT wsrep_sync_wait = 1, wsrep_dirty_reads = 0 FOR
+    SELECT COUNT(*) INTO ignored FROM galera_lease.schema_version;
+-- only: pxc
+    DECLARE ignored INT;
+    DECLARE old_wait INT DEFAULT @@wsrep_sync_wait;
+    DECLARE old_dirty INT DEFAULT @@wsrep_dirty_reads;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+        SET SESSION wsrep_sync_wait = old_wait, SESSION wsrep_dirty_reads = old_dirty;
+        RESIGNAL;
+    END;
+
+    SET SESSION wsrep_sync_wait = 1, SESSION wsrep_dirty_reads = 0;
+    SELECT COUNT(*) INTO ignored FROM galera_lease.schema_version;
+    SET SESSION wsrep_sync_wait = old_wait, SESSION wsrep_dirty_reads = old_dirty;
+-- end only
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.read_table_times(
+        IN wanted VARCHAR(64) CHARACTER SET ascii, OUT created DATETIME(3), OUT updated DATETIME(3))
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for shared_now: when this node created and last changed a table, in UTC'
+BEGIN
+-- only: mariadb
+    SET STATEMENT time_zone = '+00:00' FOR
+    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
+        WHERE table_schema = 'galera_lease' AND table_name = wanted;
+-- only: mysql pxc
+    DECLARE old_zone TEXT DEFAULT @@time_zone;
+    DECLARE old_expiry INT DEFAULT @@information_schema_stats_expiry; -- by default a day
+    DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; -- the settings must be restored
+
+    SET SESSION time_zone = '+00:00', SESSION information_schema_stats_expiry = 0;
+    SELECT MAX(create_time), MAX(update_time) INTO created, updated FROM information_schema.tables
+        WHERE table_schema = 'galera_lease' AND table_name = wanted;
+    SET SESSION time_zone = old_zone, SESSION information_schema_stats_expiry = old_expiry;
+-- end only
+END$$
+
+-- only: pxc
+-- R21: with a filter, a write can get a GTID and still be missing on a node. Renewals need these two, so
+-- init never drops them: a new body needs a new name.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.show_binary_log()
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: the filters of the binary log'
+BEGIN
+    SHOW BINARY LOG STATUS;
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+FUNCTION galera_lease.count_replication_filters()
+    RETURNS INT
+    READS SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars: the replicate-* options of this node'
+BEGIN
+    RETURN (SELECT COUNT(*) FROM performance_schema.replication_applier_global_filters
+            WHERE filter_rule <> '')
+        + (SELECT COUNT(*) FROM performance_schema.replication_applier_filters WHERE filter_rule <> '');
+END$$
+-- end only
+
+DELIMITER ;

@@ -1,0 +1,220 @@
+"""R21 against a model of Percona XtraDB Cluster (tests/lib/pxc_model.py). No real PXC runs here."""
+
+import contextlib
+import re
+import time
+
+import pytest
+
+from check_report import CheckReport
+from db_faults import DDL_COUNT
+from own_etc import enable
+from pxc_model import CLUSTER, PxcNode
+from selftest_steps import scratch_rows, selftest
+from sidecars import wait_for
+from sql_session import SIGNAL, Session
+
+pytestmark = pytest.mark.mysql_only
+
+LABEL = "experimental: never run on PXC by this project"
+NEEDS_SELFTEST = "needs a passed selftest"
+
+
+def drop_installation(lab):
+    lab.nodes[0].query("DROP DATABASE IF EXISTS galera_lease")
+    lab.nodes[0].query("DROP USER IF EXISTS galera_lease_owner@localhost, galera_lease@'%'")
+
+
+@pytest.fixture
+def pxc(group, lab):
+    drop_installation(lab)
+    nodes = [PxcNode(group.dir / f"pxc{n}", lab.nodes[0].socket, n) for n in (1, 2, 3)]
+    yield nodes
+    group.end()
+    for node in nodes:
+        node.close()
+    lab.nodes[0].query("DELETE FROM mysql.procs_priv WHERE Db = 'galera_lease'")
+    drop_installation(lab)
+    lab.nodes[0].query("FLUSH PRIVILEGES")
+    group.sabotaged = True  # the history is gone, so it cannot be compared with the logs
+    assert group.observer.violations() == []
+
+
+def add_member(group, pxc, index=1, **options):
+    member = group.add(index, **{"standalone": False, "experimental_pxc": True, "ttl": "4s"} | options)
+    member.endpoints = [f"unix:{node.socket}" for node in pxc]
+    member.write_config()
+    return member
+
+
+@pytest.fixture
+def member(group, pxc):
+    member = add_member(group, pxc)
+    done = member.cli("init")
+    assert done.returncode == 0 and done.stderr == "", done.stderr
+    return member
+
+
+def record(member, result, cluster=CLUSTER):
+    member.node.query("CALL galera_lease.selftest_record(%s, %s, 'by the test')", (result, cluster))
+
+
+def assert_does_not_lead(member, words):
+    wait_for("its reason", lambda: words in member.cli("status").stdout, 10)
+    time.sleep(6)  # longer than it watches a free row
+    assert not member.starts()
+
+
+@contextlib.contextmanager
+def replication_filter(node):
+    node.query("CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (other)")
+    try:
+        yield
+    finally:
+        node.query("CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = ()")
+
+
+@pytest.mark.parametrize(
+    "options, version, words",
+    [
+        ({"experimental_pxc": False}, "8.4.2-2.1", "needs experimental_pxc = true"),
+        ({"experimental_pxc": False, "standalone": True}, "8.4.2-2.1", "not supported with standalone"),
+        ({}, "8.0.42-33.1", "only the series 8.4"),
+    ],
+    ids=["no-option", "standalone", "8.0"],
+)
+def test_pxc_is_refused(group, pxc, options, version, words):
+    pxc[0].variables["version"] = version
+    member = add_member(group, pxc[:1], **options)
+    before = member.node.query(DDL_COUNT)
+    for verb in ("init", "list", "check"):
+        done = member.cli(verb)
+        assert done.returncode != 0 and words in done.stdout + done.stderr, done
+    assert member.node.query(DDL_COUNT) == before
+
+
+def test_member_is_elected_only_after_a_pass(member, group, pxc):
+    record(member, "passed", cluster="of-another-cluster")
+    assert_does_not_lead(member.start(), NEEDS_SELFTEST)
+    report = CheckReport(member)
+    assert report.has_finding("FAIL", "selftest", "no member is elected", fix="galera-lease selftest")
+    assert report.has_finding("OK", "version", LABEL) and LABEL in member.log_text()
+    assert report.has_finding("OK", "stall", "pulses are off", fix="galera-lease hold")
+    record(member, "passed")
+    group.wait_leader(10)
+    other = add_member(group, pxc, 2).start()
+    wait_for("a good report", lambda: not CheckReport(member).problems(), 10)
+    record(member, "failed")
+    wait_for("the follower's refusal", lambda: NEEDS_SELFTEST in other.cli("status").stdout, 10)
+    assert group.leader() is member
+    assert member.terminate() == 0
+    assert_does_not_lead(other, NEEDS_SELFTEST)
+
+
+def test_new_patch_release_only_warns(member, group, pxc):
+    record(member, "passed")
+    for node in pxc:
+        node.variables["version"] = "8.4.5-5.1"
+    group.start().wait_leader(10)
+    assert CheckReport(member).has_finding("WARN", "selftest", "has changed since")
+
+
+def test_filter_that_comes_later_prevents_the_claim(member, group, pxc):
+    """The connections are open by then."""
+    record(member, "passed")
+    assert member.cli("stop", "--reason", "a test").returncode == 0
+    member.start()
+    wait_for("a follower", lambda: "stopped" in member.cli("status").stdout and member.role(), 10)
+    time.sleep(1)
+    with replication_filter(member.node):
+        member.node.query("CALL galera_lease.start(%s)", group.lease)
+        assert_does_not_lead(member, "replication filter")
+        assert member.node.query("SELECT counter FROM galera_lease.lease") == ((0,),)
+    group.wait_leader(20)
+
+
+@pytest.mark.parametrize(
+    "option, words",
+    [
+        ("--skip-log-bin", "has no binary log"),
+        ("--binlog-ignore-db=other", "has binlog_do_db or binlog_ignore_db"),
+        pytest.param("--binlog-do-db=galera_lease", "has binlog_do_db", marks=pytest.mark.full),
+        ("--replicate-wild-ignore-table=other.%", "has a replication filter"),
+    ],
+    ids=["no-log", "ignore", "do", "replicate"],
+)
+def test_node_with_a_filter_is_refused(member, lab, option, words):
+    record(member, "passed")
+    with lab.restarted_with(option):
+        for verb in ("init", "list", "check", "selftest"):
+            done = member.cli(verb)
+            assert done.returncode != 0 and words in done.stdout + done.stderr, done
+        assert member.cli("selftest").returncode == 3  # a failure would delete the pass
+        assert_does_not_lead(member.start(), words)
+
+
+def test_only_causal_reads_wait(member, group, pxc):
+    record(member, "passed")
+    group.start().wait_leader(10)
+    waited = []
+    for statements in (s for node in pxc for s in node.sessions):
+        waits = False
+        for sql in statements:
+            waits = {"SET SESSION wsrep_sync_wait = 1": True, "SET SESSION wsrep_sync_wait = 0": False}.get(
+                sql, waits
+            )
+            if "FROM galera_lease.lease_and_epoch" in sql:
+                waited.append(waits)
+                assert waits == bool(re.match(r"/\* \w+ \*/", sql))  # only a causal read has a tag
+    assert set(waited) == {False, True}
+
+
+def test_procedures_check_and_keep_the_session(member, group, pxc):
+    session = Session(pxc[0])
+    session("UPDATE galera_lease.lease SET epoch = 1")
+    guard = ("START TRANSACTION", f"CALL galera_lease.guard('{group.lease}', 1)")
+    assert session(*guard, "COMMIT") == ()
+    for setting in ("wsrep_on = 0", "wsrep_trx_fragment_size = 9", "sql_log_bin = 0"):
+        assert Session(pxc[0])(f"SET SESSION {setting}", *guard) == SIGNAL
+    assert session(
+        "SET wsrep_sync_wait = 6, wsrep_dirty_reads = 1",
+        "CALL galera_lease.catch_up()",
+        "SELECT @@wsrep_sync_wait",
+    ) == ((6,),)
+
+
+@pytest.mark.deep
+def test_model_does_not_pass_the_selftest(member):
+    """Its nodes never lag, so they prove nothing. But each statement of the test works on MySQL."""
+    report = selftest(member, "--timeout", "55s")
+    assert report["result"] == "inconclusive" and report["dialect"] == "pxc" and report["stored"]
+    assert "failed with error" not in str(report) and scratch_rows(member.node) == 0
+    assert report["results"]["arrival"] == "passed" and report["results"]["guard"] == "inconclusive"
+
+
+def test_first_enable_needs_its_options_and_a_pass(group, pxc):
+    host = group.add(1)
+    flags = ("--command", "/bin/sleep 6543", "--socket", pxc[0].socket)
+    pin = ("--tls-fingerprint", ":".join(["0A"] * 20))
+    for more, words in (
+        ((), "enable --experimental-pxc"),
+        (("--experimental-pxc", "--no-tls"), "--no-tls is refused"),
+        (("--experimental-pxc",), "add --tls-fingerprint"),
+        (("--experimental-pxc", "--tls-fingerprint", "0A:1B"), "must be 20 bytes"),
+        (("--experimental-pxc", *pin, "--no-selftest"), "--no-selftest is refused"),
+    ):
+        code, output = enable(host, *flags, *more)
+        assert code != 0 and words in output and not list((host.dir / "etc").iterdir()), output
+    code, output = enable(host, *flags, "--experimental-pxc", *pin, "--dry-run")
+    steps = [LABEL, "galera-lease hold", "ca.pem", pin[1], "experimental_pxc = true"]
+    steps += ["galera-lease selftest", "systemctl enable"]
+    assert code == 0 and sorted(steps, key=output.index) == steps, output
+
+
+def test_enable_starts_no_sidecar_without_a_pass(member):
+    member.endpoints = member.endpoints[:1]
+    member.write_config()
+    code, output = enable(member)
+    assert code == 1 and "inconclusive" in output and "systemctl" not in output, output
+    record(member, "passed")
+    assert "selftest" not in enable(member, "--dry-run")[1]
