@@ -24,7 +24,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.lease (
 -- only: mariadb
     mark        BINARY(16) NULL COMMENT 'this holder may pulse' CHECK (mark IS NULL OR mark = nonce),
 -- only: mysql pxc
-    mark        BINARY(16) NULL COMMENT 'always NULL: this server has no pulses',
+    mark        BINARY(16) NULL COMMENT 'this server has no pulses' CHECK (mark IS NULL),
 -- end only
     stopped_at  DATETIME(3) NULL COMMENT 'no member may claim until start',
     stopped_by  VARCHAR(255) NOT NULL DEFAULT '',

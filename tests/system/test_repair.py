@@ -115,7 +115,8 @@ def editable_lease(group):
 
 def full_only_except(table, *names):
     marks = {name: [] if name in names else [pytest.mark.full] for name in table}
-    marks.get("ttl_zero", []).append(pytest.mark.mariadb_only("a session that breaks a CHECK"))
+    for name in {"ttl_zero", "mark"} & set(table):
+        marks[name].append(pytest.mark.mariadb_only("a session that breaks a CHECK"))
     return [pytest.param(name, marks=marks[name]) for name in table]
 
 
@@ -123,7 +124,8 @@ def full_only_except(table, *names):
 def test_release_fixes_damaged_row(editable_lease, name):
     edit, repaired = BLOCKING_EDITS[name]
     if editable_lease.group.lab.dialect != "mariadb":  # there no session can break a CHECK
-        edit = edit.replace("ttl_ms = 0", "ttl_ms = 100")
+        edit = edit.replace("ttl_ms = 0", "ttl_ms = 100").replace("mark = ", "hold_reason = ")
+        repaired = repaired.removesuffix(", mark")
     member, key = editable_lease.member, editable_lease.group.lease
     editable_lease.node.query("CALL galera_lease.allow_writer('app', %s, 'm1')", (key,))
     first = editable_lease.lead_once()
@@ -229,6 +231,7 @@ def test_init_restores_renamed_lease(editable_lease):
 
 
 @pytest.mark.full
+@pytest.mark.mariadb_only("a released version")
 def test_damage_on_old_schema_needs_init(editable_lease):
     member = editable_lease.member
     editable_lease.node.query("DROP DATABASE galera_lease")
