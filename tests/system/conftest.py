@@ -75,7 +75,7 @@ def pytest_sessionfinish(session):
 
 @pytest.fixture(scope="session")
 def lab(request):
-    lab = MySQLLab() if request.config.getoption("mysql") else Lab()
+    lab = MySQLLab() if request.config.getoption("mysql", False) else Lab()
     try:
         yield lab.up()
     finally:
