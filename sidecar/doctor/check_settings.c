@@ -10,11 +10,12 @@
 #include "util/parse.h"
 #include "util/strbuf.h"
 
+#define MARIADB_ONLY_SETTING "slave_run_triggers_for_rbr"
+
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
     enum finding_level level;
     const char *effect, *fix; /* fix NULL: set the provider option at run time */
-    bool mariadb_only;
 } wanted_settings[] = {
     {"pc.ignore_sb", "false", FINDING_FAIL,
      "both halves of a split cluster keep running, and each has a leader", NULL},
@@ -22,9 +23,9 @@ static const struct {
      "a node that is cut off keeps running, and both sides have a leader", NULL},
     {"repl.commit_order", "3", FINDING_FAIL, "commits may be seen out of order",
      "set repl.commit_order=3 in wsrep_provider_options, on every node"},
-    {"slave_run_triggers_for_rbr", "NO", FINDING_FAIL,
+    {MARIADB_ONLY_SETTING, "NO", FINDING_FAIL,
      "the applier would run the triggers of the lease again, and the node would leave the cluster",
-     "SET GLOBAL slave_run_triggers_for_rbr = NO, and in the server's configuration", true},
+     "SET GLOBAL slave_run_triggers_for_rbr = NO, and in the server's configuration"},
     {"innodb_flush_log_at_trx_commit", "1", FINDING_WARN,
      "commits that were acknowledged can be lost when all nodes go down at once; epochs could go back",
      "SET GLOBAL innodb_flush_log_at_trx_commit = 1, and in the server's configuration"},
@@ -57,7 +58,7 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
 {
     char value[96] = "", fix[FINDINGS_TEXT_MAX];
 
-    if (wanted_settings[i].mariadb_only && n->server.server != SERVER_MARIADB)
+    if (n->server.server != SERVER_MARIADB && strcmp(wanted_settings[i].name, MARIADB_ONLY_SETTING) == 0)
         return;
     if (strchr(wanted_settings[i].name, '.'))
         provider_get_value(n->provider_options, wanted_settings[i].name, value, sizeof value);

@@ -17,11 +17,13 @@ static bool normalise(const char *text, char ret[static GRANT_MAX])
 {
     size_t length = 0;
 
-    for (; *text; text++) {
+    for (size_t skip = 0; *text; text++) {
         bool space = *text == ' ' || *text == '\n';
 
-        if (skip_prefix(text, "@`%`")) { /* the host of a role in MySQL */
-            text += strlen("@`%`") - 1;
+        if (skip_prefix(text, "@`%`")) /* the host of a role in MySQL */
+            skip = strlen("@`%`");
+        if (skip > 0) {
+            skip--;
             continue;
         }
         if (strchr("`'\\", *text) || (space && length > 0 && ret[length - 1] == ' '))

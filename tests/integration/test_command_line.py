@@ -13,6 +13,7 @@ VERBS = {  # verb: its required arguments, except --config
     "init": ("--print-sql",),
     "list": (),
     "status": (),
+    "selftest": (),
     "step-down": (),
     "switchover": (),
     "restart": (),

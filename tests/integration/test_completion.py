@@ -39,7 +39,7 @@ def verbs():
 
 def test_verbs_are_completed():
     assert complete("") == sorted({v.split()[0] for v in verbs()} | {"--help", "--version"})
-    assert complete("s") == ["start", "status", "step-down", "stop", "switchover"]
+    assert complete("s") == ["selftest", "start", "status", "step-down", "stop", "switchover"]
     assert complete("alarm", "") == ["ack"]
     assert complete("files", "") == ["export", "off", "push", "restore", "seed", "show"]
     assert complete("files", "--json", "s") == ["seed", "show"]

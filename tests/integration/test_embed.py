@@ -64,11 +64,11 @@ def test_marks_select_the_lines_of_a_server():
 @pytest.mark.parametrize("server", ["mysql", "pxc"])
 def test_permanent_procedures_never_change(server):
     """init would have to drop them, and a stale controller could commit meanwhile. Keep the digests."""
-    text = (pathlib.Path(embed.__file__).parent / "002_fencing.sql").read_text()
+    text = "".join(path.read_text() for path in pathlib.Path(embed.__file__).parent.glob("002_*.sql"))
     digests = {
         part.name: part.digest for part in map(embed.classify, embed.split(embed.select(text, server)))
     }
-    assert [digests[name] for name in embed.PERMANENT] == [
-        "08b1714befae0d07485ddfa53c9f4ff3",
-        "c03e04a153735d280bd3611167b08db7",
-    ]
+    expected = ["08b1714befae0d07485ddfa53c9f4ff3", "c03e04a153735d280bd3611167b08db7"]
+    if server == "pxc":
+        expected += ["5d3966d9ac2127eb868f976d59e19f5d", "70e5d4c3001d46d7615a9593e8d8f01e"]
+    assert [digests[name] for name in embed.PERMANENT if name in digests] == expected

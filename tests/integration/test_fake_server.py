@@ -26,6 +26,7 @@ def packet(number, payload):
 
 def serve(listener, plugin, capabilities):
     """Greets, then switches to PLUGIN, then denies access. Returns all that the client has sent."""
+    first = plugin if plugin == b"caching_sha2_password" else b"mysql_native_password"  # as MySQL greets
     flags = capabilities | PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     greeting = (
         b"\x0a10.11.14-MariaDB\0"
@@ -33,7 +34,7 @@ def serve(listener, plugin, capabilities):
         + b"12345678\0"
         + struct.pack("<HBHHB", flags & 0xFFFF, 45, 2, flags >> 16, 21)
         + bytes(10)
-        + b"123456789012\0mysql_native_password\0"
+        + b"123456789012\0%s\0" % first
     )
     data = b"\x05Password:" if plugin == b"dialog" else b"12345678901234567890\0"
     answers = (
