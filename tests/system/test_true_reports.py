@@ -96,8 +96,9 @@ def test_node_without_quorum_does_not_say_who_leads(running_group):
 
 
 def logged_warnings(node, first_connection):
-    """A connection that an earlier test has cut off may be logged late."""
-    lines = re.findall(r" (\d+) (\[(?:Warning|ERROR)\] .*)", (node.dir / "error.log").read_text())
+    """A connection that an earlier test has cut off may be logged late. A restart reuses the ids."""
+    log = (node.dir / "error.log").read_text().rpartition("Starting MariaDB")[2]
+    lines = re.findall(r" (\d+) (\[(?:Warning|ERROR)\] .*)", log)
     return [text for number, text in lines if int(number) >= first_connection and INTERRUPTED not in text]
 
 
