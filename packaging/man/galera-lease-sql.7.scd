@@ -486,9 +486,9 @@ SET DEFAULT ROLE galera_lease_controller FOR cmon@'%';
 A granted role that is not the default role has no effect until the account runs SET ROLE.
 
 *galera-lease init* creates the sidecars' account. It is @localhost if all endpoints are unix sockets.
-Otherwise it allows any host, unless you give *--account-host*. If you run *init* again with another host, the
-old account stays until you drop it. At a login, the server uses the account whose host matches most
-specifically.
+Otherwise it allows any host, unless you give *--account-host*. A later *init* keeps that restriction. If you
+give it another host, the old account stays until you drop it. At a login, the server uses the account whose
+host matches most specifically.
 
 Only *init --change-password* changes the password. It does so for all accounts with that user name, so it
 also affects other leases that use them.

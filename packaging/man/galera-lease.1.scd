@@ -379,8 +379,9 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 
 *--account-host* _HOST_
 	The hosts that sidecars may log in from over TCP, like 10.0.0.%. Only for accounts with a password.
-	The default is any host. The value is not stored, so give it to each later *init*, too. Otherwise that
-	run adds an account for any host.
+	The default is the host of the sidecars' existing account for TCP. Without such an account, it is any
+	host. *init* cannot see that account with *--print-sql*, or if *--user* may not read the database
+	_mysql_. Give the value again then.
 
 *--change-password*
 	Set the password of all of the sidecars' accounts from *password_file*. Without that file, use

@@ -9,19 +9,21 @@
 #include "cli/restore.h"
 #include "db/link/advice.h"
 #include "db/blocking/cluster.h"
+#include "schema/login.h"
 #include "schema/schema.h"
 #include "db/sql/version.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* Picks the narrowest account host. Sockets need only localhost. For TCP, only the user knows the hosts. */
-static void set_account_hosts(const struct cli_options *o, const struct config *c, struct schema_plan *plan)
+/* Picks the narrowest account host. Sockets need only localhost, and TCP gets @tcp_host. */
+static void set_account_hosts(const struct cli_options *o, const struct config *c, const char *tcp_host,
+                              struct schema_plan *plan)
 {
     size_t sockets = 0;
 
     for (size_t i = 0; i < c->endpoint_count; i++)
         sockets += starts_with(c->endpoints[i], "unix:");
-    plan->sidecar.host = o->account_host ? o->account_host : sockets == c->endpoint_count ? "localhost" : "%";
+    plan->sidecar.host = o->account_host ?: sockets == c->endpoint_count ? "localhost" : tcp_host;
     if (sockets > 0 && strcmp(plan->sidecar.host, "%") != 0 && strcmp(plan->sidecar.host, "localhost") != 0) {
         plan->sidecar_local = plan->sidecar;
         plan->sidecar_local.host = "localhost";
@@ -231,11 +233,18 @@ int verb_init(const struct cli_options *o)
         return output_verb_fail(CLI_USAGE, "init",
                                 "--account-host: there is no password_file: the account belongs to an OS "
                                 "user and works on unix sockets only");
-    set_account_hosts(o, &config, &plan);
-    if (o->print_sql)
+    if (o->print_sql) {
+        set_account_hosts(o, &config, "%", &plan);
         return print_sql(o, &config, &plan);
+    }
     r = admin_open(o, &config, &db);
     if (r == CLI_OK)
         r = check_server(&config, db);
-    return r == CLI_OK ? apply_schema(o, &config, &plan, db) : r;
+    if (r != CLI_OK)
+        return r;
+    /* An upgrade or a repair must not undo an earlier --account-host. */
+    char host[LOGIN_HOST_SIZE];
+
+    set_account_hosts(o, &config, login_find_restricted_host(db, config.user, host) ? host : "%", &plan);
+    return apply_schema(o, &config, &plan, db);
 }

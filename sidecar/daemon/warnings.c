@@ -47,9 +47,8 @@ static void warn_about_schema(struct node *n, const char *endpoint, uint32_t rev
         return;
     n->warnings.old_schema_logged = true;
     log_warning("schema", "The database schema is old or incomplete. The lease still works",
-                "On any host, run galera-lease init once, with the same --account-host as before",
-                "lease=%s endpoint=%s revision=%u wanted=%u", n->config->name, endpoint, revision,
-                (unsigned)SCHEMA_REVISION);
+                "On any host, run galera-lease init once", "lease=%s endpoint=%s revision=%u wanted=%u",
+                n->config->name, endpoint, revision, (unsigned)SCHEMA_REVISION);
 }
 
 void warnings_check_servers(struct node *n)

@@ -2,8 +2,10 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "db/sql/rows.h"
 #include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -82,4 +84,23 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
 
     return t && t->rows == 1 ? login_compare(blocking_facts(db)->server, table_text(t, 0, 0), password)
                              : LOGIN_NONE;
+}
+
+bool login_find_restricted_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE])
+{
+    if (!rows_name_ok(user))
+        return false;
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, blocking_dialect(db)->accounts->sidecar_logins, user);
+
+    ret[0] = '\0';
+    for (size_t i = 0; t && i < t->rows; i++) {
+        const char *host = table_text(t, i, 0);
+
+        if (strcmp(host, "%") == 0)
+            return false;
+        if (ret[0] == '\0' && strcmp(host, "localhost") != 0)
+            snprintf(ret, LOGIN_HOST_SIZE, "%s", host);
+    }
+    return ret[0] != '\0';
 }

@@ -21,3 +21,8 @@ enum login login_compare(enum server server, const char *stored, const char *pas
 /* The same for an account on the server. Sends neither the password nor its hash. */
 enum login login_compare_account(struct blocking *db, const char *user, const char *host,
                                  const char *password);
+
+#define LOGIN_HOST_SIZE 256
+
+/* A host pattern that limits the sidecars' TCP logins. False: they have no such account, or one for "%". */
+bool login_find_restricted_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE]);

@@ -37,6 +37,31 @@ def test_init_limits_account_hosts_to_endpoints(group, lab):
     assert init(tcp, "--account-host", "10.77.%")[1] == ["10.77.%"]
 
 
+def test_later_init_keeps_account_host(group, lab):
+    member, node = group.add(1), lab.nodes[0]
+    member.write_config()
+    text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
+    socket, tcp = f'"unix:{node.socket}"', f'"{node.address}:3306"'
+
+    def hosts_after_init(user, endpoints, *args):
+        member.config.write_text("\n".join([*text, f"endpoints = ({endpoints});", f'user = "{user}";', ""]))
+        done = member.cli("init", "--socket", str(node.socket), *args)
+        assert done.returncode == 0, done.stderr
+        hosts = {row[0] for row in node.query("SELECT host FROM mysql.user WHERE user = %s", (user,))}
+        assert ("from everywhere" in done.stdout) == ("%" in hosts)
+        return hosts
+
+    assert hosts_after_init("kept", tcp, "--account-host", "10.77.%") == {"10.77.%"}
+    assert hosts_after_init("kept", tcp) == {"10.77.%"}
+    assert hosts_after_init("kept", f"{socket}, {tcp}", "--change-password") == {"10.77.%", "localhost"}
+    assert hosts_after_init("kept", tcp, "--account-host", "%") == {"10.77.%", "localhost", "%"}
+    assert hosts_after_init("kept", tcp) == {"10.77.%", "localhost", "%"}
+    # An account for sockets says nothing about TCP.
+    assert hosts_after_init("grown", socket) == {"localhost"}
+    assert hosts_after_init("grown", f"{socket}, {tcp}") == {"localhost", "%"}
+    node.query("DROP USER kept, kept@'10.77.%', kept@localhost, grown, grown@localhost")
+
+
 def test_init_leaves_foreign_account_unchanged(group, lab):
     member, root = group.add(1), lab.nodes[0].connect()
     member.write_config()
