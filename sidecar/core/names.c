@@ -62,7 +62,7 @@ static const char *const status_texts[LEASE_STATUSES + 1] = {
     [LEASE_STATUS_BACKOFF] = "It backs off after a failed start or a step-down.",
     [LEASE_STATUS_MAY_LACK_COMMITS] =
         ("The lease is free, but commits may have been lost (a server has just started, "
-         "or was without a quorum): it is watched for a whole ttl."),
+         "was without a quorum, or was restored)."),
     [LEASE_STATUS_FREE] = "The lease is free and about to be taken.",
     [LEASE_STATUS_PULSE_UNREADABLE] =
         "It cannot read the leader's pulse, so it cannot take over: run 'galera-lease init'.",

@@ -41,8 +41,13 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     if (unusable && n->lease.role != LEASE_LEADER && status != LEASE_STATUS_HELD)
         return unusable;
 
-    if (status == LEASE_STATUS_HELD && !holder_seen_recently(n) &&
-        lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns)) {
+    bool holder_silent = lease_waits_for_holder(&n->lease, &unchanged_ns, &left_ns);
+
+    if (status == LEASE_STATUS_MAY_LACK_COMMITS) { /* after a hold, this takes as long as the hold */
+        snprintf(buf, size, "%s It may be taken in %.1f s.", reason, (double)left_ns / LEASE_NS_PER_S);
+        return buf;
+    }
+    if (status == LEASE_STATUS_HELD && holder_silent && !holder_seen_recently(n)) {
         snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(reason) - 1,
                  reason, (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;

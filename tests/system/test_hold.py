@@ -142,6 +142,24 @@ def test_cloned_disk_does_not_release_held_lease(two_member_group):
         leader.node.heal()
 
 
+@expect_events(LEADS + "; L acquired free 2")
+def test_status_gives_the_wait_after_a_restored_hold(group):
+    """The row is from an earlier epoch, and has the ttl of a hold. The wait is that long."""
+    member = group.add(1)
+    group.init().start().wait_leader(10)
+    assert member.terminate() == 0
+    member.start()
+    wait_for("the second start", lambda: len(member.starts()) == 2, 15)
+    assert member.terminate() == 0
+    member.node.query_retry(
+        "UPDATE galera_lease.lease SET epoch = 1, ttl_ms = 600000 WHERE name = %s", (group.lease,)
+    )
+    member.start()
+    wait = re.compile(r"commits may have been lost.* It may be taken in ([\d.]+) s")
+    found = wait_for("the wait in the status", lambda: wait.search(member.cli("status").stdout), 10)
+    assert 550 < float(found[1]) <= 607
+
+
 def assert_steps_down(group, leader):
     """A leader with an open request accepts no other request."""
     assert wait_outcome(group, send_request(group, "step_down(%s, %s)", "next request")).startswith("done: ")
