@@ -14,6 +14,11 @@ from sidecars import boottime_ns
 STOP_S = 3 if SHORT else 30
 
 
+def reads_through(member, node):
+    """After its own cut, a member stays on another node for a while."""
+    return any(e["in_use"] and e["endpoint"] == f"{node.address}:3306" for e in member.status()["endpoints"])
+
+
 @pytest.mark.parametrize(
     "times, ttl_s, galera_stall_s",
     [(DEFAULT_TIMEOUTS, TTL_S, 6.5), (TUNED_TIMEOUTS, TUNED_TTL_S, 2.5)],
@@ -21,18 +26,21 @@ STOP_S = 3 if SHORT else 30
 )
 def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, galera_stall_s):
     default_group.start()
-    found, upsets = [], 0
+    found, upsets = [], []
     with lab.galera_timeouts(";".join(part for part in times.split(";") if "inactive_check" not in part)):
         for _ in range(RUNS):
             wait_settled(default_group)
             wait_marked(default_group)
             sleep_random_phase(ttl_s)
             leader, before = default_group.leader(), default_group.observer.spans()
+            first = next(m for m in default_group.members if m is not leader)
+            watch_restarts = reads_through(first, leader.node)  # R15.4: so the next candidate is quicker
             cut = boottime_ns()
             leader.node.cut()
             found.append((next_span(default_group.observer, before, 4 * TTL_S).start_ns - cut) / 1e9)
-            first = next(m for m in default_group.members if m is not leader)
-            upsets += default_group.wait_leader(other_than=leader) is not first
+            winner = default_group.wait_leader(other_than=leader)
+            if not watch_restarts:
+                upsets.append(winner is not first)
             leader.node.heal()
             lab.repair()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
@@ -44,7 +52,8 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, g
         remark=f"ttl {ttl_s} s, marked row",
         aim=ttl_s + 0.5,
     )
-    row_with_aim(f"host cut off, {what}: won by a later candidate", [upsets], "", 0, remark=f"{RUNS} cuts")
+    remark = f"{len(upsets)} cuts in which the first candidate kept its node"
+    row_with_aim(f"host cut off, {what}: won by a later candidate", [sum(upsets)], "", 0, remark=remark)
 
 
 def test_leader_survives_death_of_another_node(default_group, lab):
