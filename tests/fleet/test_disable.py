@@ -114,8 +114,10 @@ def test_last_member_check_ignores_wall_clocks(hosts):
     leader = hosts.leader()
     leader.run(f"""mariadb galera_lease -e "CREATE TRIGGER late BEFORE UPDATE ON member FOR EACH ROW
         SET NEW.seen_at = NEW.seen_at - INTERVAL (NEW.name <> '{leader.name}') DAY" """)
+    count_old = """mariadb galera_lease -Ne "SELECT COUNT(*) FROM member
+        WHERE lease = 'cmon' AND seen_at < UTC_TIMESTAMP() - INTERVAL 23 HOUR" """
     try:
-        wait_for("old times", lambda: leader.run("galera-lease list").stdout.count("Not seen") == 2, 30)
+        wait_for("old times", lambda: int(leader.run(count_old).stdout) == 2, 30)
         assert not is_last_member(leader)
     finally:
         leader.run("mariadb galera_lease -e 'DROP TRIGGER late'")
