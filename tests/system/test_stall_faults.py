@@ -191,7 +191,7 @@ def test_lease_recovers_when_crashed_cluster_keeps_uuid(group, leader, lab):
 @pytest.mark.full
 def test_no_member_leads_on_cluster_without_uuid(group, leader, lab):
     """No member leads on nodes whose data may differ. The printed remedy helps."""
-    cause, remedy = "this cluster has no uuid", "remove their grastate.dat"
+    cause, remedy = "this cluster has no uuid", "Remove their grastate.dat"
     crash_all_nodes(group)
     for node in lab.nodes:
         node.start(position=node.position()[1])
