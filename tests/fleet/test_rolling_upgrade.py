@@ -76,7 +76,10 @@ def test_new_build_uses_the_released_drop_in_and_records(released, endpoints):
     wait_for("its controller", lambda: controller_pid(leader) != "0", 30)
     hosts.on_all(lambda machine: machine.run(INSTALL))
     for machine in followers:
-        machine.run("systemctl restart galera-lease@cmon; systemctl start cmon")
+        machine.run("systemctl restart galera-lease@cmon")
+        # A starting sidecar stops the unit, which would cancel our start.
+        wait_for("a follower", lambda m=machine: hosts.role(m) == "follower", 30)
+        machine.run("systemctl start cmon")
         assert controller_pid(machine) == "0"
     pid = controller_pid(leader)
     leader.run("kill -KILL $(systemctl show -p MainPID --value galera-lease@cmon)")
