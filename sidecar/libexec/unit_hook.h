@@ -10,6 +10,7 @@ struct unit_hook {
     struct manager manager;
     struct unit_set set;
     struct health health;
+    uint64_t cancelled_starts; /* promote: one bit for each unit whose start job was replaced */
 };
 
 int unit_hook_promote(struct unit_hook *hook);

@@ -9,6 +9,7 @@
 #include "systemd/dependencies.h"
 #include "systemd/drop_in.h"
 #include "systemd/startable.h"
+#include "systemd/stop_request.h"
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/macro.h"
@@ -119,18 +120,34 @@ static bool wants_stopped_service(struct unit_hook *h)
     return false;
 }
 
+/* A stop can be over between two queries. So only systemd's signal shows each stop during the start. */
+static void on_job_cancelled(void *userdata, const char *name)
+{
+    struct unit_hook *h = userdata;
+    const struct unit_info *u = unit_set_find(&h->set, name);
+
+    if (u)
+        h->cancelled_starts |= UINT64_C(1) << (u - h->set.units);
+}
+
+static void record_cancelled_start(struct unit_hook *h, const struct unit_info *u)
+{
+    uint64_t bit = UINT64_C(1) << (u - h->set.units);
+
+    manager_process_signals(&h->manager);
+    if ((h->cancelled_starts & bit) && stop_request_cancelled_start(&h->manager, u))
+        unit_mark_start_cancelled(h->run_dir, h->epoch);
+    h->cancelled_starts &= ~bit;
+}
+
 /* A start script may run su. systemd reports its new scope, and that wakes us. */
 static int await_start(struct unit_hook *h, const struct unit_info *u)
 {
-    char job[MANAGER_STATE_SIZE];
-
-    while (manager_get_job_type(&h->manager, u->id, job) == 0 && job[0]) {
-        if (strcmp(job, "stop") == 0 && !u->stop_when_unneeded)
-            unit_mark_start_cancelled(h->run_dir, h->epoch);
-        if (!manager_await_change(&h->manager))
-            break;
+    while (manager_has_job(&h->manager, u->id) > 0 && manager_await_change(&h->manager)) {
         unit_track_escaped(h->run_dir);
+        record_cancelled_start(h, u);
     }
+    record_cancelled_start(h, u);
     return manager_await_job(&h->manager, u->id);
 }
 
@@ -141,6 +158,9 @@ static int start_units(struct unit_hook *h)
     int r = 0;
 
     unit_set_sort_by_start_order(&h->set);
+    manager_process_signals(&h->manager); /* these are about earlier jobs */
+    h->manager.on_job_cancelled = on_job_cancelled;
+    h->manager.userdata = h;
     UNIT_SET_FOREACH (u, &h->set)
         if (r == 0 && unit_set_role(&h->set, u) != UNIT_JOB)
             r = selective ? queue_selectively(h, u) : manager_start_unit(&h->manager, u->id, "fail");

@@ -214,8 +214,8 @@ int health_assess(const struct unit_set *set, const char *run_dir, struct health
     return 0;
 }
 
-int health_read(struct manager *m, const char *names, const char *run_dir, struct unit_set *set,
-                struct health *h)
+static int read_and_assess(struct manager *m, const char *names, const char *run_dir, struct unit_set *set,
+                           struct health *h)
 {
     uint64_t end = clocks_boot_ns() + EXIT_PENDING_WAIT_NS;
     unsigned reads = 0;
@@ -231,6 +231,18 @@ int health_read(struct manager *m, const char *names, const char *run_dir, struc
     } while (h->state == HEALTH_EXIT_PENDING && (++reads < 3 || clocks_boot_ns() < end) &&
              manager_await_change(m));
     return 0;
+}
+
+int health_read(struct manager *m, const char *names, const char *run_dir, struct unit_set *set,
+                struct health *h)
+{
+    int r = read_and_assess(m, names, run_dir, set, h);
+
+    /* We look at the processes after systemd has answered. It may have stopped the unit in between. */
+    for (size_t i = 0; r == 0 && h->state == HEALTH_DEAD && i < set->count; i++)
+        if ((h->dead_units >> i & 1) && unit_info_active(&set->units[i]))
+            return read_and_assess(m, names, run_dir, set, h);
+    return r;
 }
 
 int health_save(const struct health *h, const char *run_dir)

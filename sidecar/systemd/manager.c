@@ -50,11 +50,26 @@ static int open_private_bus(sd_bus **ret)
     return r < 0 ? r : sd_bus_start(*ret);
 }
 
+static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *error)
+{
+    struct manager *m = userdata;
+    const char *unit, *result;
+
+    (void)error;
+    if (m->on_job_cancelled && sd_bus_message_is_signal(message, SERVICE ".Manager", "JobRemoved") > 0 &&
+        sd_bus_message_read(message, "uoss", NULL, NULL, &unit, &result) > 0 &&
+        strcmp(result, "canceled") == 0)
+        m->on_job_cancelled(m->userdata, unit);
+    return 0;
+}
+
 /* sd_bus_call() would wait 90 s for the handshake, whatever its own time limit. */
 static int connect_bus(struct manager *m)
 {
     int r = geteuid() == 0 ? open_private_bus(&m->bus) : sd_bus_open_system(&m->bus);
 
+    if (r >= 0)
+        r = sd_bus_add_filter(m->bus, NULL, on_message, m);
     while (r >= 0 && sd_bus_is_ready(m->bus) <= 0) {
         r = time_left_us(m) > 0 ? sd_bus_process(m->bus, NULL) : -ETIMEDOUT;
         if (r == 0)
@@ -177,15 +192,21 @@ int manager_reset_failed(struct manager *m, const char *unit)
     return call(m, &(struct call){OBJECT, SERVICE ".Manager", "ResetFailedUnit", unit}, NULL);
 }
 
-/* The private socket gets all of systemd's signals. They only wake us: the caller reads the state again. */
+void manager_process_signals(struct manager *m)
+{
+    while (m->bus && time_left_us(m) > 0 && sd_bus_process(m->bus, NULL) > 0)
+        ;
+}
+
+/* The private socket gets all of systemd's signals. Each one wakes us, and the caller reads the state again.
+ */
 bool manager_await_change(struct manager *m)
 {
     uint64_t left = time_left_us(m);
 
     if (m->bus && sd_bus_wait(m->bus, left < POLL_US ? left : POLL_US) > 0)
         sd_bus_process(m->bus, NULL);
-    while (m->bus && time_left_us(m) > 0 && sd_bus_process(m->bus, NULL) > 0)
-        ;
+    manager_process_signals(m);
     return left > 0;
 }
 

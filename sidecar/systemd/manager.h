@@ -11,11 +11,14 @@ typedef struct sd_bus_message sd_bus_message;
 
 #define MANAGER_STATE_SIZE 32
 
-/* Begins with only the deadline set. The first call connects. */
+/* Begins with only the deadline set. The first call connects; after that it must not move. */
 struct manager {
     uint64_t deadline_ns; /* CLOCK_BOOTTIME */
     sd_bus *bus;
     char error[512]; /* why the last call failed */
+    /* May be NULL. Hears of each job that another one has replaced, when the signals are processed. */
+    void (*on_job_cancelled)(void *userdata, const char *unit);
+    void *userdata;
 };
 
 void manager_close(struct manager *manager);
@@ -45,6 +48,9 @@ int manager_reset_failed(struct manager *manager, const char *unit);
 
 /* Waits until @unit has no job. */
 int manager_await_job(struct manager *manager, const char *unit);
+
+/* Processes the signals that have arrived, and does not wait. */
+void manager_process_signals(struct manager *manager);
 
 /* Waits until systemd reports any change, or for a moment. False: the deadline has passed. */
 bool manager_await_change(struct manager *manager);

@@ -32,7 +32,7 @@ enum stop_request stop_request_of(const struct unit_info *u)
     return STOP_REQUESTED_IF_JOB;
 }
 
-/* systemd also stops or restarts a unit when a service that it requires has crashed. */
+/* systemd also stops or restarts a unit when a service that it requires has crashed. Skips @set. */
 static bool requires_failed_unit(struct manager *m, const struct unit_set *set, const struct unit_info *u)
 {
     _cleanup_(unit_info_deinit) struct unit_info other = {0};
@@ -40,11 +40,16 @@ static bool requires_failed_unit(struct manager *m, const struct unit_set *set, 
 
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
         WORDLIST_FOREACH (name, lists[i])
-            if (unit_name_has_type(name.word, "service") && !unit_set_find(set, name.word) &&
+            if (unit_name_has_type(name.word, "service") && !(set && unit_set_find(set, name.word)) &&
                 unit_info_read(m, name.word, &other) == 0 && unit_info_has_failed(&other) &&
                 stop_request_of(&other) == STOP_UNREQUESTED)
                 return true;
     return false;
+}
+
+bool stop_request_cancelled_start(struct manager *m, const struct unit_info *u)
+{
+    return !u->stop_when_unneeded && !requires_failed_unit(m, NULL, u);
 }
 
 enum stop_request stop_request_read(struct manager *m, const struct unit_set *set, const struct health *h,

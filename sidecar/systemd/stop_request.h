@@ -19,6 +19,9 @@ enum stop_request {
 /* Of a unit that no longer runs. Pure. */
 enum stop_request stop_request_of(const struct unit_info *unit);
 
+/* A stop has replaced the start job of @unit. Was that stop asked for? Asks about other units. */
+bool stop_request_cancelled_start(struct manager *manager, const struct unit_info *unit);
+
 /* Of all units that @health finds dead. @had_job has one bit for each unit. Asks about other units. */
 enum stop_request stop_request_read(struct manager *manager, const struct unit_set *set,
                                     const struct health *health, uint64_t had_job);

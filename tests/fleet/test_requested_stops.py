@@ -108,12 +108,29 @@ def test_stop_of_required_service_hands_over(install):
         machine.run("systemctl disable needy-store")
 
 
+def during_next_start(name, command):
+    activating = f"until systemctl is-active {name} | grep -q ^activating; do sleep 0.05; done"
+    return f"galera-lease restart --no-wait --lease {name}; {activating}; {command}"
+
+
 @full
 def test_stop_during_the_start_keeps_the_host(install):
+    """The second stop is over before the promote hook can ask systemd again."""
     lease = lead(install, script("slow", "sleep 2; systemd-notify --ready; wait", NOTIFY))
-    activating = "until systemctl is-active slow | grep -q ^activating; do sleep 0.05; done"
-    restart = "galera-lease restart --no-wait --lease slow"
-    assert_restarts_here(lease, f"{restart}; {activating}; systemctl stop slow")
+    assert_restarts_here(lease, during_next_start("slow", "systemctl stop slow"))
+    unseen = "pkill -STOP -x galera-lease-un && systemctl stop slow && pkill -CONT -x galera-lease-un"
+    assert_restarts_here(lease, during_next_start("slow", unseen))
+
+
+@full
+def test_crash_of_bound_service_during_the_start_hands_over(install):
+    """systemd then replaces the start by a stop, as it does for an administrator."""
+    shape = with_store("tied", "BindsTo")
+    shape.files["tied.service"] += "[Service]\nExecStartPre=/bin/sleep 2\nExecStopPost=/bin/sleep 1\n"
+    lease = lead(install, shape)
+    lease.first.run(during_next_start("tied", "systemctl kill --signal KILL tied-store"))
+    lease.wait_work(lease.second)
+    assert len(wait_for("the crash", lambda: crashes(lease), 10)) == 1
 
 
 @full

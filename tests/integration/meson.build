@@ -25,7 +25,8 @@ test('start_check', executable('test_start_check', 'test_start_check.c', include
     dependencies: [daemon_dep, dep_cmocka]),
   suite: 'integration')
 test('units', executable('test_units', 'units/fixture.c', 'units/driver.c', 'units/health.c', 'units/shape.c',
-    include_directories: inc_tests, dependencies: [units_dep, dep_cmocka]),
+    include_directories: inc_tests, dependencies: [units_dep, dep_cmocka],
+    link_args: ['-Wl,--wrap=unit_set_read']),
   env: {'HOOK': build_hooksdir / 'systemd', 'GALERA_LEASE_LIBEXECDIR': build_libexecdir},
   depends: exe_unit, suite: 'integration', timeout: 90)
 

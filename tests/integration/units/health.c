@@ -59,6 +59,34 @@ static void test_sysv_daemon_is_found_by_its_pid_file(void **state)
     assert_int_equal(assess(), HEALTH_DEAD);
 }
 
+static uint64_t stopped_after_answer;
+
+/* A systemd that stops the first unit just after its first answer. */
+int fake_read_units(struct unit_set *units, struct manager *manager,
+                    const char *names) __asm__("__wrap_unit_set_read");
+int fake_read_units(struct unit_set *units, struct manager *manager, const char *names)
+{
+    (void)manager;
+    (void)names;
+    if (pidref_alive(stopped_after_answer))
+        crash(stopped_after_answer);
+    else
+        units->units[0].active_state = "inactive";
+    return 0;
+}
+
+static void test_stop_just_after_the_answer_is_no_crash(void **state)
+{
+    (void)state;
+    struct unit_info *u = add_unit("forked.service");
+
+    stopped_after_answer = spawn(u->id, SLEEPER);
+    assert_int_equal(assess(), HEALTH_RUNNING);
+    assert_int_equal(health_read(&(struct manager){0}, u->id, run_dir, &set, &health), 0);
+    assert_int_equal(health.state, HEALTH_DEAD);
+    assert_int_equal(stop_request_of(u), STOP_REQUESTED_IF_JOB);
+}
+
 static void test_worker_may_exit_but_not_fail(void **state)
 {
     (void)state;
@@ -216,6 +244,7 @@ int health_tests(void)
     const struct CMUnitTest tests[] = {
         TEST(test_children_do_not_hide_a_dead_daemon),
         TEST(test_sysv_daemon_is_found_by_its_pid_file),
+        TEST(test_stop_just_after_the_answer_is_no_crash),
         TEST(test_worker_may_exit_but_not_fail),
         TEST(test_waiting_timer_counts_as_running),
         TEST(test_failed_stop_command_does_not_confirm_stop),
