@@ -53,12 +53,13 @@ def test_later_init_keeps_account_host(group, lab):
 
     assert hosts_after_init("kept", tcp, "--account-host", "10.77.%") == {"10.77.%"}
     assert hosts_after_init("kept", tcp) == {"10.77.%"}
-    assert hosts_after_init("kept", f"{socket}, {tcp}", "--change-password") == {"10.77.%", "localhost"}
+    assert hosts_after_init("kept", socket) == {"10.77.%", "localhost"}
+    assert hosts_after_init("kept", tcp, "--change-password") == {"10.77.%", "localhost"}
     assert hosts_after_init("kept", tcp, "--account-host", "%") == {"10.77.%", "localhost", "%"}
     assert hosts_after_init("kept", tcp) == {"10.77.%", "localhost", "%"}
     # An account for sockets says nothing about TCP.
     assert hosts_after_init("grown", socket) == {"localhost"}
-    assert hosts_after_init("grown", f"{socket}, {tcp}") == {"localhost", "%"}
+    assert hosts_after_init("grown", tcp) == {"localhost", "%"}
     node.query("DROP USER kept, kept@'10.77.%', kept@localhost, grown, grown@localhost")
 
 
