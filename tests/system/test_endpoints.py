@@ -284,7 +284,10 @@ def test_follower_fails_back_only_with_a_renewal(proxied_member, group):
     times = {"ttl": "5s", "poll": "20ms"}  # most reads show no renewal
     group.add(2, **times).start()
     group.wait_leader(10)
-    proxied_member.options |= times
+    # Over TCP, each read that takes longer than a poll would change the endpoint, and delay the return.
+    socket = f"unix:{group.lab.nodes[1].socket}"
+    proxied_member.endpoints[1:] = [socket]
+    proxied_member.options |= times | {"controller_endpoint": socket}
     proxied_member.set_mode("reset")
     proxied_member.start()
     wait_for("another endpoint", lambda: uses_other_endpoint(proxied_member, proxied_member.endpoints[0]), 5)
