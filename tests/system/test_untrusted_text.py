@@ -17,9 +17,9 @@ pytestmark = [pytest.mark.deep, pytest.mark.any_server]
 HOSTILE_ASCII = 'Z\x1b[2J\r\nforged=1 "q" \\ <b> $(id) %n'
 HOSTILE = "\x9b\u202e" + HOSTILE_ASCII
 TEXT_COLUMNS_SQL = (
-    "SELECT table_name, column_name, character_maximum_length, character_set_name "
+    "SELECT column_name, character_maximum_length, character_set_name "
     "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
-    "AND table_name IN ('lease', 'member', 'request', 'event') AND column_name NOT IN ('lease', 'name')"
+    "AND table_name = %s AND column_name NOT IN ('lease', 'name')"
 )
 
 
@@ -29,8 +29,16 @@ def assert_escaped(where, text):
     assert not wrong and "\nforged" not in text, f"{where}: {text!r}"
 
 
+def fill_text_columns(group, node, table, rows):
+    """Fills each text column with characters that a cut would split."""
+    for column, length, charset in node.query(TEXT_COLUMNS_SQL, (table,)):
+        if table != "lease" or charset != "ascii":  # those names decide who leads
+            text = (HOSTILE_ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
+            node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows}", (text, group.lease))
+
+
 def insert_hostile_rows(group, node):
-    """Fills each text column of another member's rows with characters that a cut would split."""
+    """Another member, its request and its crash loop."""
     lease = group.lease
     node.query(
         "INSERT INTO galera_lease.member (lease, name, incarnation, heartbeat, epoch_seen, http_port, "
@@ -48,18 +56,12 @@ def insert_hostile_rows(group, node):
             "VALUES (%s, 99, '', '', UTC_TIMESTAMP(3), 1, %s)",
             (lease, number),
         )
-    rows = {
-        "lease": "name = %s",
-        "member": "lease = %s AND name = 'm9'",
-        "request": "lease = %s AND epoch = 99",
-        "event": "lease = %s AND epoch = 99",
-    }
-    for table, column, length, charset in node.query(TEXT_COLUMNS_SQL):
-        if table != "lease" or charset != "ascii":  # those names decide who leads
-            text = (HOSTILE_ASCII if charset == "ascii" else HOSTILE + "保" * length)[:length]
-            node.query(f"UPDATE galera_lease.{table} SET {column} = %s WHERE {rows[table]}", (text, lease))
+    fill_text_columns(group, node, "member", "lease = %s AND name = 'm9'")
+    for table in "request", "event":
+        fill_text_columns(group, node, table, "lease = %s AND epoch = 99")
     node.query(
-        f"UPDATE galera_lease.event SET what = 'crashed' WHERE {rows['event']} AND number > 0", (lease,)
+        "UPDATE galera_lease.event SET what = 'crashed' WHERE lease = %s AND epoch = 99 AND number > 0",
+        (lease,),
     )
 
 
@@ -68,14 +70,15 @@ def test_every_output_escapes_database_text(group):
     m.options["notify"] = hook_script(m, "notify", f'echo "$GALERA_LEASE_REASON" >>{m.dir}/notified\n')
     group.init().start()
     wait_for("200 from /leader", lambda: status_code(m, "/leader") == 200, 15)
-    m.node.query(
-        "INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
-        "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))",
-        (group.lease, HOSTILE, HOSTILE),
-    )
-    wait_for("the next start", lambda: len(m.starts()) == 2, 15)
-    insert_hostile_rows(group, m.node)
+    insert_hostile_rows(group, m.node)  # first, because only a new epoch makes the sidecar look for crashes
     try:
+        m.node.query(
+            "INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at) "
+            "VALUES (%s, 'step_down', 1, %s, %s, UTC_TIMESTAMP(3))",
+            (group.lease, HOSTILE, HOSTILE),
+        )
+        wait_for("the next start", lambda: len(m.starts()) == 2, 15)
+        fill_text_columns(group, m.node, "lease", "name = %s")
         wait_for("the crash loop", lambda: "forged" in fetch(m, "/metrics").body, 30)
         for verb in ("list", "status", "history", "check"):
             for flags in ([], ["--json"]):
