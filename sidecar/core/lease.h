@@ -88,7 +88,7 @@ const char *lease_status_text(enum lease_status status);
 #define LEASE_NO_SYNC_TEXT "The lease syncs files, and this member lacks the option sync."
 
 /*
- * Is this member a follower that waits for a silent holder? If so, returns how long the row has been
+ * Is this member a follower that waits for a silent holder? Always returns how long the row has been
  * unchanged, and the time left until it may be taken (R4). Both are on the slow clock.
  */
 bool lease_waits_for_holder(const struct lease *lease, uint64_t *ret_unchanged_ns, uint64_t *ret_left_ns);
