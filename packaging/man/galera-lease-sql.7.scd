@@ -548,6 +548,10 @@ idle_write_transaction_timeout for that, unless it is already 1 to 5. The limit 
 guarded transaction delays a takeover: a member that takes the lease through the same node must wait for it. A
 takeover through another node aborts the transaction.
 
+Guarded transactions of the same epoch almost never conflict because of the guard. About one guard in 100,000
+locks a small gap in the table _guard_, when InnoDB splits a page. If another guard falls into that gap, it
+waits for the first transaction. If it comes from another node, the first transaction can get error 1213.
+
 # PROTECTED TABLES
 
 Use protected tables for a controller that you cannot change. Triggers on its tables put the guard into every

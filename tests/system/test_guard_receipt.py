@@ -159,17 +159,20 @@ def test_reused_connection_keeps_its_epoch(protected_lease, lab):
 @pytest.mark.deep
 @pytest.mark.parametrize("snapshot", [0, 1])
 def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
-    """Four transactions are open at once on two nodes, while old receipts are pruned. None of them waits."""
+    """Three transactions are open at once on two nodes, while old receipts are pruned. None of them waits.
+
+    The guard rows of each node fit into one page, because a guard can lock a gap if it splits a page."""
     settings = f"SET innodb_snapshot_isolation = {snapshot}, innodb_lock_wait_timeout = 1"
     root, first = protected_lease.root[0], 1
     assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
-    protected_lease.wait_applied()
     for level in ISOLATION_LEVELS:
         sessions = [
             open_writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
-            for node in (1, 1, 1, 2)
+            for node in (1, 1, 2)
         ]
         for verb, end in (("INSERT", "ROLLBACK"), ("REPLACE", "COMMIT"), ("INSERT IGNORE", "COMMIT")):
+            assert root("TRUNCATE galera_lease.guard") == ()
+            protected_lease.wait_applied()
             for session in sessions:
                 assert (
                     session("BEGIN", bulk_insert(first, verb=verb), bulk_insert(first + 100, verb=verb)) == ()
@@ -182,9 +185,8 @@ def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
                 )
                 == ()
             )
-            assert [session(end) for session in sessions] == [()] * 4
-            protected_lease.wait_applied()
-    assert len(protected_lease.rows("app.job")) == len(ISOLATION_LEVELS) * 2 * 4 * 200
+            assert [session(end) for session in sessions] == [()] * 3
+    assert len(protected_lease.rows("app.job")) == len(ISOLATION_LEVELS) * 2 * 3 * 200
 
 
 @pytest.mark.deep
