@@ -30,8 +30,6 @@ from expected_events import FAULT_MODULES
 from mutant import Mutants
 from sidecars import wait_for
 
-pytestmark = pytest.mark.deep
-
 OVERLAP = "overlap of"
 NOT_STOPPED = "the controller's end"
 NO_LEADER = "a leader: not within"
@@ -296,6 +294,7 @@ WITHOUT_SABOTAGE = {
     "test_leader_fails_back_to_first_endpoint",
     "test_release_frees_lease_of_dead_host",
     "test_request_gets_outcome_after_claim_timeout",
+    "test_status_gives_the_wait_after_a_restored_hold",
     "test_unhold_on_full_disk_blocks_no_later_request",
     "test_verbs_write_through_writable_endpoint",
 }
@@ -320,6 +319,7 @@ def make_sabotage(how, mutants):
     return sabotage_member
 
 
+@pytest.mark.deep
 @pytest.mark.parametrize("test, how, expected, parameters", ROWS)
 def test_fails_under_sabotage(request, group, mutants, monkeypatch, test, how, expected, parameters):
     monkeypatch.setattr(sidecars, "timeout_factor", 1)
@@ -364,6 +364,7 @@ def test_every_fault_has_a_sabotage():
     assert faults - sabotaged == WITHOUT_SABOTAGE
 
 
+@pytest.mark.deep
 def test_freeze_without_sabotage_has_no_overlap(group):
     """The control: without a sabotage, a freeze causes no overlap."""
     for index in (1, 2):
