@@ -9,14 +9,17 @@ from default_config import TTL_S, TUNED_TTL_S, wait_settled
 from lab import DEFAULT_TIMEOUTS, TUNED_TIMEOUTS
 from lease_row import wait_marked
 from measure import gap_ms, next_span
-from sidecars import boottime_ns
+from sidecars import boottime_ns, wait_for
 
 STOP_S = 3 if SHORT else 30
 
 
-def reads_through(member, node):
-    """After its own cut, a member stays on another node for a while."""
-    return any(e["in_use"] and e["endpoint"] == f"{node.address}:3306" for e in member.status()["endpoints"])
+def wait_first_candidate(group):
+    """A member ranks another one only after it has seen that member's heartbeat change."""
+    leader = group.leader()
+    followers = [member for member in group.members if member is not leader]
+    wait_for("the ranks", lambda: [member.status().get("rank") for member in followers] == [0, 1], 3 * TTL_S)
+    return followers[0]
 
 
 @pytest.mark.parametrize(
@@ -31,18 +34,18 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, g
         for _ in range(RUNS):
             wait_settled(default_group)
             wait_marked(default_group)
+            first = wait_first_candidate(default_group)
             sleep_random_phase(ttl_s)
             leader, before = default_group.leader(), default_group.observer.spans()
-            first = next(m for m in default_group.members if m is not leader)
-            watch_restarts = reads_through(first, leader.node)  # R15.4: so the next candidate is quicker
             cut = boottime_ns()
             leader.node.cut()
             found.append((next_span(default_group.observer, before, 4 * TTL_S).start_ns - cut) / 1e9)
-            winner = default_group.wait_leader(other_than=leader)
-            if not watch_restarts:
-                upsets.append(winner is not first)
+            upsets.append(default_group.wait_leader(other_than=leader) is not first)
             leader.node.heal()
             lab.repair()
+            # Without a restart it reads another node for three ttl, and the next cut may hit that (R15.4).
+            leader.terminate()
+            leader.start()
     what = "tuned" if times is TUNED_TIMEOUTS else "default timeouts"
     row_with_limit(
         f"host cut off, {what}: next controller starts after",
@@ -52,7 +55,7 @@ def test_failover_time_after_host_is_cut_off(default_group, lab, times, ttl_s, g
         remark=f"ttl {ttl_s} s, marked row",
         aim=ttl_s + 0.5,
     )
-    remark = f"{len(upsets)} cuts in which the first candidate kept its node"
+    remark = f"{len(upsets)} cuts"
     row_with_aim(f"host cut off, {what}: won by a later candidate", [sum(upsets)], "", 0, remark=remark)
 
 
