@@ -164,8 +164,8 @@ def test_receipts_do_not_conflict(protected_lease, lab, snapshot):
     The guard rows of each node fit into one page, because a guard can lock a gap if it splits a page."""
     settings = f"SET innodb_snapshot_isolation = {snapshot}, innodb_lock_wait_timeout = 1"
     root, first = protected_lease.root[0], 1
-    assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()
     for level in ISOLATION_LEVELS:
+        assert root(settings, "TRUNCATE galera_lease.guard_receipt") == ()  # so any gap lock stops all others
         sessions = [
             open_writer(lab, settings, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", node=node)
             for node in (1, 1, 2)
