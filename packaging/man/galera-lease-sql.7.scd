@@ -548,9 +548,10 @@ idle_write_transaction_timeout for that, unless it is already 1 to 5. The limit 
 guarded transaction delays a takeover: a member that takes the lease through the same node must wait for it. A
 takeover through another node aborts the transaction.
 
-Guarded transactions of the same epoch almost never conflict because of the guard. About one guard in 100,000
-locks a small gap in the table _guard_, when InnoDB splits a page. If another guard falls into that gap, it
-waits for the first transaction. If it comes from another node, the first transaction can get error 1213.
+Rarely, a guard makes another transaction of the same epoch wait. When InnoDB splits a page of the table
+_guard_, a guard can lock a small gap: 2 of 200,000 did so on MariaDB 10.11. Another guard that falls into
+that gap waits until the first transaction ends. If it comes from another node, we expect error 1213 for the
+first transaction; that is not tested.
 
 # PROTECTED TABLES
 
