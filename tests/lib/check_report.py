@@ -5,8 +5,6 @@ import time
 
 import pytest
 
-from sidecars import wait_for
-
 OK, WARN, FAIL, UNKNOWN = range(4)  # exit codes
 
 
@@ -47,12 +45,7 @@ def healthy_group(group):
     for index in (1, 2, 3):
         use_sockets(group.add(index))
     group.init().start()
-    group.wait_leader(10)
-    wait_for(
-        "two followers",
-        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
-        10,
-    )
+    group.wait_followers()
     return group
 
 

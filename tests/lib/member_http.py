@@ -3,7 +3,7 @@
 import json
 import re
 
-from sidecars import wait_for, wait_value
+from sidecars import wait_value
 from webclient import http_request
 
 HTTP_PORT = 8008
@@ -19,12 +19,7 @@ def start_three_with_http(group):
     for index in (1, 2, 3):
         add_http_member(group, index)
     group.init().start()
-    group.wait_leader(10)
-    wait_for(
-        "two followers",
-        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
-        10,
-    )
+    group.wait_followers()
     return group
 
 

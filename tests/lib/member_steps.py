@@ -48,8 +48,7 @@ def start_leader(member):
 
 
 def start_follower(member):
-    member.start()
-    wait_for("a follower", lambda: member.role() == "follower", 30)
+    member.start().wait_joined(30)
 
 
 def published_priority(member):

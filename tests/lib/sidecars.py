@@ -177,6 +177,19 @@ class Sidecar:
     def role(self):
         return self.status().get("role")
 
+    def wait_joined(self, timeout=10):
+        """Waits for a follower that the others can see. The role alone does not prove that: a sidecar
+        becomes a follower before it has reached the database."""
+        row = (
+            "SELECT 1 FROM galera_lease.member "
+            "WHERE lease = %s AND name = %s AND role NOT IN ('boot', 'ended')"
+        )
+        wait_for(
+            f"{self.name} as a follower with a member row",
+            lambda: self.node.causal(row, (self.group.lease, self.name)) and self.role() == "follower",
+            timeout,
+        )
+
     def guardian(self):
         return self.status().get("guardian_pid") or 0
 
@@ -284,6 +297,13 @@ class Group:
 
     def wait_leader(self, timeout=20, other_than=None):
         return wait_for("a leader", lambda: m if (m := self.leader()) is not other_than else None, timeout)
+
+    def wait_followers(self):
+        """Waits until one member leads and all others have joined."""
+        leader = self.wait_leader(10)
+        for member in self.members:
+            if member is not leader:
+                member.wait_joined()
 
     def leftovers(self):
         """The group's processes that still run: (pid, command line)."""

@@ -15,7 +15,7 @@ def start_members(group, **options):
     group.wait_leader(15)
     for member in others:
         member.start()
-    wait_for("the followers", lambda: all(member.role() == "follower" for member in others), 10)
+    group.wait_followers()
     wait_for("the controller", lambda: group.observer.watched, 5)
     return first
 

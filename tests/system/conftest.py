@@ -191,8 +191,7 @@ def two_member_group(group):
     """A running leader and a follower."""
     for index in (1, 2):
         group.add(index)
-    group.init().start().wait_leader(10)
-    wait_for("a follower", lambda: "follower" in [m.role() for m in group.members], 10)
+    group.init().start().wait_followers()
     return group
 
 
@@ -202,13 +201,8 @@ def running_group(group):
     for index in (1, 2, 3):
         group.add(index)
     group.init().start()
-    group.wait_leader(10)
-    # The others may still be handling a lost claim. Faults must come after that.
-    wait_for(
-        "two followers",
-        lambda: sorted(str(m.role()) for m in group.members) == ["follower", "follower", "leader"],
-        10,
-    )
+    # A member may still be handling a lost claim. Faults must come after that.
+    group.wait_followers()
     wait_for("the controller", group.observer.spans, 5)  # it ticks a moment after its promote hook has ended
     return group
 

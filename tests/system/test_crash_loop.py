@@ -128,7 +128,7 @@ def test_step_down_and_follower_stop_are_not_crashes(group):
     group.add(3)
     group.init().start()
     wait_controller(group, 1)
-    wait_for("two followers", lambda: [m.role() for m in group.members].count("follower") == 2, 10)
+    group.wait_followers()
     assert first.cli("step-down", "--reason", "test").returncode == 0
     broken.touch()
     wait_for("the follower's stop", lambda: "to=demoting reason=unhealthy" in follower.log_text(), 10)

@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from member_steps import start_follower
 from sidecars import Raw, wait_for
 
 CONFIG_TEXT = "# the same everywhere\nhostname = {}\njobs = 4\n"
@@ -33,11 +34,6 @@ def view_comment(m, subject):
         "SELECT comment FROM galera_lease.controllers WHERE lease = %s AND name = %s",
         (m.group.lease, subject.name),
     )[0][0]
-
-
-def start_follower(m):
-    m.start()
-    wait_for("a follower", lambda: m.role() == "follower", 10)
 
 
 @pytest.mark.deep

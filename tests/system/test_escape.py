@@ -230,7 +230,7 @@ def test_controller_is_stopped_at_process_limit(group, lab):
         "nothing can be forked", lambda: "cannot fork" in (m.run / "controller.log").read_text().lower(), 10
     )
     other.start()
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
     m.node.cut()
     wait_stopped(group, TTL + 1)
     wait_for("the next controller", lambda: len(spans(group)) == 2, 20)

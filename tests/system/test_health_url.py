@@ -56,7 +56,7 @@ def test_unhealthy_controller_is_restarted_then_released(health_url_group, answe
     first.start()
     assert health_url_group.wait_leader(15) is first
     second.start()
-    wait_for("a follower", lambda: second.role() == "follower", 10)
+    second.wait_joined()
     wait_for("a good answer", lambda: first.status().get("health_url", {}).get("state") == "healthy", 10)
     assert "health URL: healthy" in first.cli("status").stdout
     # a follower's controller is stopped

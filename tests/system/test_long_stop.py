@@ -49,7 +49,7 @@ def test_planned_stop_waits_for_slow_controller(group):
     group.init().start()
     leader = group.wait_leader(10)
     target = next(m for m in group.members if m is not leader)
-    wait_for("a follower to hand over to", lambda: target.role() == "follower", 10)
+    target.wait_joined()
     wait_watched(group)
     started = boottime_ns()
     code, output = run_on_terminal(BINARY, "switchover", "--config", leader.config, "--to", target.name)

@@ -213,7 +213,7 @@ def test_write_access_moves_with_lease(group, lab):
     group.start()
     leader = group.wait_leader(10)
     other = next(m for m in group.members if m is not leader)
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
 
     def write(member, session=None):
         return (session or Session(member.node, f"cmon_{member.name}"))("INSERT INTO app.job (v) VALUES (1)")

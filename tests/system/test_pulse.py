@@ -113,7 +113,8 @@ def test_locked_out_leader_stops_pulsing(group):
     leader = group.add(1, password_file=str(password))
     group.init().start().wait_leader(10)
     successor = group.add(2).start()
-    wait_for("a follower and the mark", lambda: successor.role() == "follower" and is_marked(group), 10)
+    successor.wait_joined()
+    wait_for("the mark", lambda: is_marked(group), 10)
     password.write_text("wrong\n")
     with write_stall.Ddl(group.lab, 9):
         wait_for("the stall", lambda: "event=stalled" in leader.log_text(), 10)

@@ -97,8 +97,14 @@ def test_follower_that_may_not_lead_is_named(group):
     assert published_takeover_s(follower) is None
 
 
+def crash_when_outranked(leader):
+    """A leader hands over only to a member that it knows to be alive. That takes two heartbeats."""
+    wait_for("a live member that ranks higher", lambda: leader.status().get("rank") == 1, 10)
+    os.kill(leader.starts()[-1][0], signal.SIGKILL)
+
+
 def test_crash_during_backup_hands_over_at_once(group):
-    leader, follower = group.add(1, restarts=3), group.add(2)
+    leader, follower = group.add(1, restarts=3), group.add(2, priority=101)
     group.init()
     start_leader(leader)
     start_follower(follower)
@@ -106,20 +112,20 @@ def test_crash_during_backup_hands_over_at_once(group):
         cursor.execute("BACKUP STAGE START")
         cursor.execute("BACKUP STAGE BLOCK_COMMIT")
         wait_for("the leader to notice", lambda: "may_lead=no" in leader.log_text(), 20)
-        os.kill(leader.starts()[-1][0], signal.SIGKILL)
+        crash_when_outranked(leader)
         wait_for("the next controller", follower.starts, 10)
     assert group.observer.longest_gap_s() < 3  # a restart in place would wait for a ttl of 6 s
 
 
 @pytest.mark.full
 def test_crash_on_a_read_only_node_hands_over_at_once(group):
-    leader, follower = group.add(1, restarts=3), group.add(2)
+    leader, follower = group.add(1, restarts=3), group.add(2, priority=101)
     group.init()
     start_leader(leader)
     start_follower(follower)
     with global_variable(leader.node, "read_only", 1):
         wait_for("the leader to notice", lambda: published_priority(leader)[0] == 0, 20)
-        os.kill(leader.starts()[-1][0], signal.SIGKILL)
+        crash_when_outranked(leader)
         wait_for("the next controller", follower.starts, 10)
     assert len(leader.starts()) == 1
 

@@ -52,7 +52,7 @@ def slow_demote_group(group):
     leader.start()
     group.wait_leader(15)
     group.members[1].start()
-    wait_for("a follower", lambda: group.members[1].role() == "follower", 10)
+    group.members[1].wait_joined()
     return group
 
 
@@ -140,7 +140,7 @@ def test_switchover_returns_when_next_controller_runs(slow_demote_group):
     other.hook["promote"] = hook_script(other, "promote", f"sleep 1\nexec {other.hook['promote']}\n")
     other.terminate()
     other.start()
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
     listed = "SELECT 1 FROM galera_lease.member WHERE lease = %s AND role = 'follower' AND priority > 0"
     wait_for("its heartbeat", lambda: leader.node.causal(listed, (slow_demote_group.lease,)), 10)
     done = leader.cli("switchover", "--to", other.name)
@@ -177,7 +177,7 @@ def test_former_leader_publishes_priority_at_once(group):
     first.start()
     group.wait_leader(10)
     second.start()
-    wait_for("a follower", lambda: second.role() == "follower", 10)
+    second.wait_joined()
     assert first.cli("step-down").returncode == 0
     priority = "SELECT priority FROM galera_lease.member WHERE lease = %s AND name = %s AND role = 'follower'"
     wait_for(
@@ -202,7 +202,7 @@ def slow_promote_group(group):
     leader.start()
     wait_for("its start", lambda: leader.role() == "promoting", 10)
     group.members[1].start()
-    wait_for("a follower", lambda: group.members[1].role() == "follower", 10)
+    group.members[1].wait_joined()
     return group
 
 
@@ -257,7 +257,7 @@ def test_switchover_reports_hung_successor(slow_demote_group):
     other.options["promote_budget"] = "60s"
     other.terminate()
     other.start()
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
     done = leader.cli("switchover", "--to", other.name, "--timeout", "8s")
     assert (done.returncode, len(done.stdout.splitlines())) == (0, 1), done
     assert (

@@ -49,7 +49,7 @@ def enter_role(group, role, slow_claims):
     if role in ("leader", "demoting", "fenced"):
         assert group.wait_leader(10) is first
         group.members[1].start()
-        wait_for("a follower", lambda: group.members[1].role() == "follower", 10)
+        group.members[1].wait_joined()
     elif role == "boot":
         group.members[1].start()
     if role == "demoting":
@@ -59,14 +59,8 @@ def enter_role(group, role, slow_claims):
             "UPDATE galera_lease.lease SET counter = counter + 1000 WHERE name = %s", (group.lease,)
         )
     wait_for(role, lambda: first.role() == role, 10)
-    if role == "follower":  # it may not have read the member table yet, and writes no row before that
-        wait_for(
-            "its row",
-            lambda: first.node.causal(
-                "SELECT 1 FROM galera_lease.member WHERE lease = %s AND name = %s", (group.lease, first.name)
-            ),
-            10,
-        )
+    if role == "follower":
+        first.wait_joined()
     if role in ("promoting", "acquiring"):
         group.members[1].start()
     return first

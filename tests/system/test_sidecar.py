@@ -48,7 +48,9 @@ def test_simultaneous_start_elects_one_leader(group):
 
 def keeps_role(member, role):
     """Checks for a second, which is longer than it takes to read the lease and claim it. Every starting
-    sidecar is a follower for a moment."""
+    sidecar is a follower until it has confirmed its name."""
+    if not member.status().get("name_confirmed"):
+        return False
     end = time.monotonic() + 1
     while time.monotonic() < end:
         if member.role() != role:

@@ -387,7 +387,7 @@ def test_history_records_events_and_caller(group):
         group.add(index)
     group.init().start()
     leader = group.wait_leader(10)
-    wait_for("a follower", lambda: "follower" in [m.role() for m in group.members], 10)
+    group.wait_followers()
     done = leader.cli("step-down", "--reason", INJECTING_REASON)
     assert done.returncode == 0, done.stderr
     other = group.wait_leader(10, other_than=leader)

@@ -66,7 +66,7 @@ def test_files_move_on_a_standalone_server(group, plain_server):
     mark_as_seed(first)
     first.start()
     assert group.wait_leader() is first
-    start_follower(second)
+    second.start()
     wait_state(second, "ready")
     write(first, "etc/a.cnf", "a=1\n")
     assert first.terminate() == 0

@@ -219,7 +219,7 @@ def test_request_survives_death_of_its_node(group, endpoints):
     leader.start()
     group.wait_leader(15)
     other.start()
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
     client = subprocess.Popen(
         [BINARY, "step-down", "--config", other.config, "--timeout", "15s"],
         stdout=subprocess.PIPE,
@@ -376,7 +376,7 @@ def test_status_gives_reason_for_not_leading(group):
     group.wait_leader(15)
     assert status_in_role(first, "leader")["why_not_leader"] == ""
     other = group.members[1].start()
-    wait_for("a follower", lambda: other.role() == "follower", 10)
+    other.wait_joined()
     wait_for(
         "its reason",
         lambda: status_in_role(other, "follower")["why_not_leader"] == NOT_LEADER_REASONS["follower"],
