@@ -244,7 +244,11 @@ int verb_init(const struct cli_options *o)
         return r;
     /* An upgrade or a repair must not undo an earlier --account-host. */
     char host[LOGIN_HOST_SIZE];
+    struct blocking_error error = {0};
 
-    set_account_hosts(o, &config, login_find_restricted_host(db, config.user, host) ? host : "%", &plan);
+    r = login_read_tcp_host(db, config.user, host, &error);
+    if (r != BLOCKING_OK)
+        return session_report_error("cannot read the sidecars' accounts, so nothing was changed", r, &error);
+    set_account_hosts(o, &config, host, &plan);
     return apply_schema(o, &config, &plan, db);
 }

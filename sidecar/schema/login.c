@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "db/link/answer.h"
 #include "db/sql/rows.h"
 #include "db/sql/statement.h"
 #include "util/cleanup.h"
@@ -86,21 +87,36 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
                              : LOGIN_NONE;
 }
 
-bool login_find_restricted_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE])
+static const char *choose_tcp_host(const struct table *accounts)
 {
-    if (!rows_name_ok(user))
-        return false;
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, blocking_dialect(db)->accounts->sidecar_logins, user);
+    const char *restricted = NULL;
 
-    ret[0] = '\0';
-    for (size_t i = 0; t && i < t->rows; i++) {
-        const char *host = table_text(t, i, 0);
+    for (size_t i = 0; accounts && i < accounts->rows; i++) {
+        const char *host = table_text(accounts, i, 0);
 
         if (strcmp(host, "%") == 0)
-            return false;
-        if (ret[0] == '\0' && strcmp(host, "localhost") != 0)
-            snprintf(ret, LOGIN_HOST_SIZE, "%s", host);
+            return host;
+        if (!restricted && host[0] && strcmp(host, "localhost") != 0)
+            restricted = host;
     }
-    return ret[0] != '\0';
+    return restricted ?: "%";
+}
+
+int login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE],
+                        struct blocking_error *ret_error)
+{
+    _cleanup_(table_freep) struct table *accounts = NULL;
+    int r = BLOCKING_OK;
+
+    if (rows_name_ok(user)) { /* schema_apply() refuses any other name */
+        const char *sql = FORMAT(WORKER_SQL_MAX, blocking_dialect(db)->accounts->sidecar_logins, user);
+
+        do /* each try waits for the lock on the server, and the time limit of @db ends the loop */
+            r = blocking_query(db, false, sql, &accounts, ret_error);
+        while (r == BLOCKING_FAILED && blocking_is_conflict(ret_error));
+    }
+    if (r != BLOCKING_OK && !(r == BLOCKING_FAILED && answer_permanent(ret_error->error)))
+        return r;
+    snprintf(ret, LOGIN_HOST_SIZE, "%s", choose_tcp_host(accounts));
+    return BLOCKING_OK;
 }

@@ -24,5 +24,9 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
 
 #define LOGIN_HOST_SIZE 256
 
-/* A host pattern that limits the sidecars' TCP logins. False: they have no such account, or one for "%". */
-bool login_find_restricted_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE]);
+/*
+ * The host pattern of the sidecars' account for TCP. It is "%" if they have none, or if we may not read the
+ * grant tables. Returns as blocking_query(): any other failure says nothing about the accounts.
+ */
+int login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE],
+                        struct blocking_error *ret_error);

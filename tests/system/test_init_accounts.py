@@ -1,8 +1,11 @@
 """init creates narrow accounts, and leaves the accounts and passwords of others alone."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from sql_session import execute
+from sidecars import wait_for
 
 pytestmark = pytest.mark.any_server
 
@@ -61,6 +64,41 @@ def test_later_init_keeps_account_host(group, lab):
     assert hosts_after_init("grown", socket) == {"localhost"}
     assert hosts_after_init("grown", tcp) == {"localhost", "%"}
     node.query("DROP USER kept, kept@'10.77.%', kept@localhost, grown, grown@localhost")
+
+
+@pytest.mark.mariadb_only("its grant tables")
+@pytest.mark.parametrize("fault", ["timeout", "kill"])
+def test_failed_read_keeps_account_host(group, lab, fault):
+    """The query for the existing accounts fails. init must not conclude that there are none."""
+    member, node, user = group.add(1), lab.nodes[0], f"read_{fault}"
+    member.write_config()
+    text = [t for t in member.config.read_text().splitlines() if not t.startswith(("endpoints", "user"))]
+    text += [f'endpoints = ("{node.address}:3306");', f'user = "{user}";', ""]
+    member.config.write_text("\n".join(text))
+    init = ("init", "--socket", str(node.socket))
+    assert member.cli(*init, "--account-host", "10.77.%").returncode == 0
+
+    def blocked_queries():
+        return node.query(
+            "SELECT query_id FROM information_schema.processlist WHERE state LIKE %s AND info LIKE %s",
+            ("Waiting for table%", f"%{user}%"),
+        )
+
+    with ThreadPoolExecutor() as pool, node.connect() as locker:
+        locker.cursor().execute("LOCK TABLES mysql.roles_mapping WRITE")
+        running = pool.submit(member.cli, *init)
+        (first,) = wait_for("init to wait for the lock", blocked_queries, 10)
+        if fault == "kill":
+            node.query("KILL QUERY ID %s", first)
+        wait_for("the end of that query", lambda: first not in blocked_queries(), 10)
+    done = running.result()
+    hosts = {row[0] for row in node.query("SELECT host FROM mysql.user WHERE user = %s", (user,))}
+    assert hosts == {"10.77.%"}
+    if fault == "kill":
+        assert done.returncode == 1 and "so nothing was changed" in done.stderr, done.stderr
+    else:
+        assert done.returncode == 0, done.stderr
+    node.query(f"DROP USER {user}@'10.77.%'")
 
 
 def test_init_leaves_foreign_account_unchanged(group, lab):
