@@ -268,7 +268,10 @@ void listing_print_notices(const struct listing *l, FILE *f)
     if (l->alarms->rows > LISTING_ALARMS_MAX)
         fprintf(f, "... and more alarms: SELECT * FROM galera_lease.alarms\n");
     if (l->alarms->rows > 0)
-        fprintf(f, "After you have investigated: galera-lease alarm ack --lease %s --reason ...\n", l->lease);
+        fprintf(f,
+                "Each alarm is explained in man galera-lease-sql, under EVENTS AND ALARMS\n"
+                "After you have investigated: galera-lease alarm ack --lease %s --reason ...\n",
+                l->lease);
 }
 
 static json_t *hold_json(const struct listing *l)

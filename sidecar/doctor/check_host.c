@@ -5,7 +5,7 @@
 #include "doctor/check.h"
 #include "util/format.h"
 
-#define RESTART_ADVICE "restart it: on a follower at once, on the leader after galera-lease step-down"
+#define RESTART_ADVICE "restart it: on a follower at once, on the leader after galera-lease switchover"
 
 static void check_executables(const struct doctor_facts *facts, struct findings *f)
 {

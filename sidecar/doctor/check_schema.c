@@ -114,9 +114,9 @@ static void check_tables(const struct doctor_database *d, struct findings *f)
     }
     if (problems == 0 && good == d->table_count)
         findings_add(f, FINDING_OK, "schema", NULL, NULL,
-                     "version %u; the %zu tables that the account may see are InnoDB and have primary keys "
-                     "(epoch and guard are not checked: the account must not see them)",
-                     (unsigned)SCHEMA_VERSION, good);
+                     "version %u, revision %" PRIu64 "; the %zu tables that the account may see are InnoDB "
+                     "and have primary keys (epoch and guard are not checked: the account must not see them)",
+                     (unsigned)SCHEMA_VERSION, d->schema.revision, good);
 }
 
 static void check_lease(const struct doctor_facts *facts, struct findings *f)

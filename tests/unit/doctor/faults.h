@@ -178,6 +178,7 @@ FAULT(table_query_timed_out, facts.database.tables_read = false; facts.database.
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
 FAULT(table_missing, facts.database.schema.known = false;
       strcpy(facts.database.tables[3].name, "foreign_table"))
+FAULT(later_revision, facts.database.schema.revision = 99)
 FAULT(old_schema, facts.database.schema.known = false)
 FAULT(part_missing, facts.database.schema.missing_count = 1;
       strcpy(facts.database.schema.missing, "VIEW leader"))
