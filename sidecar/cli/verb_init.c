@@ -162,7 +162,8 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
                         struct blocking *db)
 {
     json_auto_t *repairs = o->json ? json_array() : NULL;
-    char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE], step[128] = "";
+    char old_cluster[WORKER_CLUSTER_UUID_SIZE], new_cluster[WORKER_CLUSTER_UUID_SIZE],
+        step[SCHEMA_STEP_SIZE] = "";
     struct blocking_error error = {0};
 
     plan->on_change = report_repair;

@@ -73,7 +73,7 @@ static void print_reload(const json_t *r)
         const char *name = json_string_value(json_array_get(waiting, i));
 
         if (name)
-            strbuf_append_or_cut(names, sizeof names, "%s%s", i > 0 ? ", " : "", name);
+            strbuf_append_item(names, sizeof names, name);
     }
     if (names[0])
         print_line("waits for:", "a restart, to change %s", names);

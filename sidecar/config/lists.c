@@ -59,7 +59,7 @@ static void reject_event(struct config_reader *r, const struct entry *e)
     char names[CONFIG_MESSAGE_SIZE] = "";
 
     for (enum lease_note note = LEASE_NOTE_ROLE + 1; note <= LEASE_NOTE_LAST; note++)
-        strbuf_append_or_cut(names, sizeof names, "%s%s", names[0] ? ", " : "", lease_note_name(note));
+        strbuf_append_item(names, sizeof names, lease_note_name(note));
     reject(r, e, "there is no event \"%.64s\": \"role\", \"alarm\" (any of them), or one of %s", e->text,
            names);
 }

@@ -102,7 +102,7 @@ bool config_running_compare(const struct config *c, struct config_changes *ret)
         char *names = (o->flags & OPTION_RELOADABLE) && !reloaded ? ret->need_reload : ret->need_restart;
 
         if (option_differs(c, o, saved))
-            strbuf_append_or_cut(names, CONFIG_NAMES_SIZE, "%s%s", names[0] ? ", " : "", o->name);
+            strbuf_append_item(names, CONFIG_NAMES_SIZE, o->name);
     }
     return true;
 }

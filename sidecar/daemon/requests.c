@@ -166,7 +166,7 @@ static void list_candidates(const struct lease *l, char *buf, size_t size)
     for (const struct lease_peer *p = l->peers; p < l->peers + l->peer_count; p++)
         if (p->member.priority != 0 && lease_peer_alive(l, p) &&
             strcmp(p->member.name, l->config.member) != 0)
-            strbuf_append_or_cut(buf, size, "%s%s", buf[0] ? ", " : "", p->member.name);
+            strbuf_append_item(buf, size, p->member.name);
 }
 
 /*

@@ -8,6 +8,7 @@
 #include "db/sql/version.h"
 #include "doctor/check.h"
 #include "schema/grants.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 
@@ -87,9 +88,10 @@ static bool add_if_missing(const struct doctor_database *d, const struct need *n
 {
     if (is_granted(d, need))
         return false;
-    strbuf_append_or_cut(list, MISSING_SIZE, "%s%s on %s%s%s%s", list[0] ? ", " : "", need->right,
-                         need->object, need->column ? " (" : "", need->column ? need->column : "",
-                         need->column ? ")" : "");
+    strbuf_append_item(list, MISSING_SIZE,
+                       FORMAT(MISSING_SIZE, "%s on %s%s%s%s", need->right, need->object,
+                              need->column ? " (" : "", need->column ? need->column : "",
+                              need->column ? ")" : ""));
     return true;
 }
 

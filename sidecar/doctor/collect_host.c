@@ -31,8 +31,8 @@ static void find_changed_options(const json_t *s, const struct config *c, struct
         return;
     for (size_t i = 0; i < json_array_size(names); i++)
         if (json_is_string(json_array_get(names, i)))
-            strbuf_append_or_cut(ret->need_restart, sizeof ret->need_restart, "%s%s", i > 0 ? ", " : "",
-                                 json_string_value(json_array_get(names, i)));
+            strbuf_append_item(ret->need_restart, sizeof ret->need_restart,
+                               json_string_value(json_array_get(names, i)));
 }
 
 static void read_status(struct doctor_facts *facts)

@@ -19,7 +19,7 @@ static bool is_configured(const struct config *c, const char *path)
 
 static void append_path(char list[DOCTOR_TEXT_MAX], const char *path)
 {
-    strbuf_append_or_cut(list, DOCTOR_TEXT_MAX, "%s%s", list[0] ? ", " : "", path);
+    strbuf_append_item(list, DOCTOR_TEXT_MAX, path);
 }
 
 /* Reads the list of the files, and none of their contents. The workers report a damaged list. */

@@ -13,7 +13,7 @@
 #include "db/blocking/blocking.h"
 #include "db/sql/version.h"
 
-#define SCHEMA_STEP_SIZE 128
+#define SCHEMA_STEP_SIZE 384 /* also holds the list of all privileges that init needs */
 
 struct schema_account {
     const char *user;     /* NULL: none is created */

@@ -254,11 +254,12 @@ void schema_report_read(struct blocking *db, struct schema_report *ret)
         snprintf(wanted, sizeof wanted, ",%s,", part->name);
         bool exists = strstr(table_text(objects, 0, 0), wanted);
 
-        if (!exists && !ret->older_revision)
-            strbuf_append_or_cut(ret->missing, sizeof ret->missing, "%s%s", ret->missing_count++ ? ", " : "",
-                                 part->name);
-        else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL)))
-            strbuf_append_or_cut(ret->outdated, sizeof ret->outdated, "%s%s",
-                                 ret->outdated_count++ ? ", " : "", part->name);
+        if (!exists && !ret->older_revision) {
+            ret->missing_count++;
+            strbuf_append_item(ret->missing, sizeof ret->missing, part->name);
+        } else if (!exists || (part->kind == SCHEMA_PART_CODE && is_outdated(code, part, NULL))) {
+            ret->outdated_count++;
+            strbuf_append_item(ret->outdated, sizeof ret->outdated, part->name);
+        }
     }
 }

@@ -93,7 +93,7 @@ int schema_work_survey(struct schema_work *w)
 
 static void report_change(const struct schema_work *w, const char *what, const char *name)
 {
-    char line[2 * SCHEMA_NAME_SIZE];
+    char line[SCHEMA_NAME_SIZE + SCHEMA_STEP_SIZE];
 
     if (!w->plan->on_change || w->version != SCHEMA_VERSION)
         return;

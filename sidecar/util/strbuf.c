@@ -54,3 +54,20 @@ void strbuf_append_or_cut(char *buf, size_t size, const char *format, ...)
     vsnprintf(buf + length, size - length, format, args);
     va_end(args);
 }
+
+void strbuf_append_item(char *buf, size_t size, const char *item)
+{
+    static const char more[] = ", ...";
+    size_t length = strlen(buf);
+    const char *separator = length > 0 ? ", " : "";
+    bool ended = length >= strlen(more) && strcmp(buf + length - strlen(more), more) == 0;
+
+    if (ended || length + sizeof more > size)
+        return;
+    if (length + strlen(separator) + strlen(item) + sizeof more <= size)
+        strbuf_append_or_cut(buf, size, "%s%s", separator, item);
+    else if (length > 0)
+        strbuf_append_or_cut(buf, size, "%s", more);
+    else /* the beginning of a long first item says more than nothing */
+        strbuf_append_or_cut(buf, size, "%.*s...", (int)(size - sizeof more), item);
+}

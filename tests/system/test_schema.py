@@ -181,6 +181,19 @@ def test_printed_sql_equals_init(initialized_member, lab):
     assert init(initialized_member) == []
 
 
+def test_init_names_all_missing_privileges(initialized_member, group, lab):
+    node = lab.nodes[0]
+    node.query("CREATE USER reader@localhost IDENTIFIED BY 'secret'")
+    node.query("GRANT SELECT ON *.* TO reader@localhost")
+    node.query("DROP VIEW galera_lease.alarms")
+    login = ("--user", "reader", "--password-file", str(group.dir / "password"))
+    done = initialized_member.cli("init", "--socket", str(node.socket), *login)
+    node.query("DROP USER reader@localhost")
+    init(initialized_member)
+    last = {"mariadb": "SUPER, TRIGGER", "mysql": "SHOW VIEW, UPDATE"}[lab.dialect]
+    assert "it lacks ALTER, " in done.stderr and f"{last}. Nothing was changed" in done.stderr, done.stderr
+
+
 def test_init_changes_nothing_without_privileges(initialized_member, group, lab):
     """The administrator has rights only on tables. init checks the rights before it changes anything."""
     root = lab.nodes[0].connect()

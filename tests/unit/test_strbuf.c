@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "util/macro.h"
 #include "util/strbuf.h"
 
 static void test_overflow_drops_all_later_pieces(void **state)
@@ -49,10 +50,35 @@ static void test_append_truncates(void **state)
     assert_string_equal(buf, "12345");
 }
 
+static void test_list_has_whole_items_and_marks_the_rest(void **state)
+{
+    static const char *const items[] = {"first", "second item", "c"};
+    static const struct {
+        size_t size;
+        const char *list;
+    } cases[] = {{27, "first, second item, c"},
+                 {26, "first, second item, ..."},
+                 {24, "first, second item, ..."},
+                 {23, "first, ..."},
+                 {11, "first, ..."},
+                 {10, "firs..."},
+                 {1, ""}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char buf[32] = "";
+
+        for (size_t j = 0; j < ARRAY_SIZE(items); j++)
+            strbuf_append_item(buf, cases[i].size, items[j]);
+        assert_string_equal(buf, cases[i].list);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overflow_drops_all_later_pieces),
+        cmocka_unit_test(test_list_has_whole_items_and_marks_the_rest),
         cmocka_unit_test(test_hex_needs_room_for_the_nul),
         cmocka_unit_test(test_append_truncates),
     };

@@ -111,7 +111,7 @@ static int upgrade_schema(void *context)
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     const struct schema_plan plan = {.standalone = d->config.standalone};
     struct blocking_error error = {0};
-    char step[128] = "";
+    char step[SCHEMA_STEP_SIZE] = "";
     int r = admin_open(d->options, &d->config, &db);
 
     if (r == CLI_OK) {

@@ -14,7 +14,7 @@ static struct blocking_error error;
 static int open_with_marked_row(void **state)
 {
     struct schema_plan plan = {.lease = "pulsing", .ttl_ms = 20000};
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
 
     *state = open_as("root", NULL, true, &error);
     assert_non_null(*state);

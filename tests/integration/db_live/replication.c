@@ -176,7 +176,7 @@ static void assert_init_refused(void)
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     uint64_t leases = count_rows("lease"), locks = count_rows("schema_lock");
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
 
     exec_expect(root, "DROP VIEW galera_lease.alarms", 0);
     assert_int_equal(schema_apply(root, &plan, step, &error), SCHEMA_NOT_REPLICATED);
@@ -264,7 +264,7 @@ static void run_init(struct blocking *root)
 {
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
-    char step[128], accepted[WORKER_CLUSTER_UUID_SIZE];
+    char step[SCHEMA_STEP_SIZE], accepted[WORKER_CLUSTER_UUID_SIZE];
 
     cluster_read_accepted(root, accepted);
     if (strcmp(accepted, OTHER_CLUSTER) == 0) { /* only an operator knows if that cluster still runs */

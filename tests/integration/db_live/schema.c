@@ -13,7 +13,7 @@ static void test_init_is_repeatable(void **state)
                                .operator_ = {"op", "localhost", "o"},
                                .reader = {"rd", "localhost", "r"}};
     struct blocking_error error = {};
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
     (void)state;
 
     /* before: an unknown schema is refused as such */
@@ -113,7 +113,7 @@ static void test_log_less_shrinks_write_sets(void **state)
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
     (void)state;
 
     uint64_t reduced_bytes = heartbeat_bytes(root);
@@ -137,7 +137,7 @@ static void test_interrupted_init_is_completed(void **state)
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
     struct table *t = NULL;
-    char step[128], sql[160];
+    char step[SCHEMA_STEP_SIZE], sql[160];
     uint64_t replaced;
     (void)state;
 
@@ -163,7 +163,7 @@ static void test_init_without_super_changes_nothing(void **state)
     struct schema_plan plan = {.lease = "cmon", .ttl_ms = 20000};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
     (void)state;
 
     exec_expect(root, "CREATE USER dba@localhost IDENTIFIED BY 'd'", 0);
@@ -191,7 +191,7 @@ static void test_init_works_without_binlog_admin(void **state)
     struct schema_plan plan = {.lease = "second", .ttl_ms = 20000};
     struct blocking_error error;
     struct blocking *root = open_as("root", NULL, false, &error);
-    char step[128];
+    char step[SCHEMA_STEP_SIZE];
     (void)state;
 
     exec_expect(root, "DROP PROCEDURE galera_lease.log_less", 0);
