@@ -354,7 +354,8 @@ static void print_next_steps(const struct enable *e)
                "Next, for each other member. Until then it cannot take over:\n"
                "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
                "     If that host has a configuration of its own, copy only %s.\n"
-               "  2. There: galera-lease enable, with the same --sync and --sync-exclude\n",
+               "  2. There: galera-lease enable\n"
+               "     If it has kept its own configuration, add the same --sync and --sync-exclude.\n",
                key);
     else if (e->edit.added[0] && e->lease.has_other_members && !membership_other_holds(&e->lease, c))
         printf("\n"
