@@ -10,9 +10,9 @@
 
 #include "cli/output.h"
 #include "config/config.h"
-#include "http/view_json.h"
-#include "db/report/lease_warning.h"
-#include "db/report/member_status.h"
+#include "report/view_json.h"
+#include "report/lease_warning.h"
+#include "report/member_status.h"
 #include "util/format.h"
 #include "util/utf8.h"
 

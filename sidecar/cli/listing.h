@@ -57,7 +57,7 @@ void listing_format_comment(const struct listing *listing, const struct rows_mem
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
-/* What the table does not show: the stored files, the warnings (db/report/lease_warning.h), and open alarms.
+/* What the table does not show: the stored files, the warnings (report/lease_warning.h), and open alarms.
  */
 void listing_print_notices(const struct listing *listing, FILE *file);
 

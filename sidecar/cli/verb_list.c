@@ -8,7 +8,7 @@
 #include "cli/service.h"
 #include "cli/snapshot.h"
 #include "db/blocking/report_read.h"
-#include "db/report/stop_text.h"
+#include "report/stop_text.h"
 #include "db/sql/verb_sql.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"

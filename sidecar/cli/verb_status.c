@@ -9,7 +9,7 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "http/view_json.h"
+#include "report/view_json.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/format.h"

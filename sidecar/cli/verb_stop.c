@@ -6,7 +6,7 @@
 
 #include "cli/cli.h"
 #include "cli/snapshot.h"
-#include "db/report/stop_text.h"
+#include "report/stop_text.h"
 #include "db/sql/files_sql.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"

@@ -2,7 +2,7 @@
 /* With failback_after, a follower that ranks above the leader asks for a switchover to itself (R20). */
 #include "db/client/client.h"
 #include "db/sql/failback.h"
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 

@@ -1,7 +1,7 @@
 #pragma once
 /* Ties the floating IPs to the start and the stop of the controller (R19). ip_keeper.h does the work. */
 #include "daemon/ip_keeper.h"
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 

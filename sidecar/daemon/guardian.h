@@ -6,7 +6,7 @@
 #include "core/lease.h"
 #include "guardian/process.h"
 #include "guardian/page.h"
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 

@@ -2,7 +2,7 @@
 /* Polls the controller's health URL and hashes its files, outside the loop. */
 #include <stdatomic.h>
 
-#include "http/view.h"
+#include "report/view.h"
 #include "monitor/poller.h"
 #include "util/loop.h"
 

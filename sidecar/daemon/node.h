@@ -36,7 +36,7 @@
 #include "daemon/warnings.h"
 #include "core/lease.h"
 #include "db/client/client.h"
-#include "http/counters.h"
+#include "report/counters.h"
 #include "state/machine.h"
 #include "state/state.h"
 #include "util/clocks.h"

@@ -3,7 +3,7 @@
  * Sends role changes and alarms to the notify hook and the webhooks. Each receiver has a delivery queue with
  * its own thread. The lease never waits for a delivery. Failures are only logged and counted.
  */
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 struct receiver;

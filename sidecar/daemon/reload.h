@@ -7,7 +7,7 @@
  * A reload does not start, stop or check the controller.
  */
 #include "config/config.h"
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 struct reload;

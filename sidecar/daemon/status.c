@@ -8,7 +8,7 @@
 
 #include "daemon/node.h"
 #include "daemon/why_not.h"
-#include "http/view_json.h"
+#include "report/view_json.h"
 #include "util/build_version.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"

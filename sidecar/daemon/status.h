@@ -1,11 +1,11 @@
 #pragma once
 /*
- * Collects the status snapshot (http/view.h), and passes it to the HTTP process, status.json and the service
- * manager. Nothing here waits for the HTTP process.
+ * Collects the status snapshot (report/view.h), and passes it to the HTTP process, status.json and the
+ * service manager. Nothing here waits for the HTTP process.
  *
  * The view's details take locks and format texts, so they are not collected for each step.
  */
-#include "http/view.h"
+#include "report/view.h"
 
 struct node;
 

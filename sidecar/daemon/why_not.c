@@ -5,7 +5,7 @@
 
 #include "daemon/node.h"
 #include "db/link/advice.h"
-#include "db/report/stop_text.h"
+#include "report/stop_text.h"
 #include "db/report/files_summary.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"

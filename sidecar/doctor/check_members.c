@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/report/stop_text.h"
-#include "db/report/lease_warning.h"
+#include "report/stop_text.h"
+#include "report/lease_warning.h"
 #include "doctor/check.h"
 #include "util/format.h"
 #include "util/macro.h"

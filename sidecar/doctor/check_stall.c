@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 #include "doctor/check.h"
 #include "util/macro.h"
 #include "util/parse.h"

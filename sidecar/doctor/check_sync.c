@@ -1,7 +1,7 @@
 /* File sync (R18): would the next leader get the current files? */
 #include <stdlib.h>
 
-#include "db/report/lease_warning.h"
+#include "report/lease_warning.h"
 #include "db/sql/version.h"
 #include "doctor/check.h"
 #include "util/format.h"

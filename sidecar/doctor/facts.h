@@ -12,7 +12,7 @@
 #include "db/report/crash_loop.h"
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 #include "db/sql/rows.h"
 #include "schema/survey.h"
 #include "db/link/worker.h"

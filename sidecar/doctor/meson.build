@@ -6,7 +6,7 @@ libdoctor = static_library('doctor',
   'collect_certificates.c', 'collect_database.c', 'collect_host.c', 'collect_http.c', 'collect_nodes.c',
   'collect_sync.c', 'collect_units.c', 'facts.c', 'findings.c', 'provider.c', 'status_file.c',
   include_directories: inc_sidecar,
-  dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, util_dep, dep_crypto, dep_jansson, dep_threads],
+  dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, report_dep, dep_crypto, dep_threads],
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
 doctor_dep = declare_dependency(link_with: libdoctor, include_directories: inc_sidecar,
-  dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, util_dep, dep_jansson, dep_threads])
+  dependencies: [conf_dep, schema_dep, hook_dep, sync_dep, report_dep, dep_threads])

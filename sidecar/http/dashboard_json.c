@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 #include "db/report/reason.h"
 #include "http/dashboard.h"
-#include "http/view_json.h"
+#include "report/view_json.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"

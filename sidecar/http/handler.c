@@ -5,7 +5,7 @@
 
 #include "dashboard_page.h"
 #include "http/metrics.h"
-#include "http/view_json.h"
+#include "report/view_json.h"
 #include "util/cleanup.h"
 
 #define TEXT_TYPE "text/plain; charset=utf-8"

@@ -16,7 +16,7 @@
 #include <jansson.h>
 
 #include "http/redirect.h"
-#include "http/view.h"
+#include "report/view.h"
 #include "util/strbuf.h"
 
 struct handler_reply {

@@ -3,11 +3,10 @@ page_h = custom_target('dashboard_page.h',
   input: files('dashboard.html', 'dashboard.css', 'dashboard.js'), output: 'dashboard_page.h',
   command: [find_program('python3'), files('embed_page.py'), '@OUTPUT@', '@INPUT@'])
 
-# The status snapshot and its printers.
-handlers_deps = [core_dep, db_dep, util_dep, dep_jansson]
+# The routes, which print the view and the report.
+handlers_deps = [report_dep]
 libhttp_handlers = static_library('http_handlers', page_h,
-  'counters.c', 'dashboard.c', 'dashboard_json.c', 'double_buffer.c', 'handler.c', 'metrics.c', 'redirect.c',
-  'view.c', 'view_json.c',
+  'dashboard.c', 'dashboard_json.c', 'double_buffer.c', 'handler.c', 'metrics.c', 'redirect.c',
   include_directories: inc_sidecar, dependencies: handlers_deps)
 handlers_dep = declare_dependency(link_with: libhttp_handlers, include_directories: inc_sidecar,
   dependencies: handlers_deps)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 
 #define NEVER FRESHNESS_NEVER
 

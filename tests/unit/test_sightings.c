@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 #include "db/report/sightings.h"
 #include "util/fsio.h"
 

@@ -1,7 +1,7 @@
 /* The findings and warnings about synced files that depend on time, or on another version. */
 #include <string.h>
 
-#include "db/report/lease_warning.h"
+#include "report/lease_warning.h"
 #include "fixture.h"
 
 static struct files_summary *const files = &facts.database.files;

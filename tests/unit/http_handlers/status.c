@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/view_json.h"
+#include "report/view_json.h"
 #include "fixture.h"
 
 static void test_status_times_are_computed_at_request(void **state)

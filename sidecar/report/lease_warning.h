@@ -6,7 +6,7 @@
  */
 #include "db/report/crash_loop.h"
 #include "db/report/files_summary.h"
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 
 #define LEASE_WARNINGS_MAX      12
 #define LEASE_WARNING_TEXT_SIZE 1280

@@ -1,9 +1,9 @@
-#include "db/report/lease_warning.h"
+#include "report/lease_warning.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "db/report/stop_text.h"
+#include "report/stop_text.h"
 #include "util/format.h"
 #include "util/utf8.h"
 

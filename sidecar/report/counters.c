@@ -1,4 +1,4 @@
-#include "http/counters.h"
+#include "report/counters.h"
 
 void counters_write_sent(struct counters *c, enum lease_write kind, uint64_t now_ns)
 {

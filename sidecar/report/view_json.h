@@ -2,8 +2,8 @@
 /* Prints a view as JSON. Pure. Each function returns a new reference. */
 #include <jansson.h>
 
-#include "db/report/lease_warning.h"
-#include "http/view.h"
+#include "report/lease_warning.h"
+#include "report/view.h"
 
 /* The content of status.json. */
 json_t *view_json(const struct view *view);

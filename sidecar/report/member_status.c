@@ -1,4 +1,4 @@
-#include "db/report/member_status.h"
+#include "report/member_status.h"
 
 #include <stdio.h>
 #include <string.h>

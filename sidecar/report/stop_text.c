@@ -1,4 +1,4 @@
-#include "db/report/stop_text.h"
+#include "report/stop_text.h"
 
 #include <stdio.h>
 

@@ -11,7 +11,7 @@
 #include "db/client/client.h"
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
-#include "http/counters.h"
+#include "report/counters.h"
 #include "sync/status.h"
 #include "util/clocks.h"
 

@@ -1,4 +1,4 @@
-#include "http/view_json.h"
+#include "report/view_json.h"
 
 #include "util/macro.h"
 

@@ -1,4 +1,4 @@
-#include "http/view.h"
+#include "report/view.h"
 
 #include "util/macro.h"
 
