@@ -57,7 +57,10 @@ int admin_open(const struct cli_options *o, const struct config *c, struct block
         k.password = password;
         r = blocking_open(&k, ret, &error);
     }
-    return r == 0 ? CLI_OK : session_report_connect_error(r, &error);
+    if (r != BLOCKING_OK)
+        return session_report_connect_error(r, &error);
+    blocking_wait_for_locks(*ret);
+    return CLI_OK;
 }
 
 int admin_refuse_cluster(const struct blocking *db, const char *accepted)

@@ -98,6 +98,9 @@ int session_read_members(struct blocking *db, bool causal, const char *lease, st
 __attribute__((format(printf, 4, 5))) int session_query(struct blocking *db, const char *what,
                                                         struct table **ret, const char *format, ...);
 
+/* Reports blocking_failed_read(), in the same way. */
+int session_require_reads(struct blocking *db, const char *what);
+
 /* Reads password_file into a static buffer. *@ret is NULL if there is no such option. */
 int session_read_password(const struct cli_options *options, const struct config *config, const char **ret);
 

@@ -143,7 +143,8 @@ static int await_restore(struct restore *t)
 
     for (; clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
         if (files_read(f) != CLI_OK)
-            break;
+            return output_fail(CLI_TIMEOUT, "it is unknown whether the snapshot is restored yet: "
+                                            "galera-lease history will show the result");
         if (pending && !sync_restore_pending(&f->store.stored))
             until_ns = clocks_boot_ns() + HISTORY_LAG_NS;
         pending = sync_restore_pending(&f->store.stored);
@@ -156,6 +157,8 @@ static int await_restore(struct restore *t)
         if (pending && !refused && (refused = restart_was_refused(t)))
             until_ns = min_u64(until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
     }
+    if (f->store.db)
+        session_require_reads(f->store.db, "cannot read the history");
     if (t->member[0])
         output_error("%s could not apply the files: %s", t->member, t->text);
     return output_fail(CLI_TIMEOUT, "%s",

@@ -19,10 +19,9 @@ static int query_damaged_row(struct blocking *db, const char *lease, struct tabl
 
 bool repair_needed(struct blocking *db, const char *lease)
 {
-    _cleanup_(table_freep) struct table *t = NULL;
-    struct blocking_error error;
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, DAMAGED_LEASE_SQL, lease);
 
-    return query_damaged_row(db, lease, &t, &error) == BLOCKING_OK && t->rows > 0;
+    return t && t->rows > 0;
 }
 
 static int read_damaged_as_held(struct blocking *db, const char *lease, struct lease_row *ret)

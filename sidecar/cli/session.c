@@ -105,6 +105,14 @@ int session_open_endpoint(const struct cli_options *o, const struct config *c, s
     return open_database(o, c, false, &index, ret);
 }
 
+int session_require_reads(struct blocking *db, const char *what)
+{
+    struct blocking_error error;
+    int r = blocking_take_failed_read(db, &error);
+
+    return r == BLOCKING_OK ? CLI_OK : session_report_error(what, r, &error);
+}
+
 int session_require_fresh(struct blocking *db, const struct config *c, const char *consequence)
 {
     struct blocking_error error = {0};
@@ -121,7 +129,7 @@ int session_require_fresh(struct blocking *db, const struct config *c, const cha
     struct freshness freshness = freshness_read(db, c->name, &row, c->timing.ttl_ns / LEASE_NS_PER_MS);
 
     if (freshness.stale_ms == 0)
-        return CLI_OK;
+        return session_require_reads(db, "cannot tell whether writes are stalled");
     return output_fail(CLI_FAILED, "%s: %s. %s", blocking_endpoint(db),
                        freshness_describe(&freshness, &row, text, sizeof text), consequence);
 }

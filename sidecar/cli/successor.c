@@ -124,7 +124,6 @@ void successor_await_candidate(struct blocking *db, const struct config *c, cons
 void successor_explain_none(struct blocking *db, const struct config *c)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
-    struct blocking_error error = {0};
     struct lease_row row;
     size_t count = 0;
 
@@ -132,7 +131,7 @@ void successor_explain_none(struct blocking *db, const struct config *c)
     blocking_keep_sightings(db, c->run_dir, lease_timing_heartbeat_ns(&c->timing), c->timing.renew_ns);
     freshness_watch(db, c->name, blocking_time_left_ns(db) / 2);
     if (session_read_lease(db, false, c->name, &row) != CLI_OK ||
-        blocking_read_members(db, false, c->name, &members, &count, &error) != 0)
+        session_read_members(db, false, c->name, &members, &count) != CLI_OK)
         return;
     const struct listing listing = {.lease = c->name,
                                     .row = &row,

@@ -127,7 +127,7 @@ static int read_current_snapshot(const struct cli_options *o, const struct confi
         blocking_set_timeout(s->db, options.timeout_ns);
         return CLI_OK;
     }
-    output_error("%s did not catch up in time", error.endpoint);
+    output_error("%s did not catch up in time: %s", error.endpoint, error.text);
     snapshot_deinit(s);
     return snapshot_read(&options, c, s);
 }
@@ -152,6 +152,7 @@ int verb_history(const struct cli_options *o)
     if (snapshot.freshness.stale_ms > 0)
         output_error("%s. Newer events appear when writes arrive again",
                      freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
+    session_require_reads(snapshot.db, "warning: cannot tell whether this node has the newest events");
     if (first_shown_row(table) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",

@@ -121,14 +121,21 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
         r = rule_out_stall(db, request, config, &row);
     if (r != CLI_OK)
         return r;
+    bool repairs =
+        request->action == ACTION_RELEASE && row.state == LEASE_ROW_FREE && repair_needed(db, request->lease);
+
+    r = session_require_reads(db, "cannot read the lease, so no request was written");
+    if (r != CLI_OK)
+        return r;
     /* A switchover needs no leader to end a back-off. */
     if (row.state == LEASE_ROW_FREE && request->action != ACTION_ACK &&
-        request->action != ACTION_SWITCHOVER &&
-        !(request->action == ACTION_RELEASE && repair_needed(db, request->lease)))
+        request->action != ACTION_SWITCHOVER && !repairs)
         return output_fail(CLI_NO_LEADER, "nobody holds the lease %s: there is no leader to ask for \"%s\"",
                            request->lease, action_specs[request->action].verb);
-    if (action_specs[request->action].hands_over)
+    if (action_specs[request->action].hands_over) {
         successor_await_candidate(db, config, &row, o);
+        session_require_reads(db, "warning: cannot tell whether another member can lead");
+    }
     r = blocking_submit_request(db, request, ret_request, &error);
     if (r == 0)
         return CLI_OK;

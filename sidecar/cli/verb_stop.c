@@ -99,6 +99,15 @@ static bool sleep_and_read_state(struct bar_job *job)
     return true;
 }
 
+/* Also without a wait, a warning or a refusal may be due. */
+static void read_first_state(struct bar_job *job)
+{
+    read_state(job);
+    while (!job->latest_valid && job->read_failures <= job->config->endpoint_count &&
+           sleep_and_read_state(job)) {
+    }
+}
+
 static bool has_leader(const struct bar_job *job)
 {
     const struct listing listing = snapshot_listing(&job->latest, job->config);
@@ -197,6 +206,15 @@ static bool outcome_says_unstored(const struct bar_job *job, char ret_text[ROWS_
     }
 }
 
+static int require_files_known(const struct bar_job *job)
+{
+    if (!job->latest.row.syncs)
+        return CLI_OK;
+    return session_require_reads(job->latest.db,
+                                 "the controller is stopped, but it is unknown whether its last changes of "
+                                 "the files are stored. Repeat this before you start it on another host");
+}
+
 /* R18. @was_held: this command has seen the controller stop. Else the owner's own report counts. */
 static int check_files_stored(const struct bar_job *job, bool was_held)
 {
@@ -207,10 +225,10 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
         blocking_query_or_null(job->latest.db, FILES_OWNER_SQL, job->config->name);
 
     if (!t || t->rows == 0)
-        return CLI_OK;
+        return require_files_known(job);
     if (!was_held || !outcome_says_unstored(job, text)) {
         if (was_held || !table_cell(t, 0, 1))
-            return CLI_OK;
+            return require_files_known(job);
         utf8_copy(text, sizeof text, table_text(t, 0, 2));
     }
     const char *why = strstr(text, ACTION_UNSTORED_TEXT);
@@ -264,9 +282,9 @@ int verb_stop(const struct cli_options *o)
     }
     bool was_held = job.latest.row.state != LEASE_ROW_FREE;
 
-    read_state(&job);
+    read_first_state(&job);
     warn_about_legacy_members(&job);
-    if (o->wait || (job.latest_valid && job.latest.row.retired))
+    if (o->wait || !job.latest_valid || job.latest.row.retired)
         r = check_stopped(&job, !o->wait || await_release(&job));
     bool done =
         r == CLI_OK && job.latest_valid && job.latest.row.stopped && job.latest.row.state == LEASE_ROW_FREE;
@@ -332,10 +350,10 @@ int verb_start(const struct cli_options *o)
         printf("the lease %s %s\n", config.name, job.bar_changed ? "is started" : "was not stopped");
         fflush(stdout);
     }
-    read_state(&job);
+    read_first_state(&job);
     while (o->wait && !has_leader(&job) && !stays_barred(&job) && sleep_and_read_state(&job)) {
     }
-    if (o->wait || stays_barred(&job))
+    if (o->wait || !job.latest_valid || stays_barred(&job))
         r = check_started(&job);
     if (o->json)
         return print_json(&job, r == CLI_OK && has_leader(&job), r);

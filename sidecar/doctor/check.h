@@ -8,6 +8,7 @@
 /* A member whose only node gives or gets a state transfer can be silent for long. */
 #define DOCTOR_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
 
+void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_replication(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_cluster(const struct doctor_facts *facts, struct findings *f);

@@ -178,7 +178,7 @@ void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
 
-    if (!d->connected)
+    if (!doctor_knows(facts, DOCTOR_PART_GRANTS))
         return;
     if (d->grant_count == 0) {
         findings_add(f, FINDING_SKIP, "rights", NULL, NULL,

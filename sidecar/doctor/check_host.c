@@ -188,6 +188,7 @@ void doctor_check_host(const struct doctor_facts *facts, struct findings *f)
 void doctor_check_all(const struct doctor_facts *facts, struct findings *f)
 {
     doctor_check_current_stall(facts, f); /* first, so that the summary names it */
+    doctor_check_unknown(facts, f);
     doctor_check_endpoints(facts, f);
     doctor_check_replication(facts, f);
     doctor_check_cluster(facts, f);

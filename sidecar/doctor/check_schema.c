@@ -31,7 +31,7 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
     size_t missing = 0;
 
     if (!d->tables_read) {
-        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the query for the tables timed out");
+        findings_add(f, FINDING_SKIP, "schema", NULL, NULL, "the account may not list the tables");
         return 1;
     }
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -172,8 +172,11 @@ void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)
                      "no endpoint is usable: tables, lease, rights and members are not checked");
         return;
     }
-    check_tables(&facts->database, f);
-    check_schema_parses(facts, f);
-    check_cluster_recorded(facts, f);
+    if (doctor_knows(facts, DOCTOR_PART_SCHEMA)) {
+        check_tables(&facts->database, f);
+        check_schema_parses(facts, f);
+    }
+    if (doctor_knows(facts, DOCTOR_PART_CLUSTER))
+        check_cluster_recorded(facts, f);
     check_lease(facts, f);
 }

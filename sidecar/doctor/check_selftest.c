@@ -9,7 +9,8 @@
 static void report_pass(const struct doctor_database *d, struct findings *f)
 {
     const struct selftest_row *pass = &d->selftest.decided;
-    bool changed = strcmp(pass->version, d->server.version) != 0 || pass->revision != d->schema.revision;
+    bool changed = strcmp(pass->version, d->server.version) != 0 ||
+                   (!d->unknown[DOCTOR_PART_SCHEMA][0] && pass->revision != d->schema.revision);
 
     if (changed && !version_is_tested(d->server.version))
         findings_add(f, FINDING_NOTICE, "selftest", NULL, RUN_IT " again",
@@ -39,7 +40,7 @@ void doctor_check_selftest(const struct doctor_facts *facts, struct findings *f)
     const struct selftest_row *last = &d->selftest.decided, *later = &d->selftest.inconclusive;
     bool needed = dialect_of(d->server.server)->needs_proof;
 
-    if (!d->connected || !d->server.galera)
+    if (!doctor_knows(facts, DOCTOR_PART_SELFTEST) || !d->server.galera)
         return;
     if (needed)
         findings_add(f, FINDING_NOTE, "version", NULL,

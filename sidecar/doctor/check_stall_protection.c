@@ -114,7 +114,9 @@ static size_t check_roster(const struct doctor_facts *facts, struct findings *f)
 
 static bool protection_enabled(const struct doctor_facts *facts)
 {
-    return !facts->config->standalone && facts->config->stall_timeout_ns != 0 && facts->database.lease_found;
+    return !facts->config->standalone && facts->config->stall_timeout_ns != 0 &&
+           facts->database.lease_found && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
+           doctor_knows(facts, DOCTOR_PART_PULSE);
 }
 
 size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct findings *f)

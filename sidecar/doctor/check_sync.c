@@ -27,7 +27,8 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
     const struct doctor_sync *s = &facts->sync;
     size_t failures = f->level_counts[FINDING_FAIL];
 
-    if (d->lease_found && d->files.mode == FILES_UNKNOWN && d->schema.revision < SCHEMA_REVISION_FOR_SYNC)
+    if (d->lease_found && d->files.mode == FILES_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
+        d->schema.revision < SCHEMA_REVISION_FOR_SYNC)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, DOCTOR_INIT_ADVICE,
                      "the schema is too old for the option sync, so this member is not elected");
     else if (d->files.mode == FILES_UNKNOWN)

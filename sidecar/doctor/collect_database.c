@@ -29,6 +29,15 @@ static const struct doctor_node *choose_node(const struct doctor_facts *facts)
     return stale;
 }
 
+/* Call this after the reads of @part. */
+static void finish_part(struct blocking *db, struct doctor_database *d, enum doctor_part part)
+{
+    struct blocking_error error;
+
+    if (blocking_take_failed_read(db, &error) != BLOCKING_OK)
+        utf8_copy(d->unknown[part], DOCTOR_TEXT_MAX, error.text);
+}
+
 static void query_tables(struct blocking *db, struct doctor_database *d)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, TABLES_SQL);
@@ -75,6 +84,24 @@ static bool pulse_readable(struct blocking *db, const char *lease)
     return t && table_cell(t, 0, 0);
 }
 
+static void query_setup(struct blocking *db, const char *lease, struct doctor_database *d)
+{
+    char accepted[WORKER_CLUSTER_UUID_SIZE];
+
+    selftest_record_read(db, &d->selftest);
+    finish_part(db, d, DOCTOR_PART_SELFTEST);
+    query_grants(db, d);
+    finish_part(db, d, DOCTOR_PART_GRANTS);
+    query_tables(db, d);
+    schema_report_read(db, &d->schema);
+    finish_part(db, d, DOCTOR_PART_SCHEMA);
+    cluster_read_accepted(db, accepted);
+    d->cluster_recorded = accepted[0] != '\0';
+    finish_part(db, d, DOCTOR_PART_CLUSTER);
+    d->pulse_readable = pulse_readable(db, lease);
+    finish_part(db, d, DOCTOR_PART_PULSE);
+}
+
 /* The watch has a time limit of its own, because it needs more than all the queries together. */
 static void watch_members(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
 {
@@ -95,7 +122,6 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
     if (r == BLOCKING_OK && d->lease_found) {
-        d->pulse_readable = pulse_readable(db, lease);
         watch_members(db, l, d);
         blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
     } else if (r != BLOCKING_OK) {
@@ -106,7 +132,8 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
 }
 
 /* NULL: no endpoint is usable. */
-static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l)
+static struct blocking *connect_to(const struct doctor_node *n, const struct doctor_login *l,
+                                   char ret_error[DOCTOR_TEXT_MAX])
 {
     struct blocking *db = NULL;
     struct blocking_config k;
@@ -120,22 +147,20 @@ static struct blocking *connect_to(const struct doctor_node *n, const struct doc
     k.require_lease_support = false;
     k.bulk = l->config->sync.count > 0;
     k.lease = k.run_dir = NULL; /* it has just logged in there, and only reads */
-    return blocking_open(&k, &db, &error) == BLOCKING_OK ? db : NULL;
+    int r = blocking_open(&k, &db, &error);
+
+    if (r != BLOCKING_OK)
+        utf8_copy(ret_error, DOCTOR_TEXT_MAX, r < 0 ? strerror(-r) : error.text);
+    return db;
 }
 
 static void query_database(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
 {
     struct blocking_error error = {0};
-    char accepted[WORKER_CLUSTER_UUID_SIZE];
 
     d->server = *blocking_facts(db);
-    selftest_record_read(db, &d->selftest);
-    query_grants(db, d);
-    query_tables(db, d);
-    schema_report_read(db, &d->schema);
+    query_setup(db, l->config->name, d);
     query_lease_summary(db, l->config->name, d);
-    cluster_read_accepted(db, accepted);
-    d->cluster_recorded = accepted[0] != '\0';
     blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
                             l->config->timing.renew_ns);
     query_lease(db, l, d);
@@ -151,7 +176,8 @@ static void query_database(struct blocking *db, const struct doctor_login *l, st
 void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)
 {
     const struct doctor_node *n = choose_node(facts);
-    _cleanup_(blocking_closep) struct blocking *db = connect_to(n, l);
+    _cleanup_(blocking_closep) struct blocking *db =
+        connect_to(n, l, facts->database.unknown[DOCTOR_PART_CONNECTION]);
 
     if (db) {
         facts->database.endpoint = n->endpoint;

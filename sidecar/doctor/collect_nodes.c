@@ -34,6 +34,12 @@ struct node_probe {
     bool thread_started;
 };
 
+static void set_unknown(struct doctor_node *n, const struct blocking_error *error)
+{
+    if (!n->unknown[0])
+        utf8_copy(n->unknown, sizeof n->unknown, error->text);
+}
+
 static void query_values(struct blocking *db, struct doctor_node *n, const char *sql)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, "%s", sql);
@@ -133,10 +139,15 @@ static void probe_replication(const struct doctor_login *l, struct doctor_node *
     if (!n->server.galera || !n->server.primary || !n->server.synced || !n->server.writable)
         return;
     if (open_node(l, n, true, &db, &error) == BLOCKING_OK)
-        blocking_check_replication(db, l->limit_ns / 4, &error);
+        while (blocking_check_replication(db, l->limit_ns / 4, &error) == BLOCKING_FAILED &&
+               error.error == ER_LOCK_DEADLOCK) {
+        }
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
-        error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error))
-        return; /* no error, or a temporary error */
+        error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error)) {
+        if (error.error != 0)
+            set_unknown(n, &error);
+        return;
+    }
     n->unusable_error = error.error;
     snprintf(n->unusable_reason, sizeof n->unusable_reason, "%s", error.text);
 }
@@ -160,7 +171,11 @@ static void probe_pulse(struct blocking *db, const char *lease, struct doctor_no
 
     if (pulse_statement(sql, sizeof sql, lease, NULL) < 0)
         return;
-    blocking_query(db, false, sql, &t, &error);
+    if (blocking_query(db, false, sql, &t, &error) != BLOCKING_OK &&
+        (answer_disconnected(error.error) || answer_interrupted(error.error))) {
+        set_unknown(n, &error);
+        return;
+    }
     n->pulse_refused = !pulse_decode(t).ok;
     n->pulse_error = error.error;
     snprintf(n->pulse_error_text, sizeof n->pulse_error_text, "%s", error.text);
@@ -213,6 +228,8 @@ static void probe_node(void *userdata)
     n->view = merge_views(&first, &second);
     if (n->server.primary)
         read_stall_facts(db, p->login->config, n);
+    if (blocking_failed_read(db, &error) != BLOCKING_OK && (n->server.primary || !error.non_primary))
+        set_unknown(n, &error);
     db = blocking_close(db); /* one connection at a time */
     if (n->freshness.stale_ms > 0)
         return; /* the test write would only hang */

@@ -8,6 +8,7 @@
 #include "sync/store.h"
 #include "util/cleanup.h"
 #include "util/strbuf.h"
+#include "util/utf8.h"
 
 static bool is_configured(const struct config *c, const char *path)
 {
@@ -23,20 +24,35 @@ static void append_path(char list[DOCTOR_TEXT_MAX], const char *path)
 }
 
 /* Reads the list of the files, and none of their contents. The workers report a damaged list. */
-static void compare_paths(struct store *store, const struct config *c, struct doctor_sync *s)
+static enum sync_result compare_paths(struct store *store, const struct config *c, struct doctor_sync *s,
+                                      struct sync_problem *problem)
 {
     const struct chunk_source source = store_source(store);
     _cleanup_(manifest_deinit) struct manifest head = {0};
-    struct sync_problem ignored;
+    enum sync_result r = manifest_load(&store->stored.head.root, &source, NULL, &head, problem);
 
-    if (manifest_load(&store->stored.head.root, &source, NULL, &head, &ignored) != SYNC_OK)
-        return;
+    if (r != SYNC_OK)
+        return r == SYNC_DAMAGED ? SYNC_OK : r;
     for (size_t i = 0; i < c->sync.count; i++)
         if (!manifest_has_path(&head, c->sync.text[i]))
             append_path(s->unstored_paths, c->sync.text[i]);
     for (size_t i = 0; i < head.path_count; i++)
         if (!is_configured(c, head.paths[i]))
             append_path(s->unconfigured_paths, head.paths[i]);
+    return SYNC_OK;
+}
+
+static void read_head(struct store *store, struct doctor_facts *facts)
+{
+    struct sync_problem problem;
+    enum sync_result r = store_read(store, false, &problem);
+
+    if (r == SYNC_OK)
+        facts->sync.head = store->stored.state;
+    if (facts->sync.head == SYNC_HEAD_VALID)
+        r = compare_paths(store, facts->config, &facts->sync, &problem);
+    if (r != SYNC_OK)
+        utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD], DOCTOR_TEXT_MAX, problem.reason);
 }
 
 void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
@@ -45,7 +61,6 @@ void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
     struct doctor_sync *s = &facts->sync;
     struct seal_key key;
     struct store store = {.db = db, .lease = c->name, .member = c->member, .key = &key};
-    struct sync_problem ignored;
 
     if (c->sync.count == 0)
         return;
@@ -54,10 +69,8 @@ void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
     if (s->key_forbidden || local_load_key(s->key_file, c->name, &key, &s->key_problem) != SYNC_OK)
         return;
     store.limit_ns = db ? blocking_time_left_ns(db) / 2 : 0;
-    if (db && facts->database.files.mode == FILES_ON && store_read(&store, false, &ignored) == SYNC_OK)
-        s->head = store.stored.state;
-    if (s->head == SYNC_HEAD_VALID)
-        compare_paths(&store, c, s);
+    if (db && facts->database.files.mode == FILES_ON)
+        read_head(&store, facts);
     store_deinit(&store);
     explicit_bzero(&key, sizeof key);
 }

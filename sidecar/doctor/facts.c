@@ -38,6 +38,11 @@ bool doctor_any_node_usable(const struct doctor_facts *facts)
     return false;
 }
 
+bool doctor_knows(const struct doctor_facts *facts, enum doctor_part part)
+{
+    return facts->database.connected && !facts->database.unknown[part][0];
+}
+
 uint64_t doctor_ttl_ms(const struct doctor_facts *facts)
 {
     return facts->config->timing.ttl_ns / LEASE_NS_PER_MS;

@@ -28,6 +28,18 @@
 
 #define DOCTOR_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
 
+/* The parts of struct doctor_database whose read can fail. No check judges a part that is unknown. */
+enum doctor_part {
+    DOCTOR_PART_CONNECTION,
+    DOCTOR_PART_SELFTEST,
+    DOCTOR_PART_GRANTS,
+    DOCTOR_PART_SCHEMA,
+    DOCTOR_PART_CLUSTER,
+    DOCTOR_PART_PULSE,
+    DOCTOR_PART_HEAD,
+    DOCTOR_PARTS,
+};
+
 /* A reading of a server's clock, between two readings of our clock. */
 struct doctor_clock_sample {
     uint64_t before_ns, after_ns; /* clocks_boot_ns() */
@@ -51,7 +63,8 @@ struct doctor_node {
     unsigned error;
     char error_text[DOCTOR_TEXT_MAX];
     struct worker_facts server;
-    size_t value_count; /* global variables and status */
+    char unknown[DOCTOR_TEXT_MAX]; /* the error of the first query that failed; empty: none */
+    size_t value_count;            /* global variables and status */
     struct {
         char name[48], text[96];
     } values[DOCTOR_VALUES_MAX];
@@ -76,6 +89,7 @@ struct doctor_database {
     bool connected;
     const char *endpoint;
     struct worker_facts server;
+    char unknown[DOCTOR_PARTS][DOCTOR_TEXT_MAX]; /* the error of that read; empty: none */
     struct selftest_record selftest;
     bool lease_found;
     unsigned lease_error; /* error of the lease query; 0: none */
@@ -207,6 +221,8 @@ bool doctor_node_usable(const struct doctor_facts *facts, const struct doctor_no
 
 /* A finding about one endpoint is a failure only when no endpoint is left. */
 bool doctor_any_node_usable(const struct doctor_facts *facts);
+
+bool doctor_knows(const struct doctor_facts *facts, enum doctor_part part);
 
 uint64_t doctor_ttl_ms(const struct doctor_facts *facts);
 struct member_context doctor_member_context(const struct doctor_facts *facts);

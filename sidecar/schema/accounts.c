@@ -49,7 +49,7 @@ bool schema_plan_ok(const struct schema_plan *plan)
     return !plan->lease || (rows_name_ok(plan->lease) && plan->ttl_ms >= 1000 && plan->ttl_ms <= 3600000);
 }
 
-/* Frees the result of a SELECT COUNT(*). False also if it failed: we may not read the grant tables. */
+/* Frees the result of a SELECT COUNT(*). False also if we may not read the grant tables. */
 static bool count_is_positive(struct table *table)
 {
     uint64_t count = 0;

@@ -85,7 +85,7 @@ static int install_log_less(struct schema_work *w)
 
     if (r == 0)
         r = schema_work_record_revision(w);
-    bool refused = w->sink->error->outcome == LEASE_RESULT_REFUSED;
+    bool refused = w->sink->error->outcome == LEASE_RESULT_REFUSED && !sink_lost_race(w->sink);
 
     return r == SCHEMA_FAILED && refused ? 0 : r;
 }
@@ -223,6 +223,8 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
     for (;;) {
         int r = check_preconditions(w);
 
+        r = sink_require_reads(w->sink) ?: r;
+
         if (r == 0 && !proven)
             r = schema_proof_test_replication(w->sink, w->plan);
         proven = true;
@@ -258,6 +260,7 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
     ret_step[0] = '\0';
     if (!schema_plan_ok(plan))
         return SCHEMA_BAD_PLAN;
+    blocking_wait_for_locks(db); /* another init may have locked what we read */
     int r = schema_lock_init(&lock, db);
 
     /* Needed even if the schema exists: accounts must be created on every node. */
@@ -269,5 +272,6 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         schema_password_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
+    r = sink_require_reads(&sink) ?: r;
     return r == 0 ? schema_proof_test_guard(&sink) : r;
 }

@@ -45,6 +45,10 @@ static inline bool sink_lost_race(const struct sink *sink)
     return blocking_is_conflict(sink->error) || sink->error->error == ER_DUP_ENTRY;
 }
 
+/* SCHEMA_FAILED once a read has failed: what was decided since then rests on a missing answer. */
+int sink_require_reads(struct sink *sink);
+
+/* These send nothing after a failed read. */
 int sink_run(struct sink *sink, const char *step, const char *sql);
 int sink_runf(struct sink *sink, const char *step, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -4,7 +4,7 @@
 #include "schema/sha2_password.h"
 
 enum login {
-    LOGIN_NONE,         /* no such account, or no privilege to read it */
+    LOGIN_NONE,         /* no such account, no privilege to read it, or see blocking_failed_read() */
     LOGIN_SAME,         /* it can log in with that password, or as that OS user */
     LOGIN_DIFFERS,      /* it cannot */
     LOGIN_OTHER_PLUGIN, /* unknown: it uses another authentication plugin */

@@ -136,7 +136,8 @@ int schema_proof_test_guard(struct sink *sink)
         sink_warn(sink, "guard() was not tested: this account may not call it");
         return 0;
     }
-    if (r == BLOCKING_FAILED && !answer_disconnected(sink->error->error) && !sink->error->non_primary)
+    if (r == BLOCKING_FAILED && !answer_disconnected(sink->error->error) && !sink->error->non_primary &&
+        !answer_interrupted(sink->error->error))
         return SCHEMA_GUARD_BROKEN;
     if (r != BLOCKING_OK)
         return sink_result(r);

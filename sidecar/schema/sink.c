@@ -20,12 +20,22 @@ void sink_warn(const struct sink *sink, const char *text)
         sink->warn(text);
 }
 
+int sink_require_reads(struct sink *sink)
+{
+    if (blocking_failed_read(sink->db, sink->error) == BLOCKING_OK)
+        return 0;
+    strcpy(sink->step, "a query for what exists already");
+    return SCHEMA_FAILED;
+}
+
 int sink_run(struct sink *sink, const char *step, const char *sql)
 {
     if (sink->file) {
         fprintf(sink->file, "%s;\n", sql);
         return 0;
     }
+    if (sink_require_reads(sink) != 0)
+        return SCHEMA_FAILED;
     utf8_copy(sink->step, SCHEMA_STEP_SIZE, step);
     for (unsigned attempt = 1;; attempt++) {
         int r = sink->lock ? schema_lock_renew(sink->lock, sink->error) : BLOCKING_OK;

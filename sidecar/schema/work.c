@@ -61,14 +61,10 @@ static void list_missing_privileges(enum server server, const struct table *gran
 
 int schema_work_survey(struct schema_work *w)
 {
-    int r = BLOCKING_OK;
+    schema_survey_deinit(&w->survey);
+    strcpy(w->sink->step, "the survey of the schema");
+    int r = schema_survey_read(w->sink->db, &w->survey, w->sink->error);
 
-    do { /* another init may have locked what we read */
-        if (r != BLOCKING_OK)
-            sink_pause();
-        schema_survey_deinit(&w->survey);
-        r = schema_survey_read(w->sink->db, &w->survey, w->sink->error);
-    } while (r == BLOCKING_FAILED && blocking_is_conflict(w->sink->error));
     if (r != BLOCKING_OK)
         return sink_result(r);
     w->parts_missing = w->parts_differ = w->needs_log_less = false;
@@ -113,18 +109,18 @@ static void report_skip_once(struct schema_work *w, const char *what, const char
 int schema_work_check_privileges(struct schema_work *w)
 {
     _cleanup_(table_freep) struct table *grants = NULL, *facts = NULL;
-    struct blocking_error error;
 
     if (!w->survey.known && w->skip_schema)
         report_skip_once(w, "not checked: this account may not read ", "the database mysql");
     if (w->role_to_grant[0] && !w->skip_schema &&
         schema_accounts_check_grantable(w->sink, w->role_to_grant) != 0)
         return SCHEMA_ROLE_DENIED;
-    if (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision) ||
-        blocking_query(w->sink->db, false, "SHOW GRANTS", &grants, &error) != BLOCKING_OK ||
-        blocking_query(w->sink->db, false, sink_dialect(w->sink)->schema->privilege_facts, &facts, &error) !=
-            BLOCKING_OK)
+    if (w->skip_schema || (!w->parts_missing && !w->parts_differ && !w->older_revision))
         return 0;
+    grants = blocking_query_or_null(w->sink->db, "SHOW GRANTS");
+    facts = blocking_query_or_null(w->sink->db, "%s", sink_dialect(w->sink)->schema->privilege_facts);
+    if (!grants || !facts)
+        return sink_require_reads(w->sink);
     list_missing_privileges(w->sink->server, grants, facts, w->sink->step, SCHEMA_STEP_SIZE);
     if (!w->sink->step[0])
         return 0;

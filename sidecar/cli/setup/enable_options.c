@@ -138,7 +138,12 @@ int enable_options_plan_init(struct plan *plan, struct cli_options *o, const str
 
     if (r != CLI_OK)
         return r;
-    if (needs_init(o, c, *ret_admin))
+    bool needed = needs_init(o, c, *ret_admin);
+
+    r = session_require_reads(*ret_admin, "cannot tell whether init must run, so nothing was changed");
+    if (r != CLI_OK)
+        return r;
+    if (needed)
         plan_call(plan, run_init, o, "galera-lease init");
     else
         *ret_admin = blocking_close(*ret_admin);

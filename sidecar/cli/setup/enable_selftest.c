@@ -42,5 +42,5 @@ int enable_selftest_plan(struct plan *plan, struct enable_selftest *e, struct bl
     e->failed_before = record.decided.verdict == SELFTEST_FAILED;
     if (record.decided.verdict != SELFTEST_PASSED)
         plan_call(plan, run_selftest, e, "galera-lease selftest");
-    return CLI_OK;
+    return session_require_reads(db, "cannot read the result of the selftest, so nothing was changed");
 }

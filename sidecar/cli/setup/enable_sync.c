@@ -85,6 +85,10 @@ static int read_stored(struct enable_sync *s, struct blocking *db)
     struct schema_report schema;
 
     schema_report_read(db, &schema);
+    int r = session_require_reads(db, "cannot tell whether files are stored, so nothing was changed");
+
+    if (r != CLI_OK)
+        return r;
     s->needs_init = !schema.known || schema.revision < SCHEMA_REVISION_FOR_SYNC;
     return s->needs_init || !s->lease->exists ? CLI_OK : files_read_through(&s->files, db);
 }

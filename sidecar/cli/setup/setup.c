@@ -168,7 +168,8 @@ static int handle_init_failure(const struct first_host *f)
     blocking_set_timeout(f->db, PROBE_TIMEOUT_NS);
     struct setup_logins logins = setup_compare_logins(f->db, SETUP_USER, SETUP_PASSWORD_FILE);
 
-    if (logins.other_password == 0)
+    if (session_require_reads(f->db, "cannot read the sidecars' accounts") != CLI_OK ||
+        logins.other_password == 0)
         return CLI_FAILED; /* init has printed the reason */
     if (f->made_password && logins.same_password == 0)
         unlink(SETUP_PASSWORD_FILE);

@@ -66,13 +66,13 @@ static int query_text(struct blocking *db, const char *sql, size_t column, char 
 struct setup_logins setup_compare_logins(struct blocking *db, const char *user, const char *password_file)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    char password[ENDPOINT_PASSWORD_MAX + 1], sql[256];
-    struct blocking_error error;
+    char password[ENDPOINT_PASSWORD_MAX + 1];
     struct setup_logins logins = {0};
 
-    snprintf(sql, sizeof sql, blocking_dialect(db)->accounts->hosts, user);
-    if (!rows_name_ok(user) || blocking_query(db, false, sql, &t, &error) != BLOCKING_OK)
-        return logins; /* init reports the error */
+    if (rows_name_ok(user)) /* else init reports the error */
+        t = blocking_query_or_null(db, blocking_dialect(db)->accounts->hosts, user);
+    if (!t)
+        return logins;
     logins.total = t->rows;
     if (password_file[0] && endpoint_password_read(password_file, password) != ENDPOINT_OK)
         return logins;
@@ -119,9 +119,10 @@ int setup_refuse_second_host(struct blocking *db)
 static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 {
     struct setup_logins logins = setup_compare_logins(db, SETUP_USER, SETUP_PASSWORD_FILE);
+    int r = session_require_reads(db, "cannot tell whether another host is enabled, so nothing was changed");
 
-    if (logins.total == 0 || o->change_password)
-        return CLI_OK;
+    if (r != CLI_OK || logins.total == 0 || o->change_password)
+        return r;
     return access(SETUP_PASSWORD_FILE, F_OK) == 0 && (logins.same_password > 0 || logins.other_password == 0)
                ? CLI_OK
                : setup_refuse_second_host(db);
@@ -132,7 +133,10 @@ static int check_cluster(const struct cli_options *o, struct blocking *db)
 {
     char accepted[WORKER_CLUSTER_UUID_SIZE];
 
-    return o->accept_cluster || !cluster_is_other(db, accepted) ? CLI_OK : admin_refuse_cluster(db, accepted);
+    if (!o->accept_cluster && cluster_is_other(db, accepted))
+        return admin_refuse_cluster(db, accepted);
+    return session_require_reads(db,
+                                 "cannot tell which cluster the leases belong to, so nothing was changed");
 }
 
 static void add_endpoint(struct setup *s, const char *text)

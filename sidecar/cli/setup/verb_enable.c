@@ -125,9 +125,17 @@ static int check_duplicate_name(const struct enable *e, struct blocking *db)
 {
     const struct config *c = &e->config;
 
-    if (e->service.running || !e->lease.exists ||
-        membership_watch_own_name(db, &e->options, c) != LIVENESS_ALIVE)
+    if (e->service.running || !e->lease.exists)
         return CLI_OK;
+    enum liveness twin = membership_watch_own_name(db, &e->options, c);
+
+    if (twin == LIVENESS_NONE_ALIVE)
+        return CLI_OK;
+    if (twin != LIVENESS_ALIVE)
+        return output_fail(CLI_FAILED,
+                           "it is unknown whether another host uses this member's name, %s. Nothing was "
+                           "changed: enable again",
+                           c->member);
     return output_fail(CLI_DUPLICATE_NAME,
                        "a sidecar on another host has this member's name, %s. Nothing was changed\n"
                        "      do: set member to another name in %s",
@@ -321,6 +329,7 @@ static void warn_about_stalls(const struct config *c)
     doctor_collect_nodes(&login, &facts);
     doctor_collect_database(&login, &facts);
     explicit_bzero(password, sizeof password);
+    doctor_check_unknown(&facts, &findings);
     doctor_check_stall_setup(&facts, &findings);
     doctor_facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {

@@ -18,6 +18,9 @@ struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* clocks_boot_ns() */
     struct sightings sightings;
+    bool waits_for_locks;
+    int failed_read; /* see blocking_failed_read() */
+    struct blocking_error failed_read_error;
 };
 
 static void fill_error(struct blocking_error *error, const struct worker *worker,
@@ -233,7 +236,40 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 
     do /* an applier that needs a lock can abort any statement, even a read */
         r = run_for_table(db, db->end_ns, WORKER_READ, causal, sql, ret_table, ret_error);
-    while (r == BLOCKING_FAILED && ret_error->error == ER_LOCK_DEADLOCK);
+    while (r == BLOCKING_FAILED &&
+           (db->waits_for_locks ? blocking_is_conflict(ret_error) : ret_error->error == ER_LOCK_DEADLOCK));
+    return r;
+}
+
+void blocking_wait_for_locks(struct blocking *db)
+{
+    db->waits_for_locks = true;
+}
+
+/* Returns @r, the result of a read. */
+static int remember_failure(struct blocking *db, int r, const struct blocking_error *error)
+{
+    if (r == BLOCKING_OK || db->failed_read != BLOCKING_OK || answer_absent(error->error))
+        return r;
+    db->failed_read = r;
+    db->failed_read_error = *error;
+    if (r < 0)
+        snprintf(db->failed_read_error.text, sizeof error->text, "%s", strerror(-r));
+    return r;
+}
+
+int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error)
+{
+    if (db->failed_read != BLOCKING_OK)
+        *ret_error = db->failed_read_error;
+    return db->failed_read;
+}
+
+int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error)
+{
+    int r = blocking_failed_read(db, ret_error);
+
+    db->failed_read = BLOCKING_OK;
     return r;
 }
 
@@ -245,15 +281,15 @@ int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql,
 
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
 {
-    struct blocking_error error;
+    struct blocking_error error = {.outcome = LEASE_RESULT_REFUSED};
     struct table *table = NULL;
     char sql[WORKER_SQL_MAX];
     va_list args;
 
     va_start(args, format);
-    if (statement_vformat(sql, sizeof sql, format, args) > 0)
-        blocking_query(db, false, sql, &table, &error);
+    int r = statement_vformat(sql, sizeof sql, format, args);
     va_end(args);
+    remember_failure(db, r < 0 ? r : blocking_query(db, false, sql, &table, &error), &error);
     return table;
 }
 
@@ -287,7 +323,7 @@ int blocking_read_lease(struct blocking *db, bool causal, const char *lease, str
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
     if (r != BLOCKING_OK)
-        return r;
+        return remember_failure(db, r, ret_error);
     *ret_found = table->rows > 0;
     if (!*ret_found)
         return BLOCKING_OK;
@@ -313,7 +349,7 @@ int blocking_read_crash_loop(struct blocking *db, const char *lease, struct cras
     if (r == BLOCKING_OK)
         crash_loop_decode(table, window, ret);
     table_free(table);
-    return r;
+    return remember_failure(db, r, ret_error);
 }
 
 int blocking_read_members(struct blocking *db, bool causal, const char *lease,
@@ -330,7 +366,7 @@ int blocking_read_members(struct blocking *db, bool causal, const char *lease,
         return r;
     r = blocking_query(db, causal, sql, &table, ret_error);
     if (r != BLOCKING_OK)
-        return r;
+        return remember_failure(db, r, ret_error);
     members = calloc(table->rows + 1, sizeof(*members));
     if (!members)
         return -ENOMEM;

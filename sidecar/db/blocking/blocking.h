@@ -86,7 +86,21 @@ int blocking_query(struct blocking *db, bool causal, const char *sql, struct tab
 int blocking_query_once(struct blocking *db, uint64_t limit_ns, const char *sql, struct table **ret_table,
                         struct blocking_error *ret_error);
 
-/* A plain read whose error is of no interest. NULL: it failed. The caller frees the table. */
+/* From now on a read is also repeated after a lock timeout, within the time limit. */
+void blocking_wait_for_locks(struct blocking *db);
+
+/*
+ * A failed read is no empty answer. As with ferror(), the connection remembers the first failure of
+ * blocking_query_or_null(), and of a read of the lease, the members or the crash loop. What is absent
+ * (answer_absent()) is no failure. Ask before you act on what you have read, or report it.
+ *
+ * Returns BLOCKING_OK and leaves @ret_error alone, or returns the result of that read.
+ */
+int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
+/* The same for a caller that reports the failure: the connection then forgets it. */
+int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
+
+/* A plain read. NULL: it is absent, or see blocking_failed_read(). The caller frees the table. */
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -7,7 +7,7 @@
 #include "db/blocking/blocking.h"
 #include "db/link/cluster_uuid.h"
 
-/* The uuid that init accepted last; "": none, or it cannot be read. */
+/* The uuid that init accepted last; "": none, or see blocking_failed_read(). */
 void cluster_read_accepted(struct blocking *db, char ret[static WORKER_CLUSTER_UUID_SIZE]);
 
 /* True if the server is in the accepted cluster, or in no cluster. Then init has nothing to do. */

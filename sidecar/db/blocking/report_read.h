@@ -1,5 +1,8 @@
 #pragma once
-/* Reads the input of db/report. All reads are plain, so they answer during a write stall. */
+/*
+ * Reads the input of db/report. All reads are plain, so they answer during a write stall.
+ * Their results count only if blocking_failed_read() has no error afterwards.
+ */
 #include "db/blocking/blocking.h"
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
@@ -22,5 +25,5 @@ bool freshness_watch(struct blocking *db, const char *lease, uint64_t limit_ns);
 struct freshness freshness_read_watched(struct blocking *db, const char *lease, struct lease_row *row,
                                         uint64_t ttl_ms, uint64_t limit_ns);
 
-/* A table that cannot be read counts as empty. */
+/* A missing table counts as empty. */
 void selftest_record_read(struct blocking *db, struct selftest_record *ret);

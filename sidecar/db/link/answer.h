@@ -91,6 +91,19 @@ static inline bool answer_procedure_missing(unsigned error)
     return error == ER_SP_DOES_NOT_EXIST || error == ER_PROCACCESS_DENIED_ERROR;
 }
 
+/* The schema lacks what the statement names, or hides it from this account. That is an answer to a read. */
+static inline bool answer_absent(unsigned error)
+{
+    return answer_table_missing(error) || answer_column_missing(error) || answer_procedure_missing(error) ||
+           error == ER_DBACCESS_DENIED_ERROR || error == ER_TABLEACCESS_DENIED_ERROR;
+}
+
+/* The statement was ended from outside, so its error says nothing about it. */
+static inline bool answer_interrupted(unsigned error)
+{
+    return error == ER_QUERY_INTERRUPTED || error == ER_CONNECTION_KILLED || error == ER_SERVER_SHUTDOWN;
+}
+
 /* The trigger has rejected a claim, because the lease is stopped or retired (R16). */
 bool answer_barred(unsigned error, const char *text);
 

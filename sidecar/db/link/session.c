@@ -96,7 +96,7 @@ static bool read_identity(struct link *link, struct worker_result *result)
     return true;
 }
 
-/* Fails only if the connection is unusable under the lease rules. */
+/* Without the lease rules, a missing schema is an answer. A lock timeout is none. */
 static bool read_schema_version(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
@@ -104,7 +104,7 @@ static bool read_schema_version(struct link *link, struct worker_result *result)
 
     if (link_run_auxiliary(link, SCHEMA_VERSION_SQL, result, &table))
         table_u64(table, 0, 0, &version);
-    else if (link->config->require_lease_support || answer_must_close(result->error))
+    else if (link->config->require_lease_support || !answer_permanent(result->error))
         return false;
     link->facts.schema = (uint32_t)min_u64(version, UINT32_MAX);
     if (link->config->require_lease_support && version == WORKER_SCHEMA_NONE)

@@ -1,0 +1,29 @@
+/* Names the facts that could not be read. The other checks leave them out. */
+#include "doctor/check.h"
+
+#define REPEAT_ADVICE "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
+
+static const char *const part_names[DOCTOR_PARTS] = {
+    [DOCTOR_PART_CONNECTION] = "the schema, the lease and its members",
+    [DOCTOR_PART_SELFTEST] = "the result of the selftest",
+    [DOCTOR_PART_GRANTS] = "the rights of the account",
+    [DOCTOR_PART_SCHEMA] = "the parts of the schema",
+    [DOCTOR_PART_CLUSTER] = "which cluster the lease belongs to",
+    [DOCTOR_PART_PULSE] = "the pulse table",
+    [DOCTOR_PART_HEAD] = "the newest snapshot of the files",
+};
+
+void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_database *d = &facts->database;
+
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (n->unknown[0])
+            findings_add(f, FINDING_WARN, "unknown", n->endpoint, REPEAT_ADVICE,
+                         "a query failed, so this node's settings and state are not fully checked: %s",
+                         n->unknown);
+    for (enum doctor_part part = 0; part < DOCTOR_PARTS; part++)
+        if (d->unknown[part][0])
+            findings_add(f, FINDING_WARN, "unknown", d->endpoint, REPEAT_ADVICE, "cannot read %s: %s",
+                         part_names[part], d->unknown[part]);
+}
