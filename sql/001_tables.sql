@@ -1,6 +1,6 @@
 -- galera-lease, schema version 1, part 1: tables.
 -- Every table is InnoDB and has a primary key: Galera certifies by primary key.
--- No decision uses the wall clock. All DATETIME columns are UTC, and only for display.
+-- All DATETIME columns are UTC. The lease does not depend on them; the time of a failback does (R20).
 
 -- One row per lease. Each write compares and sets its version: (epoch, counter, nonce).
 CREATE TABLE IF NOT EXISTS galera_lease.lease (
@@ -143,15 +143,17 @@ CREATE TABLE IF NOT EXISTS galera_lease.member (
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
     clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured',
+    reason_code VARCHAR(31) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'why_not as one word',
     PRIMARY KEY (lease, name)
 ) ENGINE = InnoDB;
--- only: mariadb
 ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
     pulses_at   DATETIME(3) NULL COMMENT 'equal to seen_at: this sidecar reads pulses',
     ready_at    DATETIME(3) NULL COMMENT 'less seen_at: how soon it could take over; NULL: it could not',
-    clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured'
+    clock_offset_ms BIGINT NULL COMMENT 'plus seen_at: the shared time; NULL: not measured',
+    reason_code VARCHAR(31) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'why_not as one word'
 );
--- end only
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
@@ -169,11 +171,23 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     claimed_at  DATETIME(3) NULL,
     outcome     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'begins with done, refused or unknown',
     finished_at DATETIME(3) NULL,
+    origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'operator, stop, failback or drill; empty: not said',
+    drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
+    drill_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the drill caused the later epochs up to this one',
+    drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then',
     PRIMARY KEY (id),
     KEY request_open (lease, claimed_by, id),
     KEY request_unanswered (lease, outcome(1)),
     KEY request_age (lease, asked_at)
 ) ENGINE = InnoDB;
+ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
+    origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
+                COMMENT 'operator, stop, failback or drill; empty: not said',
+    drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
+    drill_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the drill caused the later epochs up to this one',
+    drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then'
+);
 -- Each renewal checks for an open request. The table of the first release lacks these two indexes.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
 CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);

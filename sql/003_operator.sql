@@ -6,8 +6,9 @@ DELIMITER $$
 -- Internal: checks and files a request. USER() is the account with which the caller logged in. CURRENT_USER()
 -- would be the owner of this procedure.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
-PROCEDURE galera_lease.ask(
-        IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
+PROCEDURE galera_lease.write_request(
+        IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT,
+        IN origin_name TEXT, IN drill BIGINT UNSIGNED)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
     COMMENT 'checks and writes a request; for the other procedures'
@@ -97,9 +98,10 @@ BEGIN
     IF action_name = 'restart' THEN
         SET action_name = 'step_down', lease_epoch = lease_epoch | 1 << 63;
     END IF;
-    INSERT INTO galera_lease.request (lease, action, target, hold_ms, epoch, who, why, asked_at)
+    INSERT INTO galera_lease.request
+            (lease, action, target, hold_ms, epoch, who, why, asked_at, origin, drill_id)
         VALUES (lease_key, action_name, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
-                LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3));
+                LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3), origin_name, drill);
     -- No leader can name the member as the next one, so this does. That ends its back-off (R11).
     IF action_name = 'switchover' AND lease_state = 'free' THEN
         UPDATE galera_lease.lease SET target = member_key WHERE name = lease_key AND state = 'free';
@@ -112,6 +114,66 @@ BEGIN
             outcome = outcome_text WHERE id = LAST_INSERT_ID();
     END IF;
     SELECT LAST_INSERT_ID() AS request;
+END$$
+
+-- Internal: an operator's request. A sidecar of 0.3.0 asks for a failback in this way, too, with one fixed
+-- reason. The origin of that request is not said.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.ask(
+        IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'writes a request of an operator; for the other procedures'
+BEGIN
+    CALL galera_lease.write_request(action_name, lease_name, to_member, seconds, reason,
+        IF(reason = CONCAT('failback: ', to_member, ' is preferred'), '', 'operator'), 0);
+END$$
+
+-- R20. Sidecars of 0.3.0 know a failback by this reason.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.failback(IN lease_name TEXT, IN to_member TEXT)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'a switchover that a preferred member asks for'
+BEGIN
+    CALL galera_lease.write_request('switchover', lease_name, to_member, NULL,
+        CONCAT('failback: ', to_member, ' is preferred'), 'failback', 0);
+END$$
+
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.drill_switchover(IN lease_name TEXT, IN to_member TEXT, IN drill BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'a switchover that galera-lease drill asks for'
+BEGIN
+    CALL galera_lease.write_request('switchover', lease_name, to_member, NULL, 'drill', 'drill', drill);
+END$$
+
+-- R20: a drill says which epochs it has caused, and for how long no failback is to come. With 0 seconds it
+-- ends, and withdraws a request that no leader has claimed. Its first answered request keeps these facts,
+-- because no leader writes that row any more.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.drill_progress(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN drill BIGINT UNSIGNED,
+        IN last_epoch BIGINT UNSIGNED, IN seconds TINYINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for galera-lease drill: it goes on, or ends'
+BEGIN
+    DECLARE answered, unclaimed, lease_epoch BIGINT UNSIGNED;
+
+    SELECT MAX(epoch) INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
+    SELECT MIN(IF(outcome <> '', id, NULL)), MAX(IF(outcome = '' AND claimed_by = '', id, NULL))
+        INTO answered, unclaimed
+        FROM galera_lease.request WHERE lease = lease_key AND origin = 'drill' AND drill_id = drill;
+    UPDATE galera_lease.request SET drill_epoch = LEAST(last_epoch, lease_epoch),
+        drill_until = UTC_TIMESTAMP(3) + INTERVAL NULLIF(seconds, 0) SECOND WHERE id = answered;
+    IF seconds = 0 THEN
+        UPDATE galera_lease.request SET outcome = 'refused: the drill has ended',
+            claimed_at = UTC_TIMESTAMP(3), finished_at = UTC_TIMESTAMP(3)
+            WHERE id = unclaimed AND claimed_by = '';
+    END IF;
+    SELECT answered IS NOT NULL AS recorded;
 END$$
 
 -- Describes how a member's files differ from the leader's. Empty: no difference is known. Both arguments have
@@ -552,7 +614,8 @@ FROM galera_lease.lease l
 LEFT JOIN galera_lease.member m ON m.lease = l.name AND m.name = l.holder AND l.state <> 'free'
 ORDER BY l.name;
 
--- Internal: the table request with its restarts decoded (see ask). The same rules as sidecar/db/sql/action.h.
+-- Internal: the table request with its restarts decoded (see write_request). The same rules as
+-- sidecar/db/sql/action.h.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.decoded_requests AS
 SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS action, target, hold_ms,

@@ -28,8 +28,8 @@ IF (OLD.stopped_at IS NOT NULL OR OLD.retired_at IS NOT NULL) AND NEW.nonce <> U
                     WHERE lease = NEW.name AND outcome = '' AND action = 'step_down' AND epoch = NEW.epoch
                     AND claimed_by IN ('', NEW.holder);
                 IF open_requests = 0 THEN
-                    INSERT INTO galera_lease.request (lease, action, epoch, who, why, asked_at)
-                        VALUES (NEW.name, 'step_down', NEW.epoch, OLD.stopped_by,
+                    INSERT INTO galera_lease.request (lease, action, epoch, who, origin, why, asked_at)
+                        VALUES (NEW.name, 'step_down', NEW.epoch, OLD.stopped_by, 'stop',
                                 LEFT(CONCAT('stop: ', OLD.stop_reason), 255), UTC_TIMESTAMP(3));
                 END IF;
             END IF;
@@ -150,7 +150,8 @@ BEGIN
         BEGIN
             DECLARE request_id BIGINT UNSIGNED;
             DECLARE unclaimed CURSOR FOR SELECT id FROM galera_lease.request WHERE lease = lease_key
-                AND claimed_by = '' AND outcome = '' AND action = 'step_down' AND why LIKE 'stop: %';
+                AND claimed_by = '' AND outcome = '' AND action = 'step_down'
+                AND (origin = 'stop' OR (origin = '' AND why LIKE 'stop: %'));
             DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
             OPEN unclaimed;

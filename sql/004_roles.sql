@@ -48,6 +48,8 @@ GRANT EXECUTE ON PROCEDURE galera_lease.forget_member TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.stop TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.start TO galera_lease_operator;
 GRANT EXECUTE ON PROCEDURE galera_lease.files_off TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.drill_switchover TO galera_lease_operator;
+GRANT EXECUTE ON PROCEDURE galera_lease.drill_progress TO galera_lease_operator;
 
 -- Competes for existing leases. It cannot create or remove one, and changes the epoch table only by a claim.
 GRANT galera_lease_operator TO galera_lease_sidecar;
@@ -62,6 +64,7 @@ GRANT EXECUTE ON PROCEDURE galera_lease.prune_receipts TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_history TO galera_lease_sidecar;
 -- end only
 GRANT EXECUTE ON PROCEDURE galera_lease.prune_requests TO galera_lease_sidecar;
+GRANT EXECUTE ON PROCEDURE galera_lease.failback TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.retire TO galera_lease_sidecar;
 GRANT EXECUTE ON PROCEDURE galera_lease.revive TO galera_lease_sidecar;
 GRANT SELECT ON galera_lease.file_head TO galera_lease_sidecar;

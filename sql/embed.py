@@ -74,11 +74,25 @@ def select(text: str, server: str) -> str:
     return "".join(kept) if server == "mariadb" else SIGNATURE.sub(add_character_sets, "".join(kept))
 
 
+def add_column_if_missing(table: str, definition: str) -> list[str]:
+    """MySQL has no ADD COLUMN IF NOT EXISTS."""
+    alter = f"ALTER TABLE galera_lease.{table} ADD COLUMN {definition}".replace("'", "''")
+    return [
+        f"SET @galera_lease_ddl = (SELECT IF(COUNT(*) > 0, 'DO 0',\n    '{alter}')\n"
+        "    FROM information_schema.columns WHERE table_schema = 'galera_lease'\n"
+        f"    AND table_name = '{table}' AND column_name = '{definition.split()[0]}')",
+        "PREPARE galera_lease_ddl FROM @galera_lease_ddl",
+        "EXECUTE galera_lease_ddl",
+    ]
+
+
 def steps(part: Part, server: str) -> list[str]:
     """The statements that create or replace the part. MySQL can replace only a view in one step."""
     kind, _, name = part.name.partition(" ")
     if server != "mariadb" and part.kind == "INDEX":
         return [part.sql.replace(" IF NOT EXISTS", "", 1)]
+    if server != "mariadb" and part.kind == "COLUMNS":
+        return [step for column in columns(part.sql) for step in add_column_if_missing(name, column)]
     if server == "mariadb" or part.kind != "CODE" or kind == "VIEW":
         return [part.sql]
     drop, create = f"DROP {kind} IF EXISTS galera_lease.{name}", part.sql.replace(" OR REPLACE", "", 1)
@@ -93,7 +107,7 @@ def script(text: str, server: str) -> str:
     """The file for a command-line client, which cannot look at what exists."""
     text = select(text, server)
     for part in map(classify, split(text) if server != "mariadb" else ()):
-        new = "$$\n".join(steps(part, server))
+        new = ("$$\n" if part.kind == "CODE" else ";\n").join(steps(part, server))
         if part.name in PERMANENT:
             new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)
         elif part.kind == "INDEX":  # CREATE TABLE has it

@@ -72,7 +72,7 @@ void failback_request_if_allowed(struct node *n, const struct client_answer *a)
     log_info("failback", "This member ranks above the leader, and asks for a switchover", NULL,
              "lease=%s member=%s leader=%s failures=%" PRIu64, n->config->name, n->config->member, f->holder,
              facts.failures);
-    client_request_failback(n->client);
+    client_request_failback(n->client, facts.has_procedure);
     f->since_slow_ns = 0;
 }
 

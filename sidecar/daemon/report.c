@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "daemon/node.h"
+#include "db/report/reason.h"
 #include "util/clocks.h"
 #include "util/log.h"
 #include "util/utf8.h"
@@ -93,8 +94,9 @@ static void format_reason(const struct node *n, const struct lease_command *c, c
                       (reason == LEASE_REASON_RESTART && n->requests.current.action == ACTION_RESTART));
 
     if (requested)
-        snprintf(buf, size, "%s, asked by %s%s%s", lease_reason_name(reason), n->requests.current.who,
-                 n->requests.current.reason[0] ? ": " : "", n->requests.current.reason);
+        snprintf(buf, size, "%s, asked by %s%s%s%s", lease_reason_name(reason), n->requests.current.who,
+                 reason_origin_mark(n->requests.current.origin), n->requests.current.reason[0] ? ": " : "",
+                 n->requests.current.reason);
     else if (c->note.note == LEASE_NOTE_DUPLICATE) {
         char own_host[sizeof n->config->address];
         const char *other_host;

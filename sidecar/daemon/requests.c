@@ -12,6 +12,7 @@
 
 #include "daemon/node.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -139,9 +140,9 @@ void requests_claim_next(struct node *n, const struct client_answer *a)
     schedule_poll(n, 1);
     /* These texts are user input. Without quotes they could look like log fields. */
     log_info("request", "An operator made a request", NULL,
-             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu", n->config->name,
+             "lease=%s id=%llu action=%s who=%s why=%s for_epoch=%llu origin=%s", n->config->name,
              (unsigned long long)q->id, action_specs[q->action].verb, LOG_QUOTE(q->who), LOG_QUOTE(q->reason),
-             (unsigned long long)q->epoch);
+             (unsigned long long)q->epoch, action_origin_names[q->origin]);
 }
 
 static const struct lease_peer *find_peer(const struct lease *l, const char *name)
@@ -228,20 +229,21 @@ static bool refuse_if_unfit(struct node *n)
     return true;
 }
 
-/* R20: the hold may have begun after the other member had looked for one. */
-static bool refuse_failback_in_hold(struct node *n)
+/* R20: the hold may have begun after the other member, or the drill, had looked for one. */
+static bool refuse_in_hold(struct node *n)
 {
-    if (!starts_with(n->requests.current.reason, ACTION_FAILBACK_PREFIX) ||
-        lease_hold_left_ns(&n->lease) == 0)
+    enum action_origin origin = n->requests.current.origin;
+
+    if ((origin != ORIGIN_FAILBACK && origin != ORIGIN_DRILL) || lease_hold_left_ns(&n->lease) == 0)
         return false;
-    finish_request(n, "refused: there is no failback during a hold");
+    finish_request(n, FORMAT(64, "refused: there is no %s during a hold", action_origin_names[origin]));
     return true;
 }
 
 /* R18: a stop of the lease cannot be refused. */
 static bool is_forced(const struct rows_request *q)
 {
-    return starts_with(q->reason, ACTION_FORCE_PREFIX) || starts_with(q->reason, ACTION_STOP_PREFIX);
+    return q->origin == ORIGIN_STOP || starts_with(q->reason, ACTION_FORCE_PREFIX);
 }
 
 /* Appends why files are not stored. */
@@ -274,7 +276,7 @@ static void execute_request(struct node *n)
     switch (q->action) {
     case ACTION_STEP_DOWN: e.request.reason = LEASE_REASON_STEP_DOWN; break;
     case ACTION_SWITCHOVER:
-        if (refuse_if_silent(n, q->target) || refuse_failback_in_hold(n))
+        if (refuse_if_silent(n, q->target) || refuse_in_hold(n))
             return;
         e.request.reason = LEASE_REASON_SWITCHOVER;
         break;

@@ -32,8 +32,8 @@ def turn_on(*members):
 
 def failbacks(member):
     """Each request: its target, its time and its outcome."""
-    sql = "SELECT target, asked_at, outcome FROM galera_lease.request WHERE lease = %s AND why LIKE %s"
-    return member.node.causal(sql + " ORDER BY asked_at", (member.group.lease, "failback: %"))
+    sql = "SELECT target, asked_at, outcome FROM galera_lease.request WHERE lease = %s AND origin = %s"
+    return member.node.causal(sql + " ORDER BY asked_at", (member.group.lease, "failback"))
 
 
 def wait_state(member, state):
@@ -73,7 +73,8 @@ def test_operators_choice_lasts_until_the_next_failover(members, verb):
     run(first, "step-down")
     wait_leads(best)
     turn_on(best)
-    run(best, verb)
+    run(best, verb, "--reason", "failback: by hand")
+    assert "preferred member" not in run(first, "history")
     wait_leads(second)
     run(second, "restart")
     best.terminate()
@@ -100,7 +101,7 @@ def test_no_failback_in_a_hold(members):
     time.sleep(AMPLE_S)
     assert failbacks(first) == ()
     wait_state(best, "paused")
-    late = best.cli("switchover", "--to", "m3", "--reason", "failback: it has missed the hold")
+    late = best.cli("switchover", "--to", "m3", "--reason", "failback: m3 is preferred")  # as 0.3.0 asks
     assert "no failback during a hold" in late.stdout + late.stderr
     assert_undisturbed(first.group)
     run(first, "unhold")

@@ -112,8 +112,9 @@ def test_switchover_is_refused_while_files_are_unstored(synced_pair):
         huge.truncate(65 << 20)
     problem = wait_for("the problem", lambda: head(second)["problem"], 10)
     assert "etc/huge" in problem
-    done = second.cli("switchover", "--to", second.name, "--reason", "test")
-    assert done.returncode == 1 and "files are not stored" in done.stdout + done.stderr
+    for verb in (f"switchover --to {second.name}", "step-down"):
+        done = second.cli(verb, "--reason", "stop: these words force nothing")
+        assert done.returncode == 1 and "files are not stored" in done.stdout + done.stderr
     assert "from=leader" not in first.log_text(), "the controller was stopped"
 
     assert second.cli("switchover", "--to", second.name, "--force").returncode == 0

@@ -289,7 +289,7 @@ static void test_members_and_requests_are_checked_and_sanitised(void **state)
 static void test_abandon_names_each_unfinished_request(void **state)
 {
     static const uint64_t ids[] = {3, 18446744073709551615u};
-    char sql[600], small[100];
+    char sql[1024], small[100];
 
     (void)state;
     assert_true(statement_read_requests(sql, sizeof sql, "cmon", "", 16) > 0);

@@ -212,7 +212,7 @@ int client_prune_events(struct client *client, uint32_t days); /* deletes some o
 int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 int client_read_failback_facts(struct client *client); /* see db/sql/failback.h */
-int client_request_failback(struct client *client);
+int client_request_failback(struct client *client, bool has_procedure);
 
 /* True if no background statement is queued or running. Used for a clean shutdown. */
 bool client_queue_is_empty(const struct client *client);

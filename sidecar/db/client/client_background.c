@@ -126,10 +126,11 @@ int client_read_failback_facts(struct client *client)
     return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_FACTS, 0, true, sql);
 }
 
-int client_request_failback(struct client *client)
+int client_request_failback(struct client *client, bool has_procedure)
 {
     char sql[WORKER_SQL_MAX];
-    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member);
+    int r = failback_request_statement(sql, sizeof(sql), client->config.lease, client->config.member,
+                                       has_procedure);
     return r < 0 ? r : enqueue(client, CLIENT_FAILBACK_REQUEST, 0, false, sql);
 }
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "db/sql/action.h"
+#include "util/macro.h"
 
 static const char *const explanations[LEASE_REASONS] = {
     [LEASE_REASON_START] = "its sidecar was launched",
@@ -36,11 +36,36 @@ const char *reason_explain(enum lease_reason reason)
     return (unsigned)reason < LEASE_REASONS && explanations[reason] ? explanations[reason] : "";
 }
 
+const char *reason_origin_mark(enum action_origin origin)
+{
+    return origin == ORIGIN_FAILBACK ? " (failback)" : origin == ORIGIN_DRILL ? " (drill)" : "";
+}
+
+/* The request's own reason begins after the first ": ", and may be any text. */
+static bool has_mark(const char *reason, enum action_origin origin)
+{
+    const char *mark = reason_origin_mark(origin), *found = strstr(reason, mark);
+
+    return found && found + strlen(mark) == strstr(reason, ": ");
+}
+
+/* A leader of 0.3.0 writes no mark. */
+static bool is_unmarked_failback(const char *reason)
+{
+    static const char prefix[] = ": " ACTION_FAILBACK_PREFIX;
+    const char *text = strstr(reason, ": ");
+
+    return text && starts_with(text, prefix) &&
+           strcmp(strchrnul(text + strlen(prefix), ' '), ACTION_FAILBACK_SUFFIX) == 0;
+}
+
 const char *reason_explain_row(const char *reason, const char *who)
 {
     size_t length = strcspn(reason, ",:");
 
-    if (who[0] == '\0' && strstr(reason, ": " ACTION_FAILBACK_PREFIX))
+    if (who[0] == '\0' && has_mark(reason, ORIGIN_DRILL))
+        return "a drill moved the controller";
+    if (who[0] == '\0' && (has_mark(reason, ORIGIN_FAILBACK) || is_unmarked_failback(reason)))
         return "a preferred member asked for the lease";
     for (enum lease_reason r = 0; r < LEASE_REASONS && who[0] == '\0'; r++)
         if (strlen(lease_reason_name(r)) == length && strncmp(reason, lease_reason_name(r), length) == 0)

@@ -1,6 +1,7 @@
 #pragma once
 /* Explains the core's reasons in words, for the dashboard and `history`. Pure. Thread: any. */
 #include "core/lease.h"
+#include "db/sql/action.h"
 
 /* Continues a sentence about a member: "it took the free lease". "" for LEASE_REASON_NONE. */
 const char *reason_explain(enum lease_reason reason);
@@ -10,3 +11,6 @@ const char *reason_explain(enum lease_reason reason);
  * "" for other texts, and for a request (@who is not empty), whose reason an operator wrote.
  */
 const char *reason_explain_row(const char *reason, const char *who);
+
+/* In an event, this follows the account that asked: "switchover, asked by sidecar@h1 (drill): ...". */
+const char *reason_origin_mark(enum action_origin origin);

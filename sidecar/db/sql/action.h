@@ -52,12 +52,31 @@ static const struct action_spec action_specs[] = {
 
 #define ACTION_COUNT (sizeof action_specs / sizeof action_specs[0])
 
-/* How the reason of a handover begins if it is to happen although files are not stored (R18). */
+/* How an operator's reason begins if a handover is to happen although files are not stored (R18). */
 #define ACTION_FORCE_PREFIX "force: "
-#define ACTION_STOP_PREFIX  "stop: " /* as in sql/003_stop.sql */
 
-/* How the reason of a switchover begins if a better member has asked for it (R20). */
+/* Who has filed a request: the column request.origin. */
+enum action_origin { ORIGIN_OPERATOR, ORIGIN_STOP, ORIGIN_FAILBACK, ORIGIN_DRILL, ORIGIN_COUNT };
+
+static const char *const action_origin_names[ORIGIN_COUNT] = {"operator", "stop", "failback", "drill"};
+
+/* The reason of a failback, around the member's name. Before revision 12, nothing else shows one (R20). */
 #define ACTION_FAILBACK_PREFIX "failback: "
+#define ACTION_FAILBACK_SUFFIX " is preferred"
+
+/* A column of the request r. NULL if the schema lacks it: the name is then found in "absent". */
+#define ACTION_COLUMN_SQL(name)                                                                              \
+    "(SELECT (SELECT " name " FROM galera_lease.request p WHERE p.id = r.id) FROM (SELECT NULL AS " name     \
+    ") absent)"
+
+/* The origin of the request r. Only where a released sidecar or schema has not said it, the reason decides.
+ */
+#define ACTION_ORIGIN_SQL                                                                                    \
+    "COALESCE(NULLIF(" ACTION_COLUMN_SQL("origin") ", ''), " ACTION_ORIGIN_BY_REASON_SQL ")"
+#define ACTION_ORIGIN_BY_REASON_SQL                                                                          \
+    "CASE WHEN r.action = 'step_down' AND r.why LIKE 'stop: %%' THEN 'stop' "                                \
+    "WHEN r.why = CONCAT('" ACTION_FAILBACK_PREFIX "', r.target, '" ACTION_FAILBACK_SUFFIX "') "             \
+    "THEN 'failback' ELSE 'operator' END"
 
 /* In the outcome of a handover. */
 #define ACTION_UNSTORED_TEXT "files are not stored"

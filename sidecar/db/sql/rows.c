@@ -179,13 +179,16 @@ bool rows_request_decode(const struct table *table, size_t row, struct rows_requ
 {
     struct rows_request out = {};
 
-    if (!table || table->columns != 8 || !table_u64(table, row, 0, &out.id) || out.id == 0 ||
+    if (!table || table->columns < 8 || !table_u64(table, row, 0, &out.id) || out.id == 0 ||
         !decode_name(table, row, 2, true, out.target) || !table_u64(table, row, 3, &out.epoch) ||
         !table_u64(table, row, 6, &out.age_ms) || !decode_u32(table, row, 7, UINT32_MAX, &out.hold_ms) ||
         !decode_action(table_text(table, row, 1), &out))
         return false;
     utf8_copy(out.who, sizeof(out.who), table_text(table, row, 4));
     utf8_copy(out.reason, sizeof(out.reason), table_text(table, row, 5));
+    for (enum action_origin origin = 0; origin < ORIGIN_COUNT; origin++)
+        if (table_equals(table, row, 8, action_origin_names[origin]))
+            out.origin = origin;
     *ret_request = out;
     return true;
 }

@@ -65,6 +65,7 @@ static inline bool rows_member_has_role(const struct rows_member *member, const 
 struct rows_request {
     uint64_t id;
     enum action action;
+    enum action_origin origin;       /* one that a later version adds counts as an operator */
     char target[LEASE_NAME_MAX + 1]; /* of a switchover */
     uint64_t epoch;                  /* the epoch that the request applies to */
     char who[ROWS_WORD_MAX + 1];

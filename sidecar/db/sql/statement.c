@@ -214,7 +214,7 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
 
 /* The requests for a leader: for this lease, claimed by the given member, and without an outcome. */
 #define OPEN_REQUESTS                                                                                        \
-    "FROM galera_lease.request WHERE lease = '%s' AND claimed_by = '%s' AND outcome = '' "                   \
+    "FROM galera_lease.request r WHERE lease = '%s' AND claimed_by = '%s' AND outcome = '' "                 \
     "AND action NOT IN ('ack', 'release')"
 
 int statement_has_requests(char *buffer, size_t size, const char *lease)
@@ -228,12 +228,11 @@ int statement_read_requests(char *buffer, size_t size, const char *lease, const 
 {
     if (!rows_name_ok(lease) || (member[0] && !rows_name_ok(member)))
         return -EINVAL;
-    return statement_format(
-        buffer, size,
-        "SELECT id, " ACTION_NAME_SQL ", target, " ACTION_EPOCH_SQL ", who, why, "
-        "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, asked_at, UTC_TIMESTAMP(3)) DIV 1000), hold_ms " OPEN_REQUESTS
-        " ORDER BY id LIMIT %u",
-        lease, member, limit);
+    return statement_format(buffer, size,
+                            "SELECT id, " ACTION_NAME_SQL ", target, " ACTION_EPOCH_SQL ", who, why, "
+                            "GREATEST(0, TIMESTAMPDIFF(MICROSECOND, asked_at, UTC_TIMESTAMP(3)) DIV 1000), "
+                            "hold_ms, " ACTION_ORIGIN_SQL " " OPEN_REQUESTS " ORDER BY id LIMIT %u",
+                            lease, member, limit);
 }
 
 int statement_claim_request(char *buffer, size_t size, const char *lease, uint64_t request,

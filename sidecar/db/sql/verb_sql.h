@@ -56,8 +56,8 @@
 
 #define STOP_OUTCOME_SQL                                                                                     \
     "SELECT r.outcome FROM galera_lease.request r JOIN galera_lease.lease l ON l.name = r.lease WHERE "      \
-    "l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND r.why LIKE '" ACTION_STOP_PREFIX         \
-    "%%' ORDER BY r.id DESC LIMIT 1"
+    "l.name = '%s' AND r.epoch = l.epoch AND r.claimed_by <> '' AND " ACTION_ORIGIN_SQL                      \
+    " = 'stop' ORDER BY r.id DESC LIMIT 1"
 
 #define DAMAGED_LEASE_SQL                                                                                    \
     "SELECT l.epoch, l.counter, COALESCE((SELECT m.name FROM galera_lease.member m WHERE m.lease = l.name "  \

@@ -1,0 +1,62 @@
+"""The column request.origin, beside the schema and the sidecars of 0.3.0, which lack it."""
+
+import subprocess
+
+import pytest
+
+from member_steps import start_follower, start_leader
+from mixed_versions import drop_schema, install_tree, run_init, run_verb
+from released import Release
+from sidecars import wait_for
+
+pytestmark = [pytest.mark.any_server, pytest.mark.deep]
+
+
+def run_printed_sql(member):
+    mysql = "MariaDB" not in member.node.query("SELECT VERSION()")[0][0]
+    sql = member.cli("init", "--print-sql", "--dialect", "mysql" if mysql else "mariadb").stdout
+    program = member.group.lab.client if mysql else "mariadb"
+    client = [program, "--no-defaults", f"--socket={member.node.socket}", "--user=root"]
+    subprocess.run(client, input=sql.replace("<password>", "'secret'"), text=True, check=True)
+
+
+def wait_leads(member):
+    wait_for(f"{member.name} as leader", lambda: member.group.leader() is member, 20)
+
+
+def fail_back(leader, preferred):
+    """The lease goes to LEADER by a shutdown, and comes back."""
+    preferred.terminate()
+    wait_leads(leader)
+    start_follower(preferred)
+    wait_leads(preferred)
+
+
+@pytest.mark.parametrize(
+    "upgrade, released_asks", [(run_init, False), pytest.param(run_printed_sql, True, marks=pytest.mark.full)]
+)
+def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, released_asks):
+    first, best = group.add(1), group.add(2, priority=200, failback_after="1s")
+    old, new = (best, first) if released_asks else (first, best)
+    install_tree(old, Release("d3563bd5").tree())
+    old.options["libexec_dir"] = str(old.dir / "libexec")
+    old.hook = dict.fromkeys(old.hook, str(old.dir / "libexec/hooks/process"))
+    old.write_config()
+    drop_schema(lab.nodes[0])
+    run_init(old)
+    start_leader(first)
+    start_follower(best)
+    wait_leads(best)
+    run_verb(new, "restart")
+
+    upgrade(new)
+    upgrade(new)
+    assert "schema:" not in run_init(new)
+    run_init(old)
+    fail_back(first, best)
+    run_verb(old, "restart", "--reason", "stop: only a word")
+    run_verb(new, "stop", "--reason", "an upgrade")
+    origins = new.node.causal("SELECT origin FROM galera_lease.request ORDER BY asked_at")
+    assert [row[0] for row in origins] == ["", "", "" if released_asks else "failback", "operator", "stop"]
+    stops = [line for line in run_verb(new, "history").splitlines() if " demoting " in line]
+    assert sum("a preferred member asked" in line for line in stops) == 2
