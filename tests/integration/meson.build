@@ -59,6 +59,7 @@ foreach name : need_new_tools + slowest + [
   'print_config',
   'reload',
   'replay',
+  'runner',
   'secret_formats',
   'version',
 ]

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Counts results. Each suite's program prints "ok NAME", "FAIL NAME" or "not run: NAME: REASON" for its tests,
-# and ends with "N passed, N failed".
+# and ends with "N passed, N failed". If something was not run, that line goes on with ", N skipped".
+
+CANNOT_RUN=77 # the exit status of a probe that has found what this machine lacks
 
 passed=0
 failed=0
@@ -19,27 +21,60 @@ result() { # NAME STATUS
     return "$2"
 }
 
-skip() { # NAME REASON
-    not_run+=("$1: $2")
-    echo "not run: $1: $2"
+# Can this machine run NAME? If not, PROBE prints the reason, and exits with CANNOT_RUN. Any other error is a
+# fault of the harness.
+can_run() { # NAME PROBE…
+    local reason status
+    reason=$("${@:2}" 2>&1)
+    status=$?
+    if [ $status -eq $CANNOT_RUN ]; then
+        not_run+=("$1: $reason")
+        echo "not run: $1: $reason"
+    elif [ $status -ne 0 ]; then
+        echo "$reason"
+        result "$1: $2 exits with $status" 1
+    fi
+    return $status
+}
+
+can_boot_fleet() { # NAME
+    can_run "$1" tests/lib/debian check "${GALERA_LEASE_FLEET_RELEASE:-bookworm}" &&
+        can_run "$1" tests/fleet/check-boot "$GALERA_LEASE_FLEET_BASE"
+}
+
+# What COMMAND cannot run has failed.
+must_run() { # COMMAND…
+    local before=${#not_run[@]} what
+    "$@"
+    for what in "${not_run[@]:before}"; do
+        result "not run: $what" 1
+    done
+    not_run=("${not_run[@]:0:before}")
 }
 
 # Runs a suite's program, and adds its results to ours.
 collect() { # COMMAND…
-    local output last ok bad
+    local output status last before=${#not_run[@]} ok=0 bad=0
     output=$(mktemp)
     "$@" | tee "$output"
-    last=$(tail -n 1 "$output")
-    read -r ok _ bad _ <<<"$last"
-    case $ok:$bad in
-    *[!0-9:]* | :* | *:) ok=0 bad=1 ;; # it did not reach its end
-    esac
+    status=${PIPESTATUS[0]} last=$(tail -n 1 "$output")
+    mapfile -t -O "$before" not_run < <(sed -n 's/^not run: //p' "$output" | sort -u)
+    if [[ $last =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed ]]; then
+        ok=${BASH_REMATCH[1]} bad=${BASH_REMATCH[2]}
+    else
+        bad=1 # it did not reach its end
+    fi
     passed=$((passed + ok))
     failed=$((failed + bad))
-    [ "$bad" -eq 0 ] || mapfile -t -O ${#failures[@]} failures < <(
-        sed -En 's/^(FAIL|PROBLEM) //p' "$output" | sort -u | grep . || echo "$*: $last"
-    )
-    mapfile -t -O ${#not_run[@]} not_run < <(sed -n 's/^not run: //p' "$output" | sort -u)
+    if [ "$bad" -ne 0 ]; then
+        mapfile -t -O ${#failures[@]} failures < <(
+            sed -En 's/^(FAIL|PROBLEM) //p' "$output" | sort -u | grep . || echo "$*: $last"
+        )
+    elif [ "$status" -ne 0 ]; then
+        result "$*: exit status $status" 1
+    elif [ "$ok" -eq 0 ] && [ ${#not_run[@]} -eq "$before" ]; then
+        result "$*: it ran no test" 1
+    fi
     rm -f "$output"
 }
 
@@ -63,7 +98,7 @@ in_parallel() { # LABEL COMMAND…
 }
 
 print_total() {
-    echo "$passed passed, $failed failed"
+    echo "$passed passed, $failed failed${not_run[0]+, ${#not_run[@]} skipped}"
     [ "$failed" -eq 0 ]
 }
 

@@ -1,0 +1,130 @@
+"""tests/run passes only what has run. A copy of it runs in a tree whose suites have one test each."""
+
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+from program import needs_root
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+RUNNER = ("run", "runner/report.sh", "runner/systems", "runner/install", "fleet/machines.py")
+SUITES = "runner/pytest lint/run fuzz/run sanitize/run debian/run mutants/kill chaos/chaos.py".split()
+TOOLS = "bash cat dirname mktemp tee tail head sed sort uniq grep awk rm mkdir xargs renice ninja id".split()
+LACKS = "echo it lacks a thing; exit 77"
+
+
+class Tree:
+    def __init__(self, root):
+        self.root = root
+        self.env = {"PATH": str(root / "bin"), "GALERA_LEASE_SUPERVISED": "0"}
+        for name in RUNNER:
+            self.use_real(name)
+        for name in SUITES:
+            self.script(f"tests/{name}", "echo 1 passed, 0 failed")
+        for name in "lib/debian", "fleet/check-boot", "lib/report-loop-stalls":
+            self.script(f"tests/{name}", "true")
+        self.mysqld = self.script("build/mysql-8.4/bin/mysqld", "true")
+        for build in "build", "build-clang":
+            self.path(f"{build}/build.ninja").touch()
+        for tool in TOOLS:
+            self.path(f"bin/{tool}").symlink_to(shutil.which(tool))
+
+    def path(self, name):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        return self.root / name
+
+    def use_real(self, name):
+        shutil.copy(TESTS / name, self.path(f"tests/{name}"))
+
+    def script(self, name, text):
+        path = self.path(name)
+        path.write_text(f"#!/bin/sh\n{text}\n")
+        path.chmod(0o755)
+        return path
+
+    def run(self, *suites):
+        """Returns how many have failed, and how many were skipped."""
+        done = subprocess.run(
+            [self.root / "tests/run", *suites], env=self.env, stdout=subprocess.PIPE, text=True, timeout=120
+        )
+        print(done.stdout)
+        self.output = done.stdout
+        counts = re.fullmatch(r"\d+ passed, (\d+) failed(?:, (\d+) skipped)?", done.stdout.splitlines()[-1])
+        failed, skipped = map(int, counts.groups("0"))
+        assert done.returncode == (failed > 0)
+        return failed, skipped
+
+
+@pytest.fixture
+def tree(tmp_path):
+    return Tree(tmp_path)
+
+
+def test_run_passes_if_all_has_run(tree):
+    assert tree.run("ci", "fleet", "mysql", "mutants") == (0, 0)
+    assert tree.output.endswith(" passed, 0 failed\n")
+
+
+def test_group_counts_what_the_machine_cannot_run(tree):
+    tree.script("tests/lib/debian", LACKS)
+    tree.mysqld.unlink()
+    assert tree.run("ci") == (0, 4)
+    assert "not run: bullseye: it lacks a thing\n" in tree.output.partition(" s in all")[2]
+    assert tree.run("ci", "trixie") == (1, 4)
+
+
+@pytest.mark.parametrize("suite, parts", [("fleet", 1), ("mysql", 1), ("packages", 3), ("mutants", 2)])
+def test_named_suite_fails_if_it_cannot_run(tree, suite, parts):
+    tree.use_real("debian/fleet.txt")
+    tree.script("tests/lib/debian", LACKS)
+    tree.mysqld.unlink()
+    assert tree.run(suite) == (parts, 0)
+
+
+def test_fleet_is_skipped_without_nspawn(tree):
+    tree.use_real("fleet/check-boot")
+    assert tree.run("ci") == (0, 1) and "fleet: systemd-nspawn is not installed" in tree.output
+
+
+def test_bug_in_the_fleets_harness_fails(tree):
+    tree.use_real("fleet/check-boot")
+    tree.path("tests/fleet/machines.py").write_text("raise OSError('a bug')")
+    assert tree.run("ci") == (1, 0) and "a bug" in tree.output
+
+
+@pytest.mark.parametrize("micromamba", ["exit 1", "exit 77", "true"])
+def test_failed_installation_of_mysql_fails(tree, micromamba):
+    tree.mysqld.unlink()
+    tree.script("bin/micromamba", micromamba)
+    assert tree.run("ci") == (1, 0)
+
+
+def test_wrong_path_of_mysql_fails(tree):
+    tree.env["GALERA_LEASE_MYSQLD"] = str(tree.root / "missing")
+    assert tree.run("ci") == (1, 0)
+
+
+@needs_root
+@pytest.mark.parametrize("mirror_works, counts", [(True, (0, 3)), (False, (3, 0))])
+def test_release_is_skipped_only_if_a_working_mirror_lacks_it(tree, mirror_works, counts):
+    tree.use_real("lib/debian")
+    tree.script("bin/debootstrap", "exit 1")
+    tree.script("bin/apt-get", f"case $3 in *SITE*) echo copy:{tree.root}/mirror ;; *) echo own ;; esac")
+    tree.env["DEBOOTSTRAP_DIR"] = str(tree.root)
+    for release in "bullseye", "bookworm", "trixie":
+        tree.path(f"scripts/{release}").touch()
+    if mirror_works:
+        tree.path("mirror/dists/own/InRelease").write_text("Suite: own\n")
+    assert tree.run("ci") == counts
+
+
+@pytest.mark.parametrize(
+    "program",
+    ["echo 3 passed, 0 failed; exit 1", "echo 0 passed, 0 failed", "echo 3 rounds, 0 left", "kill -9 $$"],
+)
+def test_program_without_a_clean_end_fails(tree, program):
+    """ci runs it twice: once in the background."""
+    tree.script("tests/chaos/chaos.py", program)
+    assert tree.run("ci") == (2, 0)
