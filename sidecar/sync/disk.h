@@ -87,11 +87,18 @@ enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_pr
 /* ------------------------------------------------------------------ writing */
 
 /*
- * Could @manifest be applied? Writes nothing, and fetches nothing. Checks that its paths are configured and
- * allowed, the mounts, users and groups, the right to write and to change owners, and the free space.
+ * Could @manifest be applied? A dry run of disk_stage(): it makes the same plan, and runs the same checks. It
+ * writes nothing, and fetches nothing.
  */
 enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
                                   struct sync_problem *ret_problem);
+
+/*
+ * The same, for a caller that asks all day. The more files there are, the more rarely it looks at each of
+ * them. In between it watches the manifest, the configured paths themselves, the owners and the free space.
+ */
+enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
+                                    struct sync_problem *ret_problem);
 
 /* What went into a backup. */
 struct disk_kept {

@@ -10,8 +10,7 @@
 #include "util/macro.h"
 #include "util/utf8.h"
 
-#define UNFINISHED DISK_TEMPORARY_PREFIX "backup"
-#define NAME_SIZE  48
+#define NAME_SIZE 48
 
 /* Writes @plan, whose entries are all new, below the directory @fd. */
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
@@ -197,7 +196,7 @@ static int publish(int backups_fd, int fd, uint64_t epoch, char ret_name[NAME_SI
     choose_name(&backups, epoch, ret_name);
     if (backups.count > 0 && backups.items[0].time_s >= times[1].tv_sec)
         times[1].tv_sec = backups.items[0].time_s + 1;
-    if (futimens(fd, times) < 0 || renameat(backups_fd, UNFINISHED, backups_fd, ret_name) < 0)
+    if (futimens(fd, times) < 0 || renameat(backups_fd, DISK_UNFINISHED_BACKUP, backups_fd, ret_name) < 0)
         return -errno;
     r = disk_sync(backups_fd);
     for (size_t i = DISK_BACKUPS_KEPT - 1; r == 0 && i < backups.count; i++)
@@ -262,13 +261,13 @@ enum sync_result backup_make(const struct disk *disk, struct tree *tree, const s
         return r;
 
     _cleanup_(closep) int backups =
-        open_private_directory(fsio_join(disk->settings.directory, "backups", directory));
+        open_private_directory(fsio_join(disk->settings.directory, DISK_BACKUPS, directory));
 
     if (backups < 0)
         return disk_fail(problem, backups, "make a backup in", directory);
-    remove_tree(backups, UNFINISHED);
+    remove_tree(backups, DISK_UNFINISHED_BACKUP);
 
-    _cleanup_(closep) int fd = open_private_directory(FSIO_PATH(directory, UNFINISHED));
+    _cleanup_(closep) int fd = open_private_directory(FSIO_PATH(directory, DISK_UNFINISHED_BACKUP));
     int error = fd;
 
     if (fd >= 0)
@@ -280,6 +279,6 @@ enum sync_result backup_make(const struct disk *disk, struct tree *tree, const s
     if (r == SYNC_OK)
         utf8_copy(kept->directory, sizeof kept->directory, FSIO_PATH(directory, name));
     else
-        remove_tree(backups, UNFINISHED);
+        remove_tree(backups, DISK_UNFINISHED_BACKUP);
     return r;
 }

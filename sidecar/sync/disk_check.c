@@ -1,4 +1,4 @@
-/* Could a manifest be applied here? Followers ask often, so this reads no file and no directory. */
+/* What would make an apply fail. A start and a follower both ask. This reads no file and no directory. */
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/capability.h>
@@ -8,6 +8,7 @@
 #include "sync/disk_internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 
 /* The position after the entry @at and all entries below it. */
@@ -149,6 +150,17 @@ static enum sync_result check_setgid(const struct checker *c)
 
 /* ------------------------------------------------------------------ the right to write */
 
+#define LOCKED (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)
+
+static enum sync_result fail_locked(struct sync_problem *problem, const struct statx *st, const char *path)
+{
+    bool immutable = st->stx_attributes & STATX_ATTR_IMMUTABLE;
+
+    return sync_fail(problem,
+                     FORMAT(SYNC_TEXT_SIZE, "chattr -%c %s", immutable ? 'i' : 'a', SHORT_PATH(path)),
+                     "cannot write %s: it is %s", SHORT_PATH(path), immutable ? "immutable" : "append-only");
+}
+
 static bool stays_a_directory(const struct checker *c, const struct place *place)
 {
     const struct manifest_entry *entry = manifest_find(c->manifest, place->path);
@@ -175,6 +187,8 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
     if (!inside && place->exists && disk_is_mount_point(&place->st))
         return sync_fail(c->problem, "mount the directory that holds it instead",
                          "%s is a mount point, and cannot be replaced", SHORT_PATH(place->path));
+    if (inside && (place->st.stx_attributes & STATX_ATTR_IMMUTABLE))
+        return fail_locked(c->problem, &place->st, place->path);
     /* An apply makes a synced directory of our own writable for the time being. */
     if (faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0 &&
         !(errno == EACCES && inside && place->st.stx_uid == geteuid()))
@@ -184,9 +198,33 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
 
 /* ------------------------------------------------------------------ space */
 
-struct need {
-    uint64_t bytes, inodes;
-};
+/* A total of 0 means that there is no limit. */
+static struct need room_on(const struct statvfs *fs)
+{
+    uint64_t blocks = geteuid() == 0 ? fs->f_bfree : fs->f_bavail;
+
+    return (struct need){.bytes = fs->f_blocks > 0 ? blocks * max_u64(fs->f_frsize, 1) : UINT64_MAX,
+                         .inodes = fs->f_files > 0 ? fs->f_favail : UINT64_MAX};
+}
+
+static uint64_t in_whole_blocks(uint64_t size, uint64_t block_size)
+{
+    return (size + block_size - 1) / block_size * block_size;
+}
+
+static enum sync_result check_room(struct need need, struct need room, const char *path, const char *what,
+                                   struct sync_problem *problem)
+{
+    if (need.bytes > room.bytes)
+        return sync_fail(problem, "free some space on that file system",
+                         "the file system of %s has %" PRIu64 " KB free, and %s needs %" PRIu64 " KB",
+                         SHORT_PATH(path), room.bytes >> 10, what, (need.bytes + 1023) >> 10);
+    if (need.inodes > room.inodes)
+        return sync_fail(problem, "move some files off that file system",
+                         "the file system of %s has %" PRIu64 " free inodes, and %s needs %" PRIu64,
+                         SHORT_PATH(path), room.inodes, what, need.inodes);
+    return SYNC_OK;
+}
 
 static uint64_t device_of(const struct place *place)
 {
@@ -216,7 +254,7 @@ static struct need need_on(const struct checker *c, uint64_t device, uint64_t bl
 
         if (device_of(tree_place(c->tree, entry->path)) != device || seems_here(c, entry))
             continue;
-        need.bytes += (size + block_size - 1) / block_size * block_size;
+        need.bytes += in_whole_blocks(size, block_size);
         need.inodes++;
     }
     return need;
@@ -226,29 +264,15 @@ static enum sync_result check_space(const struct checker *c, const struct place 
                                     const struct statvfs *fs)
 {
     uint64_t block_size = max_u64(fs->f_frsize, 1), count = c->manifest->entry_count;
-    /* A total of 0 means that there is no limit. */
-    uint64_t bytes =
-        fs->f_blocks > 0 ? (geteuid() == 0 ? fs->f_bfree : fs->f_bavail) * block_size : UINT64_MAX;
-    uint64_t inodes = fs->f_files > 0 ? fs->f_favail : UINT64_MAX;
+    struct need room = room_on(fs);
 
-    if (bytes >= c->manifest->bytes + count * block_size && inodes >= count)
+    if (room.bytes >= c->manifest->bytes + count * block_size && room.inodes >= count)
         return SYNC_OK;
-
-    struct need need = need_on(c, device_of(place), block_size);
-
-    if (need.bytes > bytes)
-        return sync_fail(c->problem, "free some space on that file system",
-                         "the file system of %s has %" PRIu64 " KB free, and the snapshot needs %" PRIu64
-                         " KB",
-                         SHORT_PATH(place->path), bytes >> 10, (need.bytes + 1023) >> 10);
-    if (need.inodes > inodes)
-        return sync_fail(c->problem, "remove some files from that file system",
-                         "the file system of %s has %" PRIu64 " free inodes, and the snapshot needs %" PRIu64,
-                         SHORT_PATH(place->path), inodes, need.inodes);
-    return SYNC_OK;
+    return check_room(need_on(c, device_of(place), block_size), room, place->path, "the snapshot",
+                      c->problem);
 }
 
-/* ------------------------------------------------------------------ all checks */
+/* ------------------------------------------------------------------ the configured paths */
 
 static enum sync_result check_place(const struct checker *c, const struct place *place)
 {
@@ -281,18 +305,121 @@ enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, con
     return r;
 }
 
-enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
-                                  struct sync_problem *ret_problem)
-{
-    _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(known_deinit) struct known known = {0};
-    _cleanup_(tree_close) struct tree tree = {0};
-    enum sync_result r =
-        tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, ret_problem);
+/* ------------------------------------------------------------------ the steps of a plan */
 
-    if (r == SYNC_OK)
-        r = known_load(disk, false, &known, ret_problem);
-    if (r == SYNC_OK)
-        r = known_check(disk, &known, &tree, false, ret_problem);
-    return r == SYNC_OK ? disk_check_tree(disk, &tree, manifest, &owners, ret_problem) : r;
+static enum sync_result check_step(struct tree *tree, const struct plan *plan, const struct step *step,
+                                   struct sync_problem *problem)
+{
+    bool wants_directory = step->wanted && step->want.kind == MANIFEST_DIRECTORY;
+    const char *path = step->want.path, *name;
+    const struct folder *folder;
+    struct statx st;
+
+    if (tree_enter(tree, path, &folder, &name) < 0) /* the apply makes that directory */
+        return SYNC_OK;
+    if (step->have && disk_stat(folder->fd, name, &st) == 0 && (st.stx_attributes & LOCKED))
+        return fail_locked(problem, &st, path);
+    if (wants_directory && step->have && step->have->kind == MANIFEST_DIRECTORY)
+        return SYNC_OK;
+    /* An append-only directory allows mkdir(), but not the rename() that gives a file its name. */
+    if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : LOCKED))
+        return fail_locked(problem, &folder->st,
+                           FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
+    /* The apply opens a directory of our own, and may take over one whose owner changes. */
+    if (step->parent == STEP_NO_PARENT || folder->st.stx_uid == geteuid() ||
+        faccessat(folder->fd, ".", W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES ||
+        (plan->steps[step->parent].changes && (effective_capabilities() & CAP_TO_MASK(CAP_CHOWN))))
+        return SYNC_OK;
+    return disk_fail(problem, -EACCES, "write", path);
+}
+
+enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, struct sync_problem *problem)
+{
+    enum sync_result r = SYNC_OK;
+
+    for (size_t i = 0; r == SYNC_OK && i < plan->count; i++)
+        if (plan->steps[i].changes)
+            r = check_step(tree, plan, &plan->steps[i], problem);
+    return r;
+}
+
+/* ------------------------------------------------------------------ the backup */
+
+/* Opens the directory @path, or else the one in which it would be made. */
+static int open_nearest(const char *path)
+{
+    char nearest[PATH_MAX], *slash;
+    int fd;
+
+    snprintf(nearest, sizeof nearest, "%s", path);
+    while ((fd = open(nearest, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0 && errno == ENOENT &&
+           (slash = strrchr(nearest, '/')) && slash > nearest)
+        *slash = '\0';
+    return fd < 0 ? -errno : fd;
+}
+
+/* What the apply takes on @device at its peak, at least: a new file is written before the old one goes. */
+static uint64_t peak_bytes(const struct tree *tree, const struct plan *plan, uint64_t device,
+                           uint64_t block_size)
+{
+    uint64_t written = 0, replaced = 0, removed_first = 0, peak = 0;
+
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+        uint64_t old = step->have ? in_whole_blocks(step->have->size, block_size) : 0;
+
+        if (!step->changes || device_of(tree_place(tree, step->want.path)) != device)
+            continue;
+        written += in_whole_blocks(step->want.size, block_size);
+        peak = max_u64(peak, sub_u64(written, replaced));
+        if (plan_is_in_the_way(plan, step))
+            removed_first += old;
+        else if (step->wanted)
+            replaced += old;
+    }
+    return sub_u64(peak, removed_first);
+}
+
+struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan)
+{
+    _cleanup_(closep) int fd = open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
+    struct need need = {0};
+    struct statvfs fs;
+    struct statx st;
+    bool found = fd >= 0 && fstatvfs(fd, &fs) == 0 && disk_stat(fd, "", &st) == 0;
+    uint64_t block_size = found ? max_u64(fs.f_frsize, 1) : 1;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        if (!plan->steps[i].backed_up)
+            continue;
+        need.bytes += in_whole_blocks(plan->steps[i].have->size, block_size);
+        need.inodes++;
+    }
+    if (found && need.inodes > 0)
+        need.bytes += peak_bytes(tree, plan, disk_stamp(&st).device, block_size);
+    return need;
+}
+
+static enum sync_result check_own_directory(const char *path, const char *verb, struct need need,
+                                            struct sync_problem *problem)
+{
+    _cleanup_(closep) int fd = open_nearest(path);
+    struct statvfs fs;
+    struct statx st;
+
+    if (fd < 0 || faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0)
+        return disk_fail(problem, fd < 0 ? fd : -errno, verb, path);
+    /* The next backup first removes an unfinished one, and that may free enough. */
+    if (need.inodes == 0 || fstatvfs(fd, &fs) < 0 || disk_stat(fd, DISK_UNFINISHED_BACKUP, &st) == 0)
+        return SYNC_OK;
+    return check_room(need, room_on(&fs), path, "a start with a backup of this host's files", problem);
+}
+
+enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct sync_problem *problem)
+{
+    const char *own = disk->settings.directory;
+
+    if (need.inodes > 0 &&
+        check_own_directory(FSIO_PATH(own, DISK_BACKUPS), "make a backup in", need, problem) != SYNC_OK)
+        return SYNC_FAILED;
+    return check_own_directory(own, "write", (struct need){0}, problem);
 }

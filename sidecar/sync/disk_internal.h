@@ -10,8 +10,10 @@
 #include "sync/manifest_internal.h"
 #include "sync/problem.h"
 
-#define DISK_TEMPORARY_PREFIX ".galera-lease-tmp."
-#define DISK_TEMPORARY_SIZE   (sizeof DISK_TEMPORARY_PREFIX + 16)
+#define DISK_TEMPORARY_PREFIX  ".galera-lease-tmp."
+#define DISK_BACKUPS           "backups" /* in our own directory */
+#define DISK_UNFINISHED_BACKUP DISK_TEMPORARY_PREFIX "backup"
+#define DISK_TEMPORARY_SIZE    (sizeof DISK_TEMPORARY_PREFIX + 16)
 
 /* A mount, in terms that survive a reboot and do not depend on the sandbox's bind mounts. */
 struct mount_mark {
@@ -39,6 +41,20 @@ struct watches {
     bool complete;
 };
 
+/* Room on a file system. */
+struct need {
+    uint64_t bytes, inodes;
+};
+
+/* The last dry run of a stage. Zero: there is none. */
+struct dry_run {
+    uint64_t at_ns;
+    uint64_t inputs; /* a hash of the manifest's root, and of the stamps of its paths */
+    size_t entries;  /* that it has looked at */
+    struct need backup;
+    struct sync_problem problem;
+};
+
 struct disk {
     struct disk_settings settings;
     regex_t *patterns; /* of ignore_lines */
@@ -46,6 +62,7 @@ struct disk {
     struct mount_mark scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
     struct watches watches;
+    struct dry_run dry_run;
     struct stage *stage; /* waits for disk_apply() */
     bool staged_nothing; /* the last stage found no change */
 };
@@ -239,9 +256,12 @@ struct survey {
 
 void survey_deinit(struct survey *survey);
 
-/* Leaves out @excludes, too. After an @unfinished apply the limits are higher: old and new files are here. */
+/*
+ * Leaves out @excludes, too. After an @unfinished apply the limits are higher: old and new files are here. A
+ * @dry one reads only the files whose times have changed.
+ */
 enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_list excludes, bool unfinished,
-                             struct survey *ret, struct sync_problem *problem);
+                             bool dry, struct survey *ret, struct sync_problem *problem);
 
 /* ------------------------------------------------------------------ disk_known.c */
 
@@ -280,9 +300,20 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 
 /* ------------------------------------------------------------------ disk_check.c */
 
-/* The checks of disk_check_apply(), for the paths of @tree. */
+struct plan;
+
+/* The checks that read no directory: users and groups, the right to write and to change owners, space. */
 enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, const struct manifest *manifest,
                                  struct owners *owners, struct sync_problem *problem);
+
+/* Would the kernel allow each step of @plan? */
+enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, struct sync_problem *problem);
+
+/* The least that the backup of @plan takes, with what the apply then adds to the same file system. */
+struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan);
+
+/* Can our own directory be written, and take a backup of that size? */
+enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct sync_problem *problem);
 
 /* The position of the first entry from @at on that an apply to @tree does not leave out. */
 size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const struct manifest *manifest,
@@ -327,6 +358,7 @@ struct step {
     bool loses_lines; /* the host's own lines in @have must not pass to @want */
     bool merged;      /* the step owns want.chunks */
     bool covered;     /* @want has all of @have that a backup would keep */
+    bool backed_up;   /* @have goes to the backup */
     bool touched;     /* a directory whose entries have changed */
 };
 
@@ -343,6 +375,9 @@ void write_plan_deinit(struct plan *plan);
 
 /* Appends a step for @path, which must outlive the plan. NULL: no memory. */
 struct step *plan_add(struct plan *plan, char *path);
+
+/* Is it removed before anything is written? */
+bool plan_is_in_the_way(const struct plan *plan, const struct step *step);
 
 /* Fetches the chunks that the plan lacks for the files that change. */
 enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source,

@@ -15,6 +15,10 @@
 #define UNFINISHED_FACTOR 4 /* of the limits: each interrupted apply may have left a snapshot */
 #define VISITS_MAX        (UINT64_C(10) * SYNC_ENTRIES_MAX) /* above the limits, to find the largest files */
 
+#define REMEDY_LIMIT                                                                                         \
+    "move files out of the synced paths, or leave them out with sync_exclude; "                              \
+    "this host may have their only copy"
+
 struct large_file {
     uint64_t size;
     char path[SHORT_PATH_SIZE];
@@ -36,6 +40,7 @@ struct scanner {
     struct large_file largest[LARGEST_NAMED];
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
+    bool dry; /* it is repeated while it fails, and nothing is stored or applied from it */
     struct sync_problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
@@ -90,11 +95,10 @@ static void count_entries(struct scanner *s, uint64_t entries)
 
 static enum sync_result fail_limit(const struct scanner *s)
 {
-    static const char remedy[] = "remove files, or leave them out with sync_exclude";
     char text[2 * SYNC_TEXT_SIZE] = "";
 
     if (s->bytes <= SYNC_BYTES_MAX)
-        return sync_fail(s->problem, remedy,
+        return sync_fail(s->problem, REMEDY_LIMIT,
                          "the synced paths hold more than %d %s; %s has %" PRIu64 " entries",
                          SYNC_ENTRIES_MAX, s->files > SYNC_ENTRIES_MAX ? "files" : "directories",
                          s->fullest.path, s->fullest.size);
@@ -105,7 +109,7 @@ static enum sync_result fail_limit(const struct scanner *s)
         strbuf_append_or_cut(text, sizeof text, "%s%s (%" PRIu64 " %s)", i == 0 ? "; the largest: " : ", ",
                              s->largest[i].path, ((size - 1) >> shift) + 1, shift == 20 ? "MB" : "KB");
     }
-    return sync_fail(s->problem, remedy, "the synced paths hold more than %" PRIu64 " MB%s",
+    return sync_fail(s->problem, REMEDY_LIMIT, "the synced paths hold more than %" PRIu64 " MB%s",
                      SYNC_BYTES_MAX >> 20, text);
 }
 
@@ -376,8 +380,8 @@ static enum sync_result scan_directory(struct scanner *s, const struct folder *p
     if (error == 0)
         error = sync_directory(s, folder.fd);
     if (error == -E2BIG)
-        return sync_fail(s->problem, "remove files, or leave that directory out with sync_exclude",
-                         "%s has more than %zu entries", SHORT_PATH(s->path), names.count);
+        return sync_fail(s->problem, REMEDY_LIMIT, "%s has more than %zu entries", SHORT_PATH(s->path),
+                         names.count);
     if (error < 0)
         return look_again_or_fail(s, error);
     count_entries(s, names.count);
@@ -479,14 +483,14 @@ static enum sync_result scan_tree(struct scanner *s, const struct tree *tree)
         watches_end(&disk->watches, r == SYNC_OK);
     if (r == SYNC_OK && over_limit(s))
         r = fail_limit(s);
-    if (r == SYNC_OK || s->cache.count > disk->cache.count) {
+    if (r == SYNC_OK || s->dry || s->cache.count > disk->cache.count) {
         struct stat_cache old = disk->cache;
 
         cache_sort(&s->cache);
         disk->cache = s->cache;
         s->cache = old;
     }
-    for (size_t i = 0; r == SYNC_OK && i < tree->count; i++)
+    for (size_t i = 0; r == SYNC_OK && !s->dry && i < tree->count; i++)
         disk->scanned[disk_list_find(disk->settings.paths, tree->places[i].path)] = tree->places[i].mount;
     return r;
 }
@@ -604,15 +608,17 @@ void survey_deinit(struct survey *survey)
 }
 
 enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_list excludes, bool unfinished,
-                             struct survey *ret, struct sync_problem *problem)
+                             bool dry, struct survey *ret, struct sync_problem *problem)
 {
-    _cleanup_(scanner_freep) struct scanner *s = scanner_new(disk, DISK_FINAL, &ret->manifest, problem);
+    _cleanup_(scanner_freep) struct scanner *s =
+        scanner_new(disk, dry ? 0 : DISK_FINAL, &ret->manifest, problem);
 
     if (!s)
         return sync_no_memory(problem);
     for (size_t i = 0; i < tree->count; i++)
         if (!manifest_add_path(&ret->manifest, tree->places[i].path))
             return sync_no_memory(problem);
+    s->dry = dry;
     s->survey = ret;
     s->limit_factor = unfinished ? UNFINISHED_FACTOR : 1;
     s->more_excludes = excludes;

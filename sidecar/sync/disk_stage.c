@@ -3,10 +3,18 @@
 
 #include "sync/disk_internal.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/hash.h"
+#include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define NAMED_MAX 3
+
+/* The pause between two dry runs, for each entry. An entry takes less than 10 microseconds. */
+#define DRY_PAUSE_NS       (100 * NS_PER_MS)
+#define DRY_SHORT_PAUSE_NS NS_PER_MS        /* after a change or a failure */
+#define DRY_PAUSE_MAX_NS   (600 * NS_PER_S) /* for all entries */
 
 struct stage {
     struct disk *disk;
@@ -17,6 +25,8 @@ struct stage {
     struct known known;
     struct owners owners;
     struct plan plan;
+    struct need backup_need;
+    bool dry; /* nothing is fetched or written */
     struct sync_problem *problem;
 };
 
@@ -54,6 +64,7 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
 
     if (!s)
         return sync_no_memory(problem);
+    disk->dry_run = (struct dry_run){0};
     s->disk = disk;
     s->manifest = manifest;
     s->problem = problem;
@@ -138,7 +149,7 @@ static enum sync_result make_steps(struct stage *s)
 {
     const struct manifest *m = s->manifest, *local = &s->local.manifest;
     enum sync_result r = disk_survey(s->disk, &s->tree, disk_list_of(m->excludes, m->exclude_count),
-                                     s->known.unfinished, &s->local, s->problem);
+                                     s->known.unfinished, s->dry, &s->local, s->problem);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
     while (r == SYNC_OK && (i < m->entry_count || k < local->entry_count)) {
@@ -283,6 +294,18 @@ static int merge_step(struct stage *s, struct lines *lines, struct step *step)
     return 0;
 }
 
+/* A dry run lacks the new content. Only a certain failure counts, so only this host's lines may differ. */
+static int assume_merged(struct step *step)
+{
+    const struct manifest_entry *have = step->have;
+
+    step->covered = have && have->kind == MANIFEST_FILE && have->size <= LINES_FILE_SIZE_MAX &&
+                    manifest_same_access(&step->want, have);
+    step->changes =
+        !step->covered || have->mtime_s != step->want.mtime_s || have->mtime_ns != step->want.mtime_ns;
+    return 0;
+}
+
 static enum sync_result merge_lines(struct stage *s)
 {
     _cleanup_(lines_deinit) struct lines lines = {
@@ -295,7 +318,7 @@ static enum sync_result merge_lines(struct stage *s)
             (step->have && manifest_same_content(&step->want, step->have)))
             continue;
 
-        int r = merge_step(s, &lines, step);
+        int r = s->dry ? assume_merged(step) : merge_step(s, &lines, step);
 
         if (r < 0)
             return disk_fail(s->problem, r, "keep this host's lines in", step->want.path);
@@ -479,7 +502,8 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
     return r == SYNC_OK ? remember_local(s, backup, false) : r;
 }
 
-static enum sync_result prepare(struct stage *s, const struct chunk_source *source)
+/* Makes the plan, and finds all that refuses it. A start and a follower's dry run share this (R18). */
+static enum sync_result prepare(struct stage *s, const struct chunk_source *source, struct disk_backup backup)
 {
     enum sync_result r = disk_check_tree(s->disk, &s->tree, s->manifest, &s->owners, s->problem);
 
@@ -487,13 +511,20 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
         r = make_steps(s);
     if (r == SYNC_OK)
         r = refuse_conflicts(s);
-    if (r == SYNC_OK)
+    if (r == SYNC_OK && !s->dry)
         r = reuse_local_contents(s);
-    if (r == SYNC_OK)
+    if (r == SYNC_OK && !s->dry)
         r = plan_fetch(&s->plan, source, s->problem);
     if (r == SYNC_OK)
         r = merge_lines(s);
-    return r == SYNC_OK ? sync_unknown(s) : r;
+    if (r == SYNC_OK)
+        r = disk_check_plan(&s->tree, &s->plan, s->problem);
+    if (r != SYNC_OK)
+        return r;
+    for (size_t i = 0; i < s->plan.count; i++)
+        s->plan.steps[i].backed_up = needs_backup(s, &s->plan.steps[i], backup);
+    s->backup_need = disk_backup_need(s->disk, &s->tree, &s->plan);
+    return disk_check_backup(s->disk, s->backup_need, s->problem);
 }
 
 enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
@@ -510,7 +541,9 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 
     if (r == SYNC_OK)
-        r = prepare(s, source);
+        r = prepare(s, source, backup);
+    if (r == SYNC_OK)
+        r = sync_unknown(s);
     if (r == SYNC_OK)
         r = keep_changes(s, backup, ret_kept);
     if (r != SYNC_OK)
@@ -551,4 +584,72 @@ enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem)
     tree_remove_leftovers(&s->tree, &s->local.leftover);
     r = write_plan_run(&s->plan, &s->tree, ret_problem);
     return r == SYNC_OK ? remember_result(s) : r;
+}
+
+/* ------------------------------------------------------------------ dry runs */
+
+static uint64_t hash_inputs(const struct manifest *manifest, const struct tree *tree)
+{
+    uint64_t hash = hash_bytes(HASH_INIT, &manifest->root, sizeof manifest->root);
+
+    for (size_t i = 0; i < tree->count; i++) {
+        struct stamp stamp = tree->places[i].exists ? disk_stamp(&tree->places[i].st) : (struct stamp){0};
+
+        hash = hash_bytes(hash, &stamp, sizeof stamp);
+    }
+    return hash;
+}
+
+enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
+                                  struct sync_problem *ret_problem)
+{
+    _cleanup_(stage_freep) struct stage *s = NULL;
+    enum sync_result r =
+        stage_new(disk, manifest, disk_list_of(manifest->paths, manifest->path_count), &s, ret_problem);
+
+    if (r != SYNC_OK)
+        return r;
+    s->dry = true;
+    r = prepare(s, NULL, (struct disk_backup){0});
+    disk->dry_run =
+        (struct dry_run){.inputs = hash_inputs(manifest, &s->tree),
+                         .entries = max_u64(manifest->entry_count,
+                                            s->local.manifest.entry_count + s->local.skipped.entry_count),
+                         .backup = s->backup_need};
+    if (r != SYNC_OK)
+        disk->dry_run.problem = *ret_problem;
+    return r;
+}
+
+/* True if the last dry run has passed, and the checks that read no directory show no change since. */
+static bool seems_unchanged(const struct disk *disk, const struct manifest *manifest)
+{
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    _cleanup_(tree_close) struct tree tree = {0};
+    struct sync_problem ignored;
+
+    return !disk->dry_run.problem.reason[0] &&
+           tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) == SYNC_OK &&
+           hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
+           disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
+           disk_check_backup(disk, disk->dry_run.backup, &ignored) == SYNC_OK;
+}
+
+enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
+                                    struct sync_problem *ret_problem)
+{
+    struct dry_run *last = &disk->dry_run;
+    uint64_t age_ns = now_ns - last->at_ns;
+
+    if (age_ns < min_u64(last->entries, SYNC_ENTRIES_MAX) * DRY_SHORT_PAUSE_NS ||
+        (age_ns < min_u64(last->entries * DRY_PAUSE_NS, DRY_PAUSE_MAX_NS) &&
+         seems_unchanged(disk, manifest))) {
+        *ret_problem = last->problem;
+        return last->problem.reason[0] ? SYNC_FAILED : SYNC_OK;
+    }
+
+    enum sync_result r = disk_check_apply(disk, manifest, ret_problem);
+
+    last->at_ns = now_ns;
+    return r;
 }

@@ -409,7 +409,7 @@ static void abandon_batch(struct writer *w)
 /* ------------------------------------------------------------------ all steps */
 
 /* rename() replaces a file by a link and a link by a file. It cannot do that with a directory. */
-static bool is_in_the_way(const struct plan *plan, const struct step *step)
+bool plan_is_in_the_way(const struct plan *plan, const struct step *step)
 {
     while (!step->wanted && step->parent != STEP_NO_PARENT)
         step = &plan->steps[step->parent];
@@ -423,7 +423,7 @@ static int remove_entries(struct writer *w, bool only_in_the_way)
     for (size_t i = w->plan->count; r == 0 && i-- > 0;) {
         struct step *step = &w->plan->steps[i];
 
-        if (step->have && (only_in_the_way ? is_in_the_way(w->plan, step) : !step->wanted))
+        if (step->have && (only_in_the_way ? plan_is_in_the_way(w->plan, step) : !step->wanted))
             r = remove_entry(w, step);
     }
     w->tree->current_path[0] = '\0'; /* that directory may be gone */

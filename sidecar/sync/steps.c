@@ -5,6 +5,7 @@
 #include "sync/local.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
+#include "util/clocks.h"
 
 /* The paths of a step. */
 struct path_list {
@@ -169,7 +170,7 @@ static enum sync_result check_head(struct steps *s, struct sync_problem *problem
 
     if (r == SYNC_OK)
         r = require_configured(s, &s->head, problem);
-    return r == SYNC_OK ? disk_check_apply(s->disk, &s->head, problem) : r;
+    return r == SYNC_OK ? disk_recheck_apply(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
 static enum sync_result stage(struct steps *s, const struct sync_step *step, struct sync_outcome *o)

@@ -103,3 +103,4 @@ int scan_tests(void);
 int guard_tests(void);
 int apply_tests(void);
 int keep_tests(void);
+int dry_run_tests(void);

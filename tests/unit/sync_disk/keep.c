@@ -61,7 +61,8 @@ static void test_backup_on_a_full_disk_fails_the_stage_as_root(void **state)
     const struct manifest *empty = push();
 
     put_random("live/file", 100 << 10);
-    assert_fault(stage(empty), "No space left");
+    assert_fault(stage(empty), "needs 100 KB");
+    assert_fault(disk_set_aside(t.disk, empty, t.backup, &t.kept, &t.problem), "No space left");
     shell("test -f live/file && test -z \"$(ls -A state/backups)\"");
 }
 
