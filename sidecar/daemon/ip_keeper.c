@@ -94,6 +94,14 @@ static bool fail(struct ip_keeper *k, const struct address *address, const char 
     return false;
 }
 
+/* Returns false. */
+static bool fail_record(struct ip_keeper *k, const struct address *address, int error)
+{
+    start_problem_set(&k->report.problem, "the floating IP %s cannot be recorded in run_dir: %s\nrepair %s",
+                      ADDRESS_TEXT(address), strerror(-error), k->run_dir);
+    return false;
+}
+
 static bool remove_from_host(struct ip_keeper *k, struct owned_ip *o)
 {
     int r = interfaces_remove_address(&o->address);
@@ -177,7 +185,7 @@ static bool renew(struct ip_keeper *k, struct owned_ip *o, const struct interfac
     int r = owned_add(k->run_dir, &o->address);
 
     if (r < 0 && o->renewed_ns == 0)
-        return fail(k, &o->address, "recorded in run_dir", r);
+        return fail_record(k, &o->address, r);
     do
         r = set_lifetime(k, o, place);
     while (r > 0 && outlasts_lease(k, o));
@@ -256,6 +264,10 @@ static bool update_address(struct ip_keeper *k, size_t i, const struct interface
         floating_ip_explain_foreign(found, &k->report.problem);
         return false;
     }
+    int r = o ? 0 : owned_check_add(k->run_dir, &ip->address);
+
+    if (r < 0)
+        return fail_record(k, &ip->address, r);
     if (k->order.task == IP_KEEPER_REMOVE || (k->order.task == IP_KEEPER_KEEP && !found) ||
         lease_left_ns(k) == 0)
         return found != NULL;

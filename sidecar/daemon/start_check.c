@@ -1,8 +1,6 @@
 #include "daemon/start_check.h"
 
 #include <errno.h>
-#include <glob.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,8 +8,7 @@
 #include <unistd.h>
 
 #include "controller/command.h"
-#include "hook/backup.h"
-#include "hook/program.h"
+#include "hook/hook.h"
 #include "state/state.h"
 #include "util/executable.h"
 #include "util/fsio.h"
@@ -84,33 +81,14 @@ static bool has_process_record(const struct config *c)
 
 /* ---------------------------------------------------------------- programs */
 
-static bool hook_file_unusable(const char *path, struct start_problem *ret)
+static bool log_unwritable(const char *path, struct start_problem *ret)
 {
-    const char *fault = executable_find_problem(path);
-    char reason[START_PROBLEM_TEXT_SIZE];
+    int r = fsio_check_writable(path);
 
-    if (fault)
-        return start_problem_set(ret, "the promote hook %s %s\nrestore %s, and make it executable", path,
-                                 fault, path);
-    return program_check(path, reason, sizeof reason) != 0 &&
-           start_problem_set(ret, "the promote hook %s\ncorrect that file", reason);
-}
-
-/* In a directory of hooks, an earlier part may provide a later one. So only the first part counts. */
-static bool promote_would_fail(const char *path, struct start_problem *ret)
-{
-    char original[NAME_MAX + 1];
-    glob_t parts = {0};
-    struct stat st;
-
-    if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
-        return hook_file_unusable(path, ret);
-    bool fails = fsio_glob(path, "/*", 0, &parts) == 0 &&
-                 !backup_parse_name(basename(parts.gl_pathv[0]), original) &&
-                 hook_file_unusable(parts.gl_pathv[0], ret);
-
-    globfree(&parts);
-    return fails;
+    return r < 0 && start_problem_set(ret,
+                                      "the controller's log %s cannot be written: %s\n"
+                                      "move it away, or repair its directory",
+                                      path, strerror(-r));
 }
 
 /* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
@@ -121,7 +99,11 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
     const char *conf = FSIO_PATH(c->state_dir, "process.conf");
     char program[sizeof c->controller_command];
 
-    if (length == 0 || !strchr(" \t", line[length]) || access(conf, F_OK) == 0)
+    if (access(conf, F_OK) == 0)
+        return false;
+    if (log_unwritable(FSIO_PATH(c->run_dir, "controller.log"), ret))
+        return true;
+    if (length == 0 || !strchr(" \t", line[length]))
         return false;
     snprintf(program, sizeof program, "%.*s", (int)length, line);
     const char *fault = executable_find_problem(program);
@@ -135,8 +117,7 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
 /* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
 bool start_check_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
 {
-    if (state_dir_broken(s, c, ret) || (s->extra_hooks[0] && promote_would_fail(s->extra_hooks, ret)) ||
-        promote_would_fail(c->promote, ret))
+    if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))
         return true;
     if (config_promotes_with(c, "systemd"))
         return run_dir_broken(c, ret) ||

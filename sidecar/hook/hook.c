@@ -18,6 +18,7 @@
 #include "controller/process.h"
 #include "hook/backup.h"
 #include "hook/environment.h"
+#include "hook/program.h"
 #include "proc/cgroup.h"
 #include "proc/reap.h"
 #include "proc/tree.h"
@@ -160,6 +161,52 @@ static int list_parts(struct hook_run *run, const struct hook_spec *s)
     if (add_parts(run, s->extra) < 0) /* the controller still gets its graceful stop */
         run->failed_code = CHILD_EXIT_EXEC;
     return 0;
+}
+
+static bool explain_unlisted(const struct hook_run *run, const char *what, const char *path, int error,
+                             struct start_problem *ret)
+{
+    if (error == -ETXTBSY)
+        return start_problem_set(ret,
+                                 "%s %s/%s is named like a backup, and its original is missing\n"
+                                 "rename it if it is the hook, else move it out of the directory",
+                                 what, path, run->backup_name);
+    if (error == -E2BIG)
+        return start_problem_set(ret,
+                                 "the promote hook and the extra hooks have more than %d parts\n"
+                                 "merge some of them",
+                                 HOOK_PARTS_MAX);
+    if (error != -ENOENT && error != -ENOTDIR && error != -EACCES && error != -ELOOP)
+        return false; /* it may pass, like a lack of memory */
+    return start_problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path,
+                             error != -ENOENT      ? "cannot be read"
+                             : hook_is_empty(path) ? "is an empty directory"
+                                                   : "is missing",
+                             path);
+}
+
+static bool parts_would_fail(struct hook_run *run, const char *what, const char *path,
+                             struct start_problem *ret)
+{
+    unsigned first = run->part_count;
+    int r = add_parts(run, path);
+
+    if (r < 0)
+        return explain_unlisted(run, what, path, r, ret);
+    for (unsigned i = first; i < run->part_count; i++)
+        if (program_would_fail(what, run->parts[i], i == first, ret))
+            return true;
+    return false;
+}
+
+bool hook_promote_would_fail(const char *path, const char *extra, struct start_problem *ret)
+{
+    struct hook_run run = {.kind = HOOK_PROMOTE, .child = CHILD_NONE};
+    bool fails = (!hook_is_empty(extra) && parts_would_fail(&run, "the extra hook", extra, ret)) ||
+                 parts_would_fail(&run, "the promote hook", path, ret);
+
+    hook_deinit(&run);
+    return fails;
 }
 
 /*

@@ -34,6 +34,7 @@
 
 #include "hook/output.h"
 #include "proc/child.h"
+#include "util/start_problem.h"
 
 #define HOOK_PARTS_MAX    32
 #define HOOK_ENV_MAX      24
@@ -119,6 +120,9 @@ enum hook_verdict {
 /* Checks owner, mode and every parent of @path (a file or a directory of files). enum hook_verdict, with a
  * reason for an operator unless it is HOOK_VERDICT_GOOD. */
 int hook_verify(const char *path, char *ret_reason, unsigned size);
+
+/* Would a promote surely fail to start a part? It lists them as hook_start() does, and runs none. */
+bool hook_promote_would_fail(const char *path, const char *extra, struct start_problem *ret);
 
 /*
  * Starts the first part. Returns 0, or a negative errno with nothing to clean up.

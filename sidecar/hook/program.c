@@ -5,9 +5,11 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/executable.h"
 #include "util/macro.h"
 
 #define HEAD_SIZE 256 /* what the kernel reads */
@@ -70,6 +72,25 @@ int program_check(const char *path, char *reason, unsigned size)
     if (error)
         snprintf(reason, size, "%s cannot be started: it %s", path, error);
     return error != NULL;
+}
+
+bool program_would_fail(const char *what, const char *path, bool first, struct start_problem *ret)
+{
+    char reason[START_PROBLEM_TEXT_SIZE];
+    const char *fault = NULL;
+    struct stat st;
+
+    if (lstat(path, &st) < 0 || (S_ISLNK(st.st_mode) && !first))
+        return false;
+    if (!S_ISREG(st.st_mode))
+        fault = executable_find_problem(path);
+    if (!fault && access(path, X_OK) < 0 && errno == EACCES) /* also on a mount with noexec */
+        fault = "is not executable";
+    if (fault)
+        return start_problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path, fault,
+                                 path);
+    return program_check(path, reason, sizeof reason) != 0 &&
+           start_problem_set(ret, "%s %s\ncorrect that file", what, reason);
 }
 
 int program_check_line_ends(const char *path, char *reason, unsigned size)

@@ -19,28 +19,20 @@
 
 static bool may_start(struct unit_hook *h)
 {
-    char stopped[UNIT_NAME_SIZE];
-    struct start_problem start_problem = {0};
+    struct start_problem problem = {0};
+    int r = startable_find_refusal(&h->manager, &h->set, h->run_dir, &problem);
 
-    UNIT_SET_FOREACH (u, &h->set)
-        if (startable_find_refusal(&h->set, u, &start_problem)) {
-            printf("the controller cannot be started: %s. Do: %s\n", start_problem.reason,
-                   start_problem.remedy);
-            return false;
-        }
+    if (r > 0)
+        printf("the controller cannot be started: %s. Do: %s\n", problem.reason, problem.remedy);
+    else if (r < 0)
+        printf("%s is not started: %s\n", h->unit_names, h->manager.error);
+    if (r != 0)
+        return false;
     if (unit_probe_processes(h->run_dir) != CONTROLLER_STOPPED) {
         printf("%s runs already: it is not started again\n", h->unit_names);
         return false;
     }
-    int r = dependencies_find_stopped_required(&h->manager, &h->set, h->run_dir, stopped);
-
-    if (r > 0)
-        printf("the controller requires %s, which was stopped on this host. galera-lease leaves it stopped, "
-               "and hands the lease over. To let this member lead, type: systemctl start %s\n",
-               stopped, stopped);
-    else if (r < 0)
-        printf("%s is not started: %s\n", h->unit_names, h->manager.error);
-    return r == 0;
+    return true;
 }
 
 /* A fence can leave units active without a process. systemd would not start them again. */

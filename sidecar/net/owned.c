@@ -21,6 +21,11 @@ int owned_add(const char *run_dir, const struct address *address)
     return fd < 0 ? -errno : 0;
 }
 
+int owned_check_add(const char *run_dir, const struct address *address)
+{
+    return fsio_check_writable(RECORD(run_dir, address));
+}
+
 bool owned_has(const char *run_dir, const struct address *address)
 {
     return fsio_exists(RECORD(run_dir, address));

@@ -7,7 +7,8 @@
 
 #define OWNED_MAX ((size_t)2 * FLOATING_IPS_MAX) /* those of two configurations */
 
-int owned_add(const char *run_dir, const struct address *address); /* 0 or -errno */
+int owned_add(const char *run_dir, const struct address *address);       /* 0 or -errno */
+int owned_check_add(const char *run_dir, const struct address *address); /* the same, without its effect */
 bool owned_has(const char *run_dir, const struct address *address);
 void owned_forget(const char *run_dir, const struct address *address);
 void owned_forget_all(const char *run_dir);

@@ -55,8 +55,10 @@ static bool was_stopped(const struct unit_info *u, uint64_t since_us)
     return unit_info_inactive(u) && end_means_stop && u->active_exit_timestamp > since_us;
 }
 
-int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,
-                              const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE])
+/* Also finds a unit of the list @must_load that is neither loaded nor active. */
+static int find_obstacle(struct manager *m, const struct unit_set *set, const char *run_dir,
+                         const char *names, enum dependencies_kind kind, const char *must_load,
+                         char ret[UNIT_NAME_SIZE])
 {
     _cleanup_(unit_info_deinit) struct unit_info u = {0};
     char queue[UNIT_SET_NAMES_SIZE];
@@ -71,7 +73,8 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
 
         if (r < 0)
             return r;
-        if (was_stopped(&u, run_dir_first_use_us(run_dir)) && !stopped_with_another(m, set, &u)) {
+        if ((wordlist_has(must_load, name.word) && !unit_info_loaded(&u) && unit_info_inactive(&u)) ||
+            (was_stopped(&u, run_dir_first_use_us(run_dir)) && !stopped_with_another(m, set, &u))) {
             snprintf(ret, UNIT_NAME_SIZE, "%s", u.id);
             return 1;
         }
@@ -80,6 +83,25 @@ int dependencies_find_stopped(struct manager *m, const struct unit_set *set, con
             wordlist_add(queue, sizeof queue, wanted.word);
     }
     return 0;
+}
+
+int dependencies_find_stopped(struct manager *m, const struct unit_set *set, const char *run_dir,
+                              const char *names, enum dependencies_kind kind, char ret[UNIT_NAME_SIZE])
+{
+    return find_obstacle(m, set, run_dir, names, kind, "", ret);
+}
+
+int dependencies_find_obstacle(struct manager *m, const struct unit_set *set, const char *run_dir,
+                               char ret[UNIT_NAME_SIZE])
+{
+    char required[UNIT_SET_NAMES_SIZE] = "", must_load[UNIT_SET_NAMES_SIZE] = "";
+
+    UNIT_SET_FOREACH (u, set) {
+        add_requirements(required, u);
+        if (unit_set_role(set, u) != UNIT_JOB) /* a promote does not start a job */
+            add_requirements(must_load, u);
+    }
+    return find_obstacle(m, set, run_dir, required, DEPENDENCIES_REQUIRED, must_load, ret);
 }
 
 int dependencies_find_stopped_required(struct manager *m, const struct unit_set *set, const char *run_dir,

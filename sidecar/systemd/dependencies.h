@@ -17,3 +17,7 @@ int dependencies_find_stopped(struct manager *manager, const struct unit_set *se
 /* The same, for all that the units require. */
 int dependencies_find_stopped_required(struct manager *manager, const struct unit_set *set,
                                        const char *run_dir, char ret[UNIT_NAME_SIZE]);
+
+/* The same. It also finds a required service that systemd cannot load: then it refuses the whole start. */
+int dependencies_find_obstacle(struct manager *manager, const struct unit_set *set, const char *run_dir,
+                               char ret[UNIT_NAME_SIZE]);

@@ -207,3 +207,11 @@ int drop_in_stamp_timer(const struct unit_info *timer)
     now[1] = now[0];
     return fd < 0 || futimens(fd, now) < 0 ? -errno : 0;
 }
+
+int drop_in_check_stamp(const struct unit_info *timer)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, TIMER_STAMP_DIRECTORY "/stamp-%s", timer->id);
+    return timer->timers_calendar[0] || fsio_exists(path) ? fsio_check_writable(path) : 0;
+}

@@ -62,3 +62,4 @@ void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE]);
  * a calendar must have no stamp, or it skips OnBootSec=. Call this before the start. 0 or a negative errno.
  */
 int drop_in_stamp_timer(const struct unit_info *timer);
+int drop_in_check_stamp(const struct unit_info *timer); /* the same, without its effect */

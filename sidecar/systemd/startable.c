@@ -29,7 +29,8 @@ bool startable_find_load_problem(const struct unit_info *u, struct start_problem
                              u->id, u->load_state, u->id);
 }
 
-bool startable_find_refusal(const struct unit_set *set, const struct unit_info *u, struct start_problem *ret)
+static bool find_unit_refusal(const struct unit_set *set, const struct unit_info *u,
+                              struct start_problem *ret)
 {
     if (startable_find_load_problem(u, ret))
         return true;
@@ -47,7 +48,41 @@ bool startable_find_refusal(const struct unit_set *set, const struct unit_info *
     if (unit_name_has_type(u->id, "service") && !drop_in_has_credential(u) &&
         (drop_in_state(u) == DROP_IN_LEGACY || !drop_in_accepts_risk(u)))
         return start_problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
-    return false;
+    int r = u->persistent ? drop_in_check_stamp(u) : 0;
+
+    return r < 0 &&
+           start_problem_set(ret, "the stamp of %s cannot be written: %s\nrepair " TIMER_STAMP_DIRECTORY,
+                             u->id, strerror(-r));
+}
+
+static bool explain_requirement(const struct unit_info *u, struct start_problem *ret)
+{
+    if (unit_info_loaded(u))
+        return start_problem_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s",
+                                 u->id, u->id);
+    if (strcmp(u->load_state, "masked") == 0)
+        return start_problem_set(ret, "it requires %s, which is masked\nsystemctl unmask %s", u->id, u->id);
+    return start_problem_set(ret,
+                             "it requires %s, which systemd cannot load (%s)\n"
+                             "install or correct that unit, and run systemctl daemon-reload",
+                             u->id, u->load_state);
+}
+
+int startable_find_refusal(struct manager *m, const struct unit_set *set, const char *run_dir,
+                           struct start_problem *ret)
+{
+    _cleanup_(unit_info_deinit) struct unit_info required = {0};
+    char name[UNIT_NAME_SIZE];
+
+    UNIT_SET_FOREACH (u, set)
+        if (find_unit_refusal(set, u, ret))
+            return 1;
+    int r = dependencies_find_obstacle(m, set, run_dir, name);
+
+    if (r <= 0)
+        return r;
+    r = unit_info_read(m, name, &required);
+    return r < 0 ? r : explain_requirement(&required, ret);
 }
 
 /* Would a start run the unit @name? Without an answer from systemd, it might. */
@@ -140,16 +175,13 @@ enum startable startable_check_programs(struct manager *m, const struct unit_set
 int startable_find_problem(struct manager *m, const struct unit_set *set, const char *run_dir,
                            struct start_problem *ret)
 {
-    char stopped[UNIT_NAME_SIZE];
+    int r = startable_find_refusal(m, set, run_dir, ret);
 
-    UNIT_SET_FOREACH (u, set)
-        if (startable_find_refusal(set, u, ret) || startable_check_programs(m, set, u, ret) == STARTABLE_NO)
-            return 1;
-    int r = dependencies_find_stopped_required(m, set, run_dir, stopped);
-
-    *ret = (struct start_problem){0};
     if (r > 0)
-        start_problem_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s", stopped,
-                          stopped);
+        return r;
+    UNIT_SET_FOREACH (u, set)
+        if (startable_check_programs(m, set, u, ret) == STARTABLE_NO)
+            return 1;
+    *ret = (struct start_problem){0};
     return r;
 }

@@ -13,9 +13,9 @@ enum startable {
 /* True if systemd has not loaded @unit: it is masked, not installed or has a bad setting. Pure. */
 bool startable_find_load_problem(const struct unit_info *unit, struct start_problem *ret);
 
-/* True if the promote hook refuses @unit. Includes the above. */
-bool startable_find_refusal(const struct unit_set *set, const struct unit_info *unit,
-                            struct start_problem *ret);
+/* Does the promote hook refuse the set, or what it requires? Includes the above. 1, 0 or a negative errno. */
+int startable_find_refusal(struct manager *manager, const struct unit_set *set, const char *run_dir,
+                           struct start_problem *ret);
 
 /* Like executable_find_problem(), for the first program of @unit that cannot be run. */
 const char *startable_program_error(const struct unit_info *unit, const char **ret_program);
@@ -24,6 +24,6 @@ const char *startable_program_error(const struct unit_info *unit, const char **r
 enum startable startable_check_programs(struct manager *manager, const struct unit_set *set,
                                         const struct unit_info *unit, struct start_problem *ret);
 
-/* All of the above, and the services that the set requires. 1: it surely cannot start; 0; negative errno. */
+/* All of the above. 1: it surely cannot start; 0; negative errno. */
 int startable_find_problem(struct manager *manager, const struct unit_set *set, const char *run_dir,
                            struct start_problem *ret);

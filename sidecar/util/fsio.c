@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "util/cleanup.h"
@@ -176,4 +177,23 @@ int fsio_reopen_read_only(int fd)
     int copy = open(path, O_RDONLY | O_CLOEXEC);
 
     return copy < 0 ? -errno : copy;
+}
+
+int fsio_check_writable(const char *path)
+{
+    char nearest[PATH_MAX];
+    struct statvfs fs;
+    struct stat st;
+
+    snprintf(nearest, sizeof nearest, "%s", path);
+    while (access(nearest, W_OK) < 0) {
+        char *slash = strrchr(nearest, '/');
+
+        if (errno != ENOENT || !slash)
+            return errno == EROFS || errno == EACCES || errno == EPERM || errno == ENOTDIR ? -errno : 0;
+        *slash = '\0';
+    }
+    if (strcmp(nearest, path) == 0)
+        return stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? -EISDIR : 0;
+    return statvfs(nearest, &fs) == 0 && fs.f_files > 0 && fs.f_ffree == 0 ? -ENOSPC : 0;
 }

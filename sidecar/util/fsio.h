@@ -48,3 +48,9 @@ int fsio_mkdir_p(const char *path, unsigned mode);
 
 /* Opens the file behind @fd again, close-on-exec. Returns the new descriptor, or a negative errno. */
 int fsio_reopen_read_only(int fd);
+
+/*
+ * Could the file @path be opened for writing, or be made with its directories? Changes nothing. A negative
+ * errno if it surely could not, else 0.
+ */
+int fsio_check_writable(const char *path);

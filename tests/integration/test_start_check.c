@@ -130,13 +130,59 @@ static void test_broken_promote_hook_is_found(void **state)
     assert_problem("its first line names \"/no/shell\"");
     shell("rm hooks/own");
     assert_problem("hooks/own is missing");
-    shell("mkdir hooks/own && ln -s ../gone hooks/own/20-start");
+    shell("mkdir hooks/own");
+    assert_problem("hooks/own is an empty directory");
+    shell("ln -s ../gone hooks/own/20-start");
     assert_problem("own/20-start is missing");
     shell("cp hooks/process hooks/own/10-mount");
     assert_problem(NULL);
     shell("mv hooks/own 'hooks/own[1]' && rm hooks/own?1?/10-mount");
     strcpy(config.promote, path_in_root("hooks/own[1]"));
     assert_problem("own[1]/20-start is missing");
+}
+
+static void test_each_extra_hook_is_checked(void **state)
+{
+    static const struct {
+        const char *damage, *expected;
+    } rows[] = {
+        {"chmod -x extra/2", "extra/2 is not executable"},
+        {"mkdir extra/3", "extra/3 is not executable"},
+        {"sed -i 's/$/\\r/' extra/2", "extra/2 has Windows line endings"},
+        {"echo '#!/no/python' >extra/2", "/no/python"},
+        {"mv extra/2 extra/2.bak", "extra/2.bak is named like a backup"},
+        {"for i in $(seq 3 99); do cp extra/1 extra/$i; done", "more than"},
+        {"rm -r extra", "extra is missing"},
+        {"rm extra/*"},
+        {"touch extra/2.bak extra/.hidden"},
+        {"ln -s ../mounted-by-1 extra/3"},
+        {"echo 'touch \"$0.ran\"; exit 1' >>extra/1"},
+    };
+
+    (void)state;
+    strcpy(check.extra_hooks, path_in_root("extra"));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        shell("rm -rf extra && mkdir extra && cp hooks/own extra/1 && cp hooks/own extra/2");
+        shell(rows[i].damage);
+        assert_problem(rows[i].expected);
+    }
+    shell("test ! -e extra/1.ran && cp hooks/own run/hook && mount -o remount,noexec run");
+    strcpy(check.extra_hooks, path_in_root("run"));
+    assert_problem("run/hook is not executable");
+}
+
+static void test_unwritable_log_is_found(void **state)
+{
+    (void)state;
+    strcpy(config.promote, path_in_root("hooks/process"));
+    shell("mkdir run/controller.log");
+    assert_problem("controller.log cannot be written: Is a directory");
+    shell("rmdir run/controller.log && echo record >run/process.started");
+    assert_problem(NULL);
+    shell("mount -o remount,nr_inodes=2 run");
+    assert_problem("controller.log cannot be written: No space");
+    shell("touch state/process.conf"); /* it may name another log */
+    assert_problem(NULL);
 }
 
 static void test_missing_or_non_executable_command_is_found(void **state)
@@ -188,6 +234,8 @@ int main(void)
         TEST(test_full_run_dir_counts_where_the_hook_needs_space),
         TEST(test_broken_promote_hook_is_found),
         TEST(test_missing_or_non_executable_command_is_found),
+        TEST(test_each_extra_hook_is_checked),
+        TEST(test_unwritable_log_is_found),
         TEST(test_links_are_followed),
     };
 
