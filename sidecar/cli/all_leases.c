@@ -42,6 +42,7 @@ static void start_run(const struct cli_verb *v, struct cli_options *o, const cha
     snprintf(o->config_path, sizeof o->config_path, "%s", path);
     int code = v->run(o);
 
+    session_warn_of_unreadable_files();
     worker_wait_abandoned(CLI_CLOSE_TIMEOUT_NS);
     fflush(NULL);
     _exit(code);
@@ -119,7 +120,7 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
     if (o->config_path[0] || o->watch)
         return output_verb_fail(usage, v->name, "--all or %s: give one of them",
                                 o->watch ? "--watch" : "a single lease");
-    if (glob(SERVICE_CONFIG_DIR "*" SUFFIX, 0, NULL, &found) != 0)
+    if (fsio_glob(SERVICE_CONFIG_DIR, "*" SUFFIX, 0, &found) != 0)
         return output_verb_fail(usage, v->name, "no configuration was found in " SERVICE_CONFIG_DIR);
     _cleanup_(freep) struct run *runs = calloc(found.gl_pathc, sizeof *runs);
 

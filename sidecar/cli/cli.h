@@ -66,6 +66,15 @@ int session_load_config(const struct cli_options *options, bool verify_hooks, st
 int session_load_config_with_errors(const struct cli_options *options, bool verify_hooks, struct config *ret,
                                     struct config_errors *errors);
 
+/*
+ * Names the files that could not be read so far (util/unreadable.h), and fails with @consequence. What only
+ * root may read gets a warning, so that other users can make a dry run.
+ */
+int session_require_readable_files(const char *consequence);
+
+/* At the end of each verb: names those that it has not reported. */
+void session_warn_of_unreadable_files(void);
+
 /* How long a planned stop may take, with the last push of the files. */
 uint64_t session_stop_time_ns(const struct config *config);
 

@@ -26,7 +26,7 @@ static int check_other_leases(const struct config *c)
     static struct config_errors errors;
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         if (strcmp(found.gl_pathv[i], c->file) == 0)
             continue;

@@ -67,9 +67,12 @@ int files_await_worker(const struct files *f)
     char mistake[CONFIG_MESSAGE_SIZE];
 
     for (uint64_t until_ns = clocks_boot_ns() + WORKER_START_NS; clocks_boot_ns() < until_ns;
-         poll(NULL, 0, POLL_MS))
+         poll(NULL, 0, POLL_MS)) {
         if (files_worker_is_current(c))
             return CLI_OK;
+        if (session_require_readable_files("it is unknown which files the sidecar syncs") != CLI_OK)
+            return CLI_FAILED;
+    }
     json_auto_t *status = service_read_last_status(c);
 
     utf8_copy(mistake, sizeof mistake, status_file_text(json_object_get(status, "reload"), "mistake"));
@@ -107,6 +110,8 @@ static int report_timeout(const struct worker_view *v)
 
 static int report_no_worker(void)
 {
+    if (session_require_readable_files("it is unknown whether the files are stored") != CLI_OK)
+        return CLI_FAILED;
     return output_fail(CLI_NO_LEADER, "no sidecar syncs files on this host, so nothing was stored\n"
                                       "      do: start it: galera-lease enable. Then repeat this");
 }
@@ -126,6 +131,8 @@ int files_await_seed(struct files *f)
         struct worker_view v = look_at_worker(c);
         bool other_holds = v.holder[0] && strcmp(v.holder, c->member) != 0;
 
+        if (session_require_readable_files("it is unknown whether the files are stored") != CLI_OK)
+            return CLI_FAILED;
         if (spent && v.owner && (v.stored || v.snapshot != before))
             break;
         if (v.runs && !other_holds && !v.problem.remedy[0])
@@ -157,6 +164,8 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
     while ((v = look_at_worker(c)).runs && v.push_ns < asked_ns) {
         if (strcmp(read_mark(c, mark), told) != 0 && local_tell_worker(c->run_dir, SYNC_FIFO_PUSH))
             strcpy(told, mark);
+        if (!told[0] && session_require_readable_files("the sidecar got no order") != CLI_OK)
+            return CLI_FAILED;
         if (!keep_waiting(&wait, &v))
             return report_timeout(&v);
     }
@@ -169,7 +178,7 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
 
 bool files_flush_was_missed(const struct config *c)
 {
-    json_auto_t *status = json_load_file(FSIO_PATH(c->run_dir, "status.json"), 0, NULL);
+    json_auto_t *status = status_file_read_any(c);
 
     return json_is_true(json_object_get(json_object_get(status, "sync"), "missed_flush"));
 }

@@ -1,5 +1,6 @@
 #include "cli/hook_conf.h"
 
+#include <errno.h>
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
@@ -10,7 +11,9 @@
 #include "config/options.h"
 #include "hook/backup.h"
 #include "hook/hook.h"
+#include "util/format.h"
 #include "util/fsio.h"
+#include "util/unreadable.h"
 
 #define CHECK_CONFIG_MARK   "\n# galera-lease: check-config\n" /* the hook supports this GALERA_LEASE_HOOK */
 #define MARK_SEARCH_SIZE    8192                               /* bytes searched for MARK */
@@ -25,14 +28,11 @@ struct hook_check {
 
 static bool supports_check(const char *path)
 {
-    char head[MARK_SEARCH_SIZE + 1] = "";
-    FILE *f = fopen(path, "re");
+    char head[MARK_SEARCH_SIZE + 1];
+    struct stat st;
 
-    if (!f)
-        return false;
-    head[fread(head, 1, MARK_SEARCH_SIZE, f)] = '\0';
-    fclose(f);
-    return strstr(head, CHECK_CONFIG_MARK) != NULL;
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) && fsio_read_beginning(path, head, sizeof head) &&
+           strstr(head, CHECK_CONFIG_MARK) != NULL;
 }
 
 static void keep_last_line(void *userdata, const char *line)
@@ -64,9 +64,14 @@ static void run_hook(struct hook_check *check, const char *path)
     facts.command = c->controller_command;
     snprintf(launcher, sizeof launcher, "%s/galera-lease-launch", config_libexec_dir(c));
     check->last_line[0] = '\0';
-    if (access(launcher, X_OK) == 0 &&
-        hook_run_blocking(&spec, &facts, keep_last_line, check) == HOOK_FAILED && check->last_line[0])
+    if (!fsio_exists(launcher) || access(launcher, X_OK) < 0)
+        return;
+    enum hook_outcome outcome = hook_run_blocking(&spec, &facts, keep_last_line, check);
+
+    if (outcome == HOOK_FAILED && check->last_line[0])
         add_problem(check->errors, check->last_line);
+    else if (outcome == HOOK_TIMED_OUT)
+        unreadable_note(FORMAT(PATH_MAX, "the configuration of %s", path), ETIME);
 }
 
 /* A hook, or a directory of them. */

@@ -18,6 +18,7 @@
 #include "util/clocks.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 #include "util/wordlist.h"
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
@@ -54,7 +55,11 @@ struct service service_read(const struct config *c)
     struct service s = {0};
 
     snprintf(s.name, sizeof s.name, "galera-lease@%s.service", c->name);
-    if (unit_info_read(&m, s.name, &unit) < 0)
+    int r = unit_info_read(&m, s.name, &unit);
+
+    if (r < 0 && r != -EHOSTDOWN) /* without systemd, no service runs */
+        unreadable_note(s.name, -r);
+    if (r < 0)
         return s;
     s.enabled = strcmp(unit.unit_file_state, "enabled") == 0;
     s.running = !unit_info_inactive(&unit) || unit.job != 0;
@@ -91,7 +96,10 @@ int service_refuse_other_sidecar(const struct config *c, const struct service *s
     if (!status)
         return CLI_OK;
     snprintf(path, sizeof path, "/proc/%lld/cgroup", pid);
-    if (fsio_read(path, cgroup, sizeof cgroup, NULL) < 0 || strstr(cgroup, service->name))
+    int r = fsio_read(path, cgroup, sizeof cgroup, NULL);
+
+    unreadable_note(path, -r);
+    if (r < 0 || strstr(cgroup, service->name))
         return CLI_OK;
     return output_fail(
         CLI_FAILED,
@@ -127,6 +135,8 @@ int service_await_start(const struct config *c)
 
     if (s.running && service_read_role(c, role)[0])
         return CLI_OK;
+    if (session_require_readable_files("it is unknown whether the sidecar has started") != CLI_OK)
+        return CLI_FAILED;
     return output_fail(
         CLI_FAILED, "the sidecar %s, so this host does not compete for the lease: journalctl -u %s says why",
         s.running ? "does not get through its start" : "has exited", s.name);

@@ -12,12 +12,14 @@
 #include "db/report/freshness.h"
 #include "db/blocking/report_read.h"
 #include "hook/hook.h"
+#include "util/fsio.h"
+#include "util/unreadable.h"
 
 void session_find_config(struct cli_options *o)
 {
     glob_t found = {0};
 
-    if (glob("/etc/galera-lease/*.conf", 0, NULL, &found) == 0 && found.gl_pathc == 1 &&
+    if (fsio_glob("/etc/galera-lease/", "*.conf", 0, &found) == 0 && found.gl_pathc == 1 &&
         strlen(found.gl_pathv[0]) < sizeof o->config_path)
         strcpy(o->config_path, found.gl_pathv[0]);
     globfree(&found);
@@ -47,6 +49,31 @@ int session_load_config(const struct cli_options *o, bool verify_hooks, struct c
     static struct config_errors errors;
 
     return session_load_config_with_errors(o, verify_hooks, ret, &errors);
+}
+
+static void print_unreadable(const char *prefix, const struct unreadable *file)
+{
+    output_error("%scannot read %s: %s\n      do: %s", prefix, file->path, unreadable_reason(file),
+                 unreadable_remedy(file));
+}
+
+int session_require_readable_files(const char *consequence)
+{
+    bool failed = unreadable_any();
+    const struct unreadable_list files = unreadable_take();
+
+    for (size_t i = 0; i < files.count; i++)
+        print_unreadable(files.list[i].forbidden ? "warning: " : "", &files.list[i]);
+    return failed ? output_fail(CLI_FAILED, "%s", consequence) : CLI_OK;
+}
+
+void session_warn_of_unreadable_files(void)
+{
+    const struct unreadable_list files = unreadable_take();
+
+    for (size_t i = 0; i < files.count; i++)
+        if (!files.list[i].forbidden)
+            print_unreadable("warning: ", &files.list[i]);
 }
 
 uint64_t session_stop_time_ns(const struct config *c)

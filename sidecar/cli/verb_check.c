@@ -210,6 +210,7 @@ static void collect_facts(const struct cli_options *o, const struct config *c, c
     doctor_collect_http(facts);
     if (o->run_check_hook)
         doctor_collect_check_hook(facts);
+    facts->unreadable = unreadable_take();
 }
 
 int verb_check(const struct cli_options *o)
@@ -236,8 +237,8 @@ int verb_check(const struct cli_options *o)
     check_files(o, &config, &f);
     check_floating_ips(&config, &f);
     /* An unusable password file was already reported. The servers' answers are useful even without it. */
-    if (config.password_file[0])
-        endpoint_password_read(config.password_file, password);
+    facts.password_unknown =
+        config.password_file[0] && endpoint_password_read(config.password_file, password) != ENDPOINT_OK;
     collect_facts(o, &config, password, &facts);
     explicit_bzero(password, sizeof password);
     doctor_check_all(&facts, &f);

@@ -13,6 +13,7 @@
 #include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/unreadable.h"
 #include "util/utf8.h"
 
 #define UNCHANGED  "Nothing was changed"
@@ -198,7 +199,7 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
             ret_lease->holder, ret_lease->holder);
     if (!f->has_key && !(files_key_is_missing(f) && f->store.stored.state == SYNC_HEAD_NONE)) {
         files_require_key(f);
-        if (!files_is_forbidden(f->settings.key_file, R_OK))
+        if (!files_is_forbidden(f->settings.key_file, R_OK) && !unreadable_any())
             fprintf(stderr,
                     "      If the key is lost, make a new one: (umask 077; openssl rand -hex 32 >%s)\n",
                     f->settings.key_file);
@@ -211,6 +212,8 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
         r = files_check_versions(c, f->store.db, sidecar_runs);
     if (r == CLI_OK)
         r = files_report(files_scan(f, false, DISK_ACCEPT, &scan, &problem), &problem, UNCHANGED);
+    if (r == CLI_OK)
+        r = session_require_readable_files("nothing was changed");
     if (r == CLI_OK && sidecar_runs)
         r = files_await_worker(f);
     if (r == CLI_OK)

@@ -15,14 +15,82 @@
 #include "util/cleanup.h"
 #include "util/macro.h"
 
-/* Picks the narrowest account host. Sockets need only localhost, and TCP gets @tcp_host. */
-static void set_account_hosts(const struct cli_options *o, const struct config *c, const char *tcp_host,
-                              struct schema_plan *plan)
+#define LOGIN_LIMIT_NS (3 * LEASE_NS_PER_S)
+
+static size_t count_sockets(const struct config *c)
 {
     size_t sockets = 0;
 
     for (size_t i = 0; i < c->endpoint_count; i++)
         sockets += starts_with(c->endpoints[i], "unix:");
+    return sockets;
+}
+
+/* The server tells the sidecars' own account which host pattern it has. */
+static bool find_tcp_host_by_login(const struct config *c, const char *password, char ret[LOGIN_HOST_SIZE])
+{
+    for (size_t i = 0; i < c->endpoint_count; i++) {
+        _cleanup_(blocking_closep) struct blocking *db = NULL;
+        struct blocking_error error;
+        struct blocking_config k;
+
+        config_get_connection(c, c->endpoints[i], &k);
+        k.password = password;
+        k.limit_ns = LOGIN_LIMIT_NS;
+        k.require_lease_support = false;
+        k.lease = k.run_dir = NULL; /* a refused login must not make the sidecar back off */
+        if (blocking_open(&k, &db, &error) == BLOCKING_OK && login_read_own_host(db, ret) &&
+            strcmp(ret, "localhost") != 0)
+            return true;
+    }
+    return false;
+}
+
+/* An upgrade or a repair must not undo an earlier --account-host. */
+static int find_tcp_host(const struct cli_options *o, const struct config *c, struct blocking *db,
+                         const char *password, char ret[LOGIN_HOST_SIZE])
+{
+    bool known = login_read_tcp_host(db, c->user, ret);
+    bool first_init = blocking_facts(db)->schema == WORKER_SCHEMA_NONE;
+    int r = session_require_reads(db, "cannot read the sidecars' accounts, so nothing was changed");
+
+    if (r != CLI_OK || known)
+        return r;
+    if (!first_init && !o->account_host && password && count_sockets(c) < c->endpoint_count &&
+        !find_tcp_host_by_login(c, password, ret))
+        return output_fail(
+            CLI_FAILED,
+            "it is unknown from which hosts %s may log in: this administrator may not read the database "
+            "mysql. Nothing was changed\n"
+            "      do: add --account-host with the value of the first init, or '%%' for any host",
+            c->user);
+    output_error("warning: this administrator may not read the database mysql, so init cannot check whether "
+                 "%s has another password or another use",
+                 c->user);
+    return CLI_OK;
+}
+
+static int check_socket_login(const struct config *c, struct blocking *db)
+{
+    bool hidden = count_sockets(c) > 0 && login_is_hidden_on_socket(db, c->user);
+    int r = session_require_reads(db, "all is installed, but it is unknown whether the sidecars can log in");
+
+    if (r != CLI_OK || !hidden)
+        return r;
+    return output_fail(CLI_FAILED,
+                       "all is installed, but no sidecar can log in through a unix socket: there the server "
+                       "prefers the anonymous account ''@localhost to %s\n"
+                       "      do: DROP USER ''@localhost, if nothing uses it. Or repeat this once with "
+                       "--account-host localhost",
+                       c->user);
+}
+
+/* Picks the narrowest account host. Sockets need only localhost, and TCP gets @tcp_host. */
+static void set_account_hosts(const struct cli_options *o, const struct config *c, const char *tcp_host,
+                              struct schema_plan *plan)
+{
+    size_t sockets = count_sockets(c);
+
     plan->sidecar.host = o->account_host ?: sockets == c->endpoint_count ? "localhost" : tcp_host;
     if (sockets > 0 && strcmp(plan->sidecar.host, "%") != 0 && strcmp(plan->sidecar.host, "localhost") != 0) {
         plan->sidecar_local = plan->sidecar;
@@ -186,6 +254,8 @@ static int apply_schema(const struct cli_options *o, const struct config *c, str
             "the leases belonged to cluster %s. This cluster, %s, is accepted now: members lead through it",
             old_cluster, new_cluster);
     r = raise_epoch_if_restored(c, db, o->restored);
+    if (r == CLI_OK)
+        r = check_socket_login(c, db);
     return r == CLI_OK ? print_result(o, plan) : r;
 }
 
@@ -243,13 +313,11 @@ int verb_init(const struct cli_options *o)
         r = check_server(&config, db);
     if (r != CLI_OK)
         return r;
-    /* An upgrade or a repair must not undo an earlier --account-host. */
     char host[LOGIN_HOST_SIZE];
-    struct blocking_error error = {0};
 
-    r = login_read_tcp_host(db, config.user, host, &error);
-    if (r != BLOCKING_OK)
-        return session_report_error("cannot read the sidecars' accounts, so nothing was changed", r, &error);
+    r = find_tcp_host(o, &config, db, plan.sidecar.password, host);
+    if (r != CLI_OK)
+        return r;
     set_account_hosts(o, &config, host, &plan);
     return apply_schema(o, &config, &plan, db);
 }

@@ -354,6 +354,13 @@ int verb_status(const struct cli_options *o)
 
     if (s)
         return show_local_status(o, &config, s, age_s, fresh);
+    if (status_file_is_unreadable(&config)) {
+        output_error("%s/status.json cannot be read, so it is unknown whether a sidecar runs on this host; "
+                     "asking the database",
+                     config.run_dir);
+        r = show_database_status(o, &config);
+        return r == CLI_NO_LEADER ? CLI_FAILED : r;
+    }
     output_error("no sidecar of lease %s runs on this host; asking the database", config.name);
     return show_database_status(o, &config);
 }

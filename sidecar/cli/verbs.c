@@ -8,6 +8,7 @@
 #include "selftest/selftest.h"
 #include "util/build_version.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 
 #define CONFIG_FLAGS (FLAG_CONFIG | FLAG_LEASE)
 #define QUERY_FLAGS  (CONFIG_FLAGS | FLAG_TIMEOUT | FLAG_JSON)
@@ -256,9 +257,11 @@ int cli_main(int argc, char *argv[])
         return flush_output(print_verb_help(v));
     if (r != CLI_OK)
         return v->usage_exit_code ? v->usage_exit_code : r;
-    if (o.all)
-        return flush_output(all_leases_run(v, &o));
-    if (o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command)
+    if (v->run != verb_run || o.check_config)
+        unreadable_keep_notes();
+    if (!o.all && o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command)
         session_find_config(&o);
-    return flush_output(v->run(&o));
+    r = flush_output(o.all ? all_leases_run(v, &o) : v->run(&o));
+    session_warn_of_unreadable_files();
+    return r;
 }

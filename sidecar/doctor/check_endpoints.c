@@ -15,9 +15,12 @@ static enum finding_level endpoint_problem_level(const struct doctor_facts *fact
     return doctor_any_node_usable(facts) ? FINDING_WARN : FINDING_FAIL;
 }
 
-static const char *connect_advice(const struct doctor_node *n)
+static const char *connect_advice(const struct doctor_facts *facts, const struct doctor_node *n)
 {
     const char *advice = advice_for_connect(n->error);
+
+    if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
+        return "repair password_file first: this login had no password";
 
     return advice ? advice
                   : "check that mariadbd runs there, and that this host can reach its port or socket";
@@ -109,7 +112,7 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
         if (strcmp(n->endpoint, endpoint) != 0)
             continue;
         if (!n->reached && n->error == ER_ACCESS_DENIED_ERROR)
-            findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_advice(n),
+            findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_advice(facts, n),
                          "the controller of this host uses this node, and it refuses the sidecar's login. "
                          "Open connections keep working; after a restart this member is not elected");
         else if (!n->reached || (n->server.galera && !n->server.primary))
@@ -124,7 +127,7 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
 {
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached) {
-            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_advice(n),
+            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_advice(facts, n),
                          "a sidecar cannot use it: %s (error %u)",
                          n->error_text[0] ? n->error_text : "no answer in time", n->error);
             continue;

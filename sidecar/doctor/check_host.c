@@ -59,6 +59,8 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
     bool reason_reported =
         facts->database.connected || !h->reason[0]; /* report_no_leader() reports the reason */
 
+    if (h->status_unknown)
+        return;
     if (!h->sidecar_running) {
         findings_add(f, FINDING_WARN, "sidecar", NULL, "start it: galera-lease run with this configuration",
                      "no sidecar of lease %s runs on this host", facts->config->name);
@@ -107,7 +109,7 @@ static void check_hook_result(const struct doctor_facts *facts, struct findings 
     const char *hook = facts->config->check;
     bool changing = role_is_changing(h);
 
-    if (h->sidecar_running && !h->status_fresh &&
+    if ((h->sidecar_running || h->status_unknown) && !h->status_fresh &&
         (h->check == DOCTOR_HOOK_RUNNING || h->check == DOCTOR_HOOK_STOPPED)) {
         findings_add(f, FINDING_SKIP, "hooks", hook, NULL,
                      "this member's role is unknown: the check hook's result is not compared with it");

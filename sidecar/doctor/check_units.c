@@ -11,7 +11,7 @@
 static void check_active_without_lease(const struct doctor_host *h, const struct doctor_unit *u,
                                        struct findings *f)
 {
-    if (!wordlist_has("active activating reloading", u->active_state) ||
+    if (!wordlist_has("active activating reloading", u->active_state) || h->status_unknown ||
         (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
         return;
     findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl stop %s", u->name),

@@ -13,6 +13,22 @@ static const char *const part_names[DOCTOR_PARTS] = {
     [DOCTOR_PART_HEAD] = "the newest snapshot of the files",
 };
 
+/* Monitoring often runs without root. The sidecar reports on the files that only it may read. */
+static void check_local_files(const struct doctor_facts *facts, struct findings *f)
+{
+    for (size_t i = 0; i < facts->unreadable.count; i++) {
+        const struct unreadable *file = &facts->unreadable.list[i];
+
+        findings_add(f, file->forbidden ? FINDING_SKIP : FINDING_WARN, "unknown", file->path,
+                     file->forbidden ? NULL : unreadable_remedy(file),
+                     "cannot read it, so what depends on it is not checked: %s", unreadable_reason(file));
+    }
+    if (facts->host.status_unknown)
+        findings_add(f, FINDING_WARN, "unknown", facts->config->run_dir,
+                     "make that file readable for this user",
+                     "without status.json, it is unknown whether a sidecar runs on this host");
+}
+
 void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
@@ -26,4 +42,5 @@ void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f)
         if (d->unknown[part][0])
             findings_add(f, FINDING_WARN, "unknown", d->endpoint, REPEAT_ADVICE, "cannot read %s: %s",
                          part_names[part], d->unknown[part]);
+    check_local_files(facts, f);
 }

@@ -1,4 +1,5 @@
 /* When the certificates in the configured files expire. */
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
@@ -38,6 +39,9 @@ static bool is_superseded(const STACK_OF(X509_INFO) * all, const X509 *ca, int64
 static void add_earliest_expiry(struct doctor_facts *facts, enum doctor_certificate_use use, const char *path)
 {
     BIO *file = path[0] ? BIO_new_file(path, "rb") : NULL;
+
+    if (path[0] && !file)
+        unreadable_note(path, errno);
     STACK_OF(X509_INFO) *all = file ? PEM_X509_INFO_read_bio(file, NULL, NULL, (void *)"") : NULL;
     struct doctor_certificate earliest = {.use = use, .path = path, .expires_s = INT64_MAX};
     bool bundle = use == CERTIFICATE_DATABASE_CA || use == CERTIFICATE_WEB_CA;

@@ -41,6 +41,7 @@ static void read_status(struct doctor_facts *facts)
     json_t *s = status_file_read(facts->config, &h->status_age_s, &h->status_fresh);
 
     h->sidecar_running = s != NULL;
+    h->status_unknown = !s && status_file_is_unreadable(facts->config);
     h->run_dir_full = status_file_disk_full(facts->config->run_dir);
     h->pid = json_integer_value(json_object_get(s, "pid"));
     h->guardian_up = json_is_true(json_object_get(s, "guardian"));
@@ -109,9 +110,9 @@ static void probe_executables(struct doctor_facts *facts)
 
     snprintf(h->libexec_dir, sizeof h->libexec_dir, "%s", config_libexec_dir(facts->config));
     format_libexec_path(facts, "galera-lease-guardian", path, sizeof path);
-    h->guardian_executable = access(path, X_OK) == 0;
+    h->guardian_executable = fsio_exists(path) && access(path, X_OK) == 0;
     format_libexec_path(facts, "galera-lease-launch", path, sizeof path);
-    h->launcher_executable = access(path, X_OK) == 0;
+    h->launcher_executable = fsio_exists(path) && access(path, X_OK) == 0;
 }
 
 /* The sidecar writes to state_dir before each start of the controller, and creates it if it is missing. */

@@ -84,6 +84,8 @@ void doctor_collect_units(struct doctor_facts *facts)
     int r = unit_set_read(&set, &m, c->controller_unit);
 
     if (r < 0) {
+        if (r != -EHOSTDOWN && r != -EINVAL)
+            unreadable_note(c->controller_unit, -r);
         for (struct wordlist_cursor name = {.rest = c->controller_unit};
              h->unit_count < UNIT_SET_MAX && wordlist_next(&name);) {
             struct doctor_unit *d = &h->units[h->unit_count++];

@@ -17,6 +17,7 @@
 #include "schema/survey.h"
 #include "db/link/worker.h"
 #include "sync/head.h"
+#include "util/unreadable.h"
 
 #define DOCTOR_VALUES_MAX           48
 #define DOCTOR_PROVIDER_OPTIONS_MAX 8192
@@ -138,6 +139,7 @@ enum doctor_hook_result {
 
 /* This host. */
 struct doctor_host {
+    bool status_unknown;                      /* the status file cannot be read, so a sidecar may run */
     bool sidecar_running;                     /* a sidecar of this lease runs here, going by its pid */
     bool status_fresh;                        /* ... and has written its status lately */
     bool run_dir_full;                        /* run_dir is too full for the status file */
@@ -201,7 +203,9 @@ struct doctor_facts {
     struct doctor_database database;
     struct doctor_host host;
     struct doctor_sync sync;
-    int64_t now_s; /* Unix time */
+    struct unreadable_list unreadable;
+    bool password_unknown; /* password_file cannot be used, so the logins had no password */
+    int64_t now_s;         /* Unix time */
     size_t certificate_count;
     struct doctor_certificate certificates[DOCTOR_CERTIFICATES_MAX];
 };

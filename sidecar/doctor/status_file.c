@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "util/fsio.h"
+#include "util/unreadable.h"
 #include "util/utf8.h"
 
 #define STATUS_FILE_MAX 32768
@@ -17,17 +18,47 @@ static long long status_integer(const json_t *o, const char *key)
     return json_integer_value(json_object_get(o, key));
 }
 
-json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
+/* Returns 0 or -errno. */
+static int load(const struct config *c, json_t **ret)
 {
     static char text[STATUS_FILE_MAX];
-    char path[CONFIG_PATH_MAX + 16];
+    const char *path = FSIO_PATH(c->run_dir, "status.json");
+    int r = fsio_read(path, text, sizeof text, NULL);
 
-    snprintf(path, sizeof path, "%s/status.json", c->run_dir);
-    json_t *s =
-        fsio_read(path, text, sizeof text, NULL) < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    *ret = r < 0 ? NULL : json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    long long pid = status_integer(*ret, "pid");
+
+    if (r == -EFBIG || (r == 0 && (pid <= 0 || pid > INT32_MAX))) {
+        json_decref(*ret);
+        *ret = NULL;
+        r = -EBADMSG;
+        unreadable_note(path, EBADMSG);
+    }
+    return r;
+}
+
+json_t *status_file_read_any(const struct config *c)
+{
+    json_t *status;
+
+    load(c, &status);
+    return status;
+}
+
+bool status_file_is_unreadable(const struct config *c)
+{
+    json_auto_t *status = NULL;
+    int r = load(c, &status);
+
+    return r < 0 && r != -ENOENT && r != -ENOTDIR;
+}
+
+json_t *status_file_read(const struct config *c, long long *ret_age_s, bool *ret_fresh)
+{
+    json_t *s = status_file_read_any(c);
     long long pid = status_integer(s, "pid");
 
-    if (pid <= 0 || pid > INT32_MAX || (kill((pid_t)pid, 0) < 0 && errno != EPERM)) {
+    if (!s || (kill((pid_t)pid, 0) < 0 && errno != EPERM)) {
         json_decref(s);
         return NULL;
     }
@@ -66,8 +97,10 @@ bool status_file_disk_full(const char *directory)
 {
     struct statvfs v;
 
-    if (statvfs(directory, &v) < 0)
+    if (statvfs(directory, &v) < 0) {
+        unreadable_note(directory, errno);
         return false;
+    }
     uint64_t blocks = geteuid() == 0 ? v.f_bfree : v.f_bavail; /* some are kept for root */
 
     return (v.f_blocks > 0 && blocks * v.f_frsize < STATUS_FILE_MAX) || (v.f_files > 0 && v.f_favail == 0);

@@ -20,3 +20,9 @@ void status_file_update_files(const struct config *config, struct files_summary 
 
 /* Is @directory full? Then even a healthy sidecar cannot write there. */
 bool status_file_disk_full(const char *directory);
+
+/* Also the last status of a sidecar that has ended. NULL: there is none, or it cannot be read. */
+json_t *status_file_read_any(const struct config *config);
+
+/* Then it is unknown whether a sidecar runs here. */
+bool status_file_is_unreadable(const struct config *config);

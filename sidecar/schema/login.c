@@ -102,21 +102,27 @@ static const char *choose_tcp_host(const struct table *accounts)
     return restricted ?: "%";
 }
 
-int login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE],
-                        struct blocking_error *ret_error)
+bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE])
 {
-    _cleanup_(table_freep) struct table *accounts = NULL;
-    int r = BLOCKING_OK;
+    bool valid = rows_name_ok(user); /* schema_apply() refuses any other name */
+    _cleanup_(table_freep) struct table *accounts =
+        valid ? blocking_query_or_null(db, blocking_dialect(db)->accounts->sidecar_logins, user) : NULL;
 
-    if (rows_name_ok(user)) { /* schema_apply() refuses any other name */
-        const char *sql = FORMAT(WORKER_SQL_MAX, blocking_dialect(db)->accounts->sidecar_logins, user);
-
-        do /* each try waits for the lock on the server, and the time limit of @db ends the loop */
-            r = blocking_query(db, false, sql, &accounts, ret_error);
-        while (r == BLOCKING_FAILED && blocking_is_conflict(ret_error));
-    }
-    if (r != BLOCKING_OK && !(r == BLOCKING_FAILED && answer_permanent(ret_error->error)))
-        return r;
     snprintf(ret, LOGIN_HOST_SIZE, "%s", choose_tcp_host(accounts));
-    return BLOCKING_OK;
+    return accounts || !valid;
+}
+
+bool login_read_own_host(struct blocking *db, char ret[static LOGIN_HOST_SIZE])
+{
+    _cleanup_(table_freep) struct table *t =
+        blocking_query_or_null(db, "SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', -1)");
+
+    snprintf(ret, LOGIN_HOST_SIZE, "%s", table_text(t, 0, 0));
+    return ret[0] != '\0';
+}
+
+bool login_is_hidden_on_socket(struct blocking *db, const char *user)
+{
+    return login_compare_account(db, "", "localhost", NULL) != LOGIN_NONE &&
+           login_compare_account(db, user, "localhost", NULL) == LOGIN_NONE;
 }

@@ -25,8 +25,13 @@ enum login login_compare_account(struct blocking *db, const char *user, const ch
 #define LOGIN_HOST_SIZE 256
 
 /*
- * The host pattern of the sidecars' account for TCP. It is "%" if they have none, or if we may not read the
- * grant tables. Returns as blocking_query(): any other failure says nothing about the accounts.
+ * The host pattern of the sidecars' account for TCP. It is "%" if they have none. False: we may not read the
+ * grant tables, or see blocking_failed_read().
  */
-int login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE],
-                        struct blocking_error *ret_error);
+bool login_read_tcp_host(struct blocking *db, const char *user, char ret[static LOGIN_HOST_SIZE]);
+
+/* The host pattern of the account that @db has logged in with. False: the query has failed. */
+bool login_read_own_host(struct blocking *db, char ret[static LOGIN_HOST_SIZE]);
+
+/* On a unix socket the server prefers an anonymous account for localhost to that of @user for any host. */
+bool login_is_hidden_on_socket(struct blocking *db, const char *user);

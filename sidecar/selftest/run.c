@@ -45,6 +45,8 @@ static const char *why_unusable(const struct test_node *node)
 {
     const struct worker_facts *facts = blocking_facts(node->db);
 
+    if (facts->revision_unknown)
+        return "the revision of the schema cannot be read";
     if (facts->revision < SCHEMA_REVISION_FOR_SELFTEST)
         return "the schema lacks the scratch tables: run galera-lease init";
     if (facts->galera && facts->instance != blocking_facts(node->watcher)->instance)
@@ -245,6 +247,8 @@ static bool write_at_end(const struct run *run, const struct test_node *node, co
     do
         r = blocking_exec(node->watcher, sql, NULL, &error);
     while (r == BLOCKING_FAILED && blocking_is_conflict(&error) && ++tries < CLEAN_UP_TRIES);
+    if (r > 0)
+        run->progress(FORMAT(1024, "%s: %s", error.endpoint, error.text));
     return r == BLOCKING_OK;
 }
 

@@ -11,6 +11,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 #include "util/wordlist.h"
 
 #define ADMIN_UNIT_DIRECTORY "/etc/systemd/system/"
@@ -157,6 +158,8 @@ static const char *find_overriding_setting(const char *path, bool daemon)
         if (fields == 2 && daemon && strcmp(key, "Restart") == 0 && strcmp(value, "no") != 0)
             return "Restart";
     }
+    if (!f || ferror(f))
+        unreadable_note(path, errno);
     return NULL;
 }
 
@@ -180,7 +183,7 @@ void drop_in_list_units(const char *lease, char names[UNIT_SET_NAMES_SIZE])
     char unit[UNIT_NAME_SIZE];
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(ADMIN_UNIT_DIRECTORY "*.d/" DROP_IN_NAME, 0, NULL, &found);
+    fsio_glob(ADMIN_UNIT_DIRECTORY, "*.d/" DROP_IN_NAME, 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *name = found.gl_pathv[i] + strlen(ADMIN_UNIT_DIRECTORY);
 

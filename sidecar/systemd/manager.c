@@ -9,6 +9,7 @@
 
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 
 #define SERVICE    "org.freedesktop.systemd1"
 #define OBJECT     "/org/freedesktop/systemd1"
@@ -99,7 +100,7 @@ static int call_once(struct manager *m, const struct call *c, sd_bus_message **r
 /* systemd drops its connections when it executes itself anew. All our calls can be repeated. */
 static int call(struct manager *m, const struct call *c, sd_bus_message **ret)
 {
-    if (access("/run/systemd/system", F_OK) < 0)
+    if (!fsio_exists("/run/systemd/system"))
         return manager_set_error(m, -EHOSTDOWN, "this host was not booted with systemd");
     for (;;) {
         int r = call_once(m, c, ret);

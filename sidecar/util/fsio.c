@@ -11,12 +11,22 @@
 #include <unistd.h>
 
 #include "util/cleanup.h"
+#include "util/macro.h"
 #include "util/strbuf.h"
+#include "util/unreadable.h"
 
 const char *fsio_join(const char *dir, const char *name, char ret[PATH_MAX])
 {
     snprintf(ret, PATH_MAX, "%s/%s", dir, name);
     return ret;
+}
+
+/* The kernel's files also use errors as answers, so their readers judge them. Returns 0, for glob(). */
+static int note_failure(const char *path, int error)
+{
+    if (!starts_with(path, "/proc/") && !starts_with(path, "/sys/"))
+        unreadable_note(path, error);
+    return 0;
 }
 
 int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret)
@@ -28,15 +38,18 @@ int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret)
     for (; *path; path++)
         strbuf_add(&escaped, "%s%c", strchr("*?[\\", *path) ? "\\" : "", *path);
     strbuf_add(&escaped, "%s", pattern);
-    return strbuf_length_or_error(&escaped) < 0 ? GLOB_NOSPACE : glob(buf, flags, NULL, ret);
+    return strbuf_length_or_error(&escaped) < 0 ? GLOB_NOSPACE : glob(buf, flags, note_failure, ret);
 }
 
 bool fsio_exists(const char *path)
 {
-    return access(path, F_OK) == 0;
+    if (access(path, F_OK) == 0)
+        return true;
+    note_failure(path, errno);
+    return false;
 }
 
-int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
+static int read_file(const char *path, char *buf, size_t size, size_t *ret_length)
 {
     _cleanup_(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
     size_t length = 0;
@@ -58,6 +71,23 @@ int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
     if (ret_length)
         *ret_length = length;
     return 0;
+}
+
+int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length)
+{
+    int r = read_file(path, buf, size, ret_length);
+
+    if (r < 0 && r != -EFBIG)
+        note_failure(path, -r);
+    return r;
+}
+
+bool fsio_read_beginning(const char *path, char *buf, size_t size)
+{
+    int r = fsio_read(path, buf, size, NULL);
+
+    buf[size - 1] = '\0';
+    return r == 0 || r == -EFBIG;
 }
 
 int fsio_write_all(int fd, const char *text, size_t length)

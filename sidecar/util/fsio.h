@@ -1,5 +1,5 @@
 #pragma once
-/* Small files: read whole and bounded, replaced atomically. 0 or negative errno. */
+/* Small files: read whole and bounded, replaced atomically. 0 or negative errno. See also unreadable.h. */
 #include <glob.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -18,6 +18,9 @@ int fsio_glob(const char *path, const char *pattern, int flags, glob_t *ret);
 
 /* Reads at most size-1 bytes and ends them with NUL; -EFBIG when the file holds more. */
 int fsio_read(const char *path, char *buf, size_t size, size_t *ret_length);
+
+/* The same, but a longer file is cut. False: it cannot be read. */
+bool fsio_read_beginning(const char *path, char *buf, size_t size);
 
 /*
  * Writes @path.tmp, renames it over @path. With @durable both the file and its directory are synced before

@@ -12,6 +12,7 @@ driver_dep = declare_dependency(link_with: libdriver, include_directories: inclu
 shared_library('leader_probe', 'leader_probe.c', dependencies: dep_dl)
 dep_mariadb_headers = dep_mariadb.partial_dependency(includes: true, compile_args: true)
 shared_library('tls_fallback', 'tls_fallback.c', dependencies: [dep_dl, dep_mariadb_headers])
+shared_library('failing_reads', 'failing_reads.c', dependencies: [dep_dl, dep_mariadb_headers])
 lib_old_connector = shared_library('old_connector', 'old_connector.c', include_directories: inc_sidecar,
   dependencies: [dep_dl, dep_mariadb_headers])
 # These two run inside mariadbd, which has no sanitizer.

@@ -2,6 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
+import pymysql
 import pytest
 
 from sql_session import execute
@@ -205,3 +206,23 @@ def test_second_administrator_needs_admin_option(group, lab):
     execute(root, "GRANT galera_lease_sidecar TO 'dba2'@'localhost' WITH ADMIN OPTION")
     done = member.cli(*arguments)
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.mariadb_only("an anonymous account")
+@pytest.mark.parametrize("remedy", ["drop", "account-host"])
+def test_init_reports_anonymous_account(group, lab, remedy):
+    member, node = group.add(1, user="hidden"), lab.nodes[0]
+    member.write_config()
+    node.query("CREATE USER ''@localhost")
+    try:
+        done = member.cli("init")
+        assert done.returncode == 1 and "ready" not in done.stdout, done.stdout
+        assert "DROP USER ''@localhost" in done.stderr and "--account-host localhost" in done.stderr
+        if remedy == "drop":
+            node.query("DROP USER ''@localhost")
+        else:
+            assert member.cli("init", "--account-host", "localhost").returncode == 0
+        assert "is ready" in member.cli("init").stdout
+        pymysql.connect(unix_socket=str(node.socket), user="hidden", password="secret").close()
+    finally:
+        node.query("DROP USER IF EXISTS ''@localhost, hidden, hidden@localhost")

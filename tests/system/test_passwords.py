@@ -208,24 +208,36 @@ def test_password_is_not_in_general_log(installation):
     ).close()
 
 
-def test_unreadable_account_keeps_its_password(installation):
-    """init cannot compare the password, and must not replace it without --change-password."""
+@pytest.fixture
+def blind_admin(installation):
+    """An administrator who may not read the database mysql."""
     installation.init()
-    first, admin = installation.password, f"{installation.user}_dba"
+    admin = f"{installation.user}_dba"
     installation.node.query(f"CREATE USER {admin}@localhost")
-    try:
-        for privilege in ("CREATE USER ON *.*", "UPDATE ON mysql.*", "ALL ON galera_lease.*"):
-            installation.node.query(f"GRANT {privilege} TO {admin}@localhost")
-        installation.node.query(f"GRANT galera_lease_sidecar TO {admin}@localhost WITH ADMIN OPTION")
-        installation.new_password()
-        installation.init("--user", admin)
-        pymysql.connect(
-            unix_socket=str(installation.node.socket), user=installation.user, password=first
-        ).close()
-        assert (
-            "may not read the database mysql"
-            in installation.init("--user", admin, "--change-password").stderr
-        )
-        assert installation.hosts_with_password() == ["localhost"]
-    finally:
-        installation.node.query(f"DROP USER {admin}@localhost")
+    for privilege in ("CREATE USER ON *.*", "UPDATE ON mysql.*", "ALL ON galera_lease.*"):
+        installation.node.query(f"GRANT {privilege} TO {admin}@localhost")
+    installation.node.query(f"GRANT galera_lease_sidecar TO {admin}@localhost WITH ADMIN OPTION")
+    yield admin
+    installation.node.query(f"DROP USER {admin}@localhost")
+
+
+def test_unreadable_account_keeps_its_password(installation, blind_admin):
+    """init cannot compare the password, and must not replace it without --change-password."""
+    first = installation.password
+    installation.new_password()
+    assert "cannot check whether" in installation.init("--user", blind_admin).stderr
+    pymysql.connect(unix_socket=str(installation.node.socket), user=installation.user, password=first).close()
+    assert "keep the old password" in installation.init("--user", blind_admin, "--change-password").stderr
+    assert installation.hosts_with_password() == ["localhost"]
+
+
+def test_unreadable_account_keeps_its_host(installation, blind_admin):
+    """init learns the host from a login of that account. Without one, it asks."""
+    installation.add_other_nodes()
+    done = installation.member.cli("init", "--user", blind_admin, inside=True)
+    assert done.returncode == 1 and "do: add --account-host" in done.stderr, done.stderr
+    installation.init("--user", blind_admin, "--account-host", "10.%")
+    installation.group.lab.nodes[-1].causal("SELECT COUNT(*) FROM galera_lease.lease")
+    done = installation.member.cli("init", "--user", blind_admin, inside=True)
+    assert done.returncode == 0, done.stderr
+    assert installation.hosts_with_password() == ["10.%", "localhost"]

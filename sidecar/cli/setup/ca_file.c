@@ -8,6 +8,8 @@
 
 #include "cli/output.h"
 #include "util/cleanup.h"
+#include "util/fsio.h"
+#include "util/unreadable.h"
 
 #define HEADER          PLAN_FILE_HEADER "enable: the CA of the database servers.\n"
 #define SOURCE_SIZE_MAX ((off_t)1024 * 1024)
@@ -42,6 +44,8 @@ static char *read_certificates(const char *path, const char **ret_reason)
     *ret_reason = from ? "it has no certificate in PEM form" : strerror(errno);
     bool copied = from && fputs(HEADER, to) >= 0 && copy_certificates(from, to);
 
+    if (!from || ferror(from))
+        unreadable_note(path, errno);
     if (from)
         fclose(from);
     if (fclose(to) == 0 && copied)
@@ -84,7 +88,7 @@ int ca_file_plan(struct plan *plan, const char *directory, const char *lease, co
             CLI_FAILED, "the CA file %s cannot be used: %s. Name another with --tls-ca. Nothing was changed",
             from, reason);
     snprintf(ret_path, CONFIG_PATH_MAX, "%sca.pem", directory);
-    if (access(ret_path, F_OK) == 0 && !ca_file_same(from, ret_path))
+    if (fsio_exists(ret_path) && !ca_file_same(from, ret_path))
         snprintf(ret_path, CONFIG_PATH_MAX, "%s%s-ca.pem", directory, lease);
     if (!ca_file_same(from, ret_path))
         plan_write(plan, ret_path, text);

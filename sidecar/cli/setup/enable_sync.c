@@ -56,7 +56,7 @@ static int check_adoption(struct enable_sync *s)
     struct sync_seed seed = local_load_seed(s->config->state_dir);
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
     struct sync_problem problem;
-    int r = files_require_whole(f);
+    int r = files_require_whole(f) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
 
     seed.present = seed.present || s->seeds;
     enum sync_plan plan = protocol_plan(&f->record, &seed, &f->store.stored);

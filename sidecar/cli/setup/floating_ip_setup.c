@@ -57,10 +57,14 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *
 {
     _cleanup_(membership_rows_deinit) struct membership_rows members = {0};
     char holder_mac[NEIGHBOUR_MAC_TEXT_SIZE] = "", mac[NEIGHBOUR_MAC_TEXT_SIZE];
-    bool holder_may_answer =
-        membership_other_holds(s->lease, s->config) &&
-        session_read_members(db, false, s->config->name, &members.list, &members.count) == CLI_OK &&
-        (!is_published(&members, address) || strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
+    bool other_holds = membership_other_holds(s->lease, s->config);
+    int code = other_holds ? session_read_members(db, false, s->config->name, &members.list, &members.count)
+                           : CLI_OK;
+
+    if (code != CLI_OK)
+        return code;
+    bool holder_may_answer = other_holds && (!is_published(&members, address) ||
+                                             strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
     bool holder_unknown = holder_may_answer && !find_holder_mac(s, &members, interface, holder_mac);
     int r = neighbour_probe(interface, address, PROBE_NS, holder_mac, mac);
     struct start_problem problem = {0};
@@ -88,9 +92,11 @@ static int refuse_if_of_other_lease(const struct config *c, const struct floatin
     static struct config_errors errors;
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        if (config_load(found.gl_pathv[i], NULL, &other, &errors) != 0 || strcmp(other.name, c->name) == 0)
+        config_load(found.gl_pathv[i], NULL, &other,
+                    &errors); /* a mistake elsewhere in it frees no address */
+        if (strcmp(found.gl_pathv[i], c->file) == 0 || strcmp(other.name, c->name) == 0)
             continue;
         const struct floating_ip_list taken = config_floating_ips(&other.floating_ip);
 
@@ -146,6 +152,9 @@ int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bo
         const struct interface_address *found = interfaces_find_address(&host, &ip->address);
         bool foreign = found && !owned_has(s->config->run_dir, &ip->address);
 
+        r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
+        if (r != CLI_OK)
+            break;
         if (geteuid() == 0 && !interfaces_may_change())
             start_problem_set(&problem,
                               "root may not add a floating IP here\ngive this container CAP_NET_ADMIN");

@@ -11,6 +11,7 @@
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/subprocess.h"
+#include "util/unreadable.h"
 
 struct plan_step {
     enum { STEP_CALL, STEP_CALL_WITH_PATH, STEP_COMMAND, STEP_WRITE, STEP_REMOVE } kind;
@@ -110,9 +111,13 @@ static bool has_our_header(const char *path)
 {
     struct stat st;
     char head[sizeof PLAN_FILE_HEADER];
-    _cleanup_(fclosep) FILE *f = lstat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
 
-    return f && fgets(head, sizeof head, f) && strcmp(head, PLAN_FILE_HEADER) == 0;
+    if (lstat(path, &st) < 0) {
+        unreadable_note(path, errno);
+        return false;
+    }
+    return S_ISREG(st.st_mode) && fsio_read_beginning(path, head, sizeof head) &&
+           strcmp(head, PLAN_FILE_HEADER) == 0;
 }
 
 static bool has_content(const char *path, const char *text)
@@ -128,9 +133,11 @@ bool plan_write(struct plan *plan, const char *path, const char *text)
     if (has_content(path, text))
         return false;
     if (!is_absent(path) && !has_our_header(path)) {
-        output_error("%s exists, and galera-lease did not write it. Give it another name, then try again. "
-                     "Nothing was changed",
-                     path);
+        if (!unreadable_any()) /* else plan_run() names the cause */
+            output_error(
+                "%s exists, and galera-lease did not write it. Give it another name, then try again. "
+                "Nothing was changed",
+                path);
         plan->refused = true;
         return false;
     }
@@ -199,7 +206,10 @@ static int run_step(const struct plan_step *step)
 
 int plan_run(const struct plan *plan, bool dry_run)
 {
-    int r = plan->refused ? CLI_FAILED : CLI_OK;
+    int r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
+
+    if (plan->refused)
+        r = CLI_FAILED;
 
     for (size_t i = 0; r == CLI_OK && i < plan->count; i++) {
         if (plan->steps[i].line)

@@ -10,6 +10,8 @@
 /* Each file that we write begins with this. A plan overwrites and removes no other file. */
 #define PLAN_FILE_HEADER "# Written by galera-lease "
 
+#define PLAN_UNKNOWN_TEXT "the state of this host is unknown, so no further step was taken"
+
 /* Returns CLI_OK, or an exit code after a message on stderr. Any other result also ends the plan. */
 typedef int (*plan_fn)(void *context);
 

@@ -59,7 +59,7 @@ static bool template_is_installed(const struct config *c)
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
         snprintf(template, sizeof template, "%s" TEMPLATE_FILE, directories[i]);
         snprintf(instance, sizeof instance, "%s/galera-lease@%s.service", directories[i], c->name);
-        if (access(template, F_OK) == 0 || access(instance, F_OK) == 0)
+        if (fsio_exists(template) || fsio_exists(instance))
             return true;
     }
     return false;
@@ -84,7 +84,7 @@ static bool plan_template_link(struct plan *plan, const struct config *c, bool d
 {
     if (template_is_installed(c))
         return false;
-    if (access(GALERA_LEASE_UNITDIR TEMPLATE_FILE, F_OK) == 0) {
+    if (fsio_exists(GALERA_LEASE_UNITDIR TEMPLATE_FILE)) {
         plan_call(plan, link_template, NULL, "link %s to %s", UNIT_LOCAL_DIRECTORY TEMPLATE_FILE,
                   GALERA_LEASE_UNITDIR TEMPLATE_FILE);
         return true;

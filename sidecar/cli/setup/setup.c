@@ -14,6 +14,7 @@
 #include "cli/service.h"
 #include "util/cleanup.h"
 #include "util/format.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
@@ -254,7 +255,7 @@ int setup_plan(struct plan *plan, struct first_host *f, const struct units *unit
             "          " ENDPOINT_FINGERPRINT_COMMAND,
             ca);
     strcpy(f->cluster, blocking_facts(f->db)->cluster);
-    if (access(SETUP_PASSWORD_FILE, F_OK) < 0)
+    if (!fsio_exists(SETUP_PASSWORD_FILE))
         plan_call(plan, make_password, f, "write %s", SETUP_PASSWORD_FILE);
     if (o->tls_ca || (s->endpoint_count > 1 && !s->unencrypted)) {
         r = ca_file_plan(plan, SERVICE_CONFIG_DIR, f->name, ca, f->ca_path);

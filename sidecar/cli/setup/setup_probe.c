@@ -14,6 +14,7 @@
 #include "doctor/check.h"
 #include "util/address.h"
 #include "util/cleanup.h"
+#include "util/fsio.h"
 #include "util/macro.h"
 #include "util/utf8.h"
 
@@ -39,7 +40,7 @@ static bool find_server(const struct cli_options *o, char *buf, size_t size)
         return true;
     }
     for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
-        if (access(sockets[i], F_OK) < 0)
+        if (!fsio_exists(sockets[i]))
             continue;
         snprintf(buf, size, "unix:%s", sockets[i]);
         if (!starts_with(sockets[i], "/tmp/") || setup_socket_is_trusted(sockets[i]))
@@ -123,9 +124,11 @@ static int check_is_first_host(const struct cli_options *o, struct blocking *db)
 
     if (r != CLI_OK || logins.total == 0 || o->change_password)
         return r;
-    return access(SETUP_PASSWORD_FILE, F_OK) == 0 && (logins.same_password > 0 || logins.other_password == 0)
-               ? CLI_OK
-               : setup_refuse_second_host(db);
+    bool has_password =
+        fsio_exists(SETUP_PASSWORD_FILE) && (logins.same_password > 0 || logins.other_password == 0);
+
+    r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
+    return r != CLI_OK || has_password ? r : setup_refuse_second_host(db);
 }
 
 /* Refuses a node that was bootstrapped as a new cluster, or a restored copy. */

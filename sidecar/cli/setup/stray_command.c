@@ -7,6 +7,7 @@
 #include "cli/setup/setup.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/unreadable.h"
 
 #define CMDLINE_MAX 4096
 
@@ -21,6 +22,8 @@ static bool process_runs_program(const char *pid, const char *program)
 
     if (r == -EFBIG)
         size = sizeof arguments - 1; /* the beginning was read */
+    else
+        unreadable_note(path, -r);
     const char *second = arguments + strlen(arguments) + 1;
 
     return size > 0 &&
@@ -32,6 +35,8 @@ int stray_command_refuse(const char *command)
     char program[CONFIG_TEXT_MAX];
     _cleanup_(closedirp) DIR *processes = opendir("/proc");
 
+    if (!processes)
+        unreadable_note("/proc", errno);
     setup_extract_program(command, program, sizeof program);
     for (const struct dirent *e; processes && (e = readdir(processes));) {
         if (!isdigit((unsigned char)e->d_name[0]) || !process_runs_program(e->d_name, program))

@@ -11,6 +11,7 @@
 #include "systemd/inspect.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 #include "util/wordlist.h"
 
 #define SYSTEMD_TIMEOUT_NS (30 * LEASE_NS_PER_S)
@@ -136,7 +137,7 @@ const struct unit_info *units_find_in_configs(const struct units *units, const c
     static struct config_errors errors;
     _cleanup_(globfree) glob_t found = {0};
 
-    glob(SERVICE_CONFIG_DIR "*.conf", 0, NULL, &found);
+    fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         if (strcmp(found.gl_pathv[i], except) == 0)
             continue;

@@ -61,11 +61,11 @@ static int read_host(struct disable *d)
         .units_detached = unit_is_detached(c->run_dir),
         .leads = wordlist_has("promoting leader demoting", service_read_role(c, role)),
         .may_lead = c->priority > 0 && !d->self_unelectable && units_all_loaded(&d->units)};
-    return service_refuse_other_sidecar(c, &d->service);
+    return service_refuse_other_sidecar(c, &d->service) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
 }
 
 /* Without an answer from the database, disable still works: another member may lead then. */
-static int decide(struct disable *d, bool *ret_row_was_taken)
+static int decide(struct disable *d, bool *ret_look_again)
 {
     _cleanup_(blocking_closep) struct blocking *db = NULL;
     struct departure_facts *f = &d->facts;
@@ -89,7 +89,11 @@ static int decide(struct disable *d, bool *ret_row_was_taken)
         f->forgotten_holder = d->options->dry_run
                                   ? LIVENESS_NONE_ALIVE
                                   : membership_watch_free_row(db, d->options, &d->config, &d->watched_row);
-    *ret_row_was_taken = f->forgotten_holder == LIVENESS_ALIVE;
+    /* One failed query must not make the last member block its controller. */
+    bool read_failed = db && (!f->db_answered || f->successors == LIVENESS_UNKNOWN ||
+                              f->forgotten_holder == LIVENESS_UNKNOWN);
+
+    *ret_look_again = read_failed || f->forgotten_holder == LIVENESS_ALIVE;
     d->departure = departure_decide(f);
     if (d->departure == DEPARTURE_LAST_MEMBER && d->retire_failed)
         d->departure = DEPARTURE_OTHER_MAY_LEAD;
@@ -98,10 +102,10 @@ static int decide(struct disable *d, bool *ret_row_was_taken)
 
 static int read_state_and_decide(struct disable *d)
 {
-    bool row_was_taken = false;
-    int r = decide(d, &row_was_taken);
+    bool look_again = false;
+    int r = decide(d, &look_again);
 
-    return r == CLI_OK && row_was_taken ? decide(d, &row_was_taken) : r;
+    return r == CLI_OK && look_again ? decide(d, &look_again) : r;
 }
 
 /* Changes no account. */
@@ -220,9 +224,11 @@ static int check_files_of_last_member(const struct disable *d)
 
 static int report_unstored_files(const struct disable *d)
 {
-    if (!d->had_files || d->options->dry_run || d->departure == DEPARTURE_LAST_MEMBER ||
-        !files_flush_was_missed(&d->config))
+    if (!d->had_files || d->options->dry_run || d->departure == DEPARTURE_LAST_MEMBER)
         return CLI_OK;
+    if (!files_flush_was_missed(&d->config))
+        return session_require_readable_files("this host is disabled, but it is unknown whether its last "
+                                              "changes of the synced files are stored");
     return output_fail(
         CLI_FAILED,
         "this host is disabled, but its last changes of the synced files are not stored. The next "

@@ -20,9 +20,12 @@
 #include "controller/unit.h"
 #include "doctor/check.h"
 #include "doctor/collect.h"
+#include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/fsio.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 #include "util/wordlist.h"
 
 #define POLL_MS          100
@@ -72,9 +75,10 @@ static int choose_config(struct enable *e)
         setup_derive_lease_name(o, name, sizeof name);
         snprintf(o->config_path, sizeof o->config_path, SERVICE_CONFIG_DIR "%s.conf", name);
     }
-    e->is_first_host = access(o->config_path, F_OK) < 0 && (o->units[0] || o->command) &&
+    e->is_first_host = !fsio_exists(o->config_path) && (o->units[0] || o->command) &&
                        starts_with(o->config_path, SERVICE_CONFIG_DIR);
-    if (e->is_first_host && o->units[0])
+    r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
+    if (r == CLI_OK && e->is_first_host && o->units[0])
         r = units_expand_and_check(o, &e->requested_units);
     return r == CLI_OK ? check_other_leases(o, &e->requested_units) : r;
 }
@@ -97,6 +101,8 @@ static int read_and_check_host(struct enable *e)
         r = units_check_configured(c, &e->units, e->is_first_host);
     if (r == CLI_OK)
         r = service_refuse_other_sidecar(c, &e->service);
+    if (r == CLI_OK)
+        r = session_require_readable_files(PLAN_UNKNOWN_TEXT);
     if (r == CLI_OK && c->controller_command[0] && !e->service.running)
         r = stray_command_refuse(c->controller_command);
     return r;
@@ -306,7 +312,8 @@ static void warn_about_two_controllers(const struct enable *e, const struct unit
     char role[ROWS_WORD_MAX + 1];
 
     if (!units_any_active(units) || retired_here(e) ||
-        (e->config.name[0] && service_read_role(&e->config, role)[0]) ||
+        (e->config.name[0] &&
+         (service_read_role(&e->config, role)[0] || status_file_is_unreadable(&e->config))) ||
         units_read(&e->options, units->names, &now) != CLI_OK || !units_any_active(&now))
         return;
     output_error(
@@ -390,7 +397,7 @@ static int plan_and_run(struct enable *e, json_t *lines)
     if (r != CLI_OK)
         return r;
     plan_host(&plan, e);
-    if (!plan.refused)
+    if (!plan.refused && !unreadable_any())
         warn_about_side_effects(e);
     r = plan_run(&plan, o->dry_run);
     if (r == CLI_OK && !(e->is_first_host && o->dry_run))

@@ -12,6 +12,7 @@
 
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/unreadable.h"
 #include "util/utf8.h"
 
 static bool host_ok(const char *host, size_t size, bool v6)
@@ -190,10 +191,11 @@ int endpoint_password_read_and_check(const char *path, char *ret_password, const
     /* O_NONBLOCK: do not hang if the path is a FIFO. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     *ret_warning = NULL;
-    if (fd < 0)
-        return ENDPOINT_UNREADABLE;
-    int r = read_password(fd, buffer, ret_password, ret_warning);
-    close(fd);
+    int r = fd < 0 ? ENDPOINT_UNREADABLE : read_password(fd, buffer, ret_password, ret_warning);
+    if (r == ENDPOINT_UNREADABLE)
+        unreadable_note(path, errno);
+    if (fd >= 0)
+        close(fd);
     explicit_bzero(buffer, sizeof(buffer));
     return r;
 }

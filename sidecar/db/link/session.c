@@ -124,8 +124,10 @@ static bool read_revision(struct link *link, struct worker_result *result)
     uint64_t revision = 0;
 
     if (!link_run_auxiliary(link, "SELECT revision FROM galera_lease.schema_code WHERE object = 'SCHEMA'",
-                            result, &table))
+                            result, &table)) {
+        link->facts.revision_unknown = !answer_permanent(result->error);
         return !answer_disconnected(result->error) && link_ignore_error(result);
+    }
     table_u64(table, 0, 0, &revision);
     link->facts.revision = (uint32_t)min_u64(revision, UINT32_MAX);
     return true;

@@ -84,6 +84,7 @@ struct worker_facts {
     bool synced;                            /* it has caught up with the cluster */
     uint32_t schema;                        /* WORKER_SCHEMA_NONE: none */
     uint32_t revision;                      /* of the schema; 0: none is recorded */
+    bool revision_unknown;                  /* its query has failed */
     bool auth_restricted;                   /* our connector may use TCP without TLS (link_open.c) */
     char version[64];                       /* sanitised */
     char cluster_status[32];                /* wsrep_cluster_status, sanitised */

@@ -82,10 +82,11 @@ static void test_status_without_sidecar_queries_database(void **state)
     assert_int_equal(waitpid(exited_pid, NULL, 0), exited_pid);
     write_status(exited_pid, 0);
     assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
+    assert_non_null(strstr(err, "no sidecar of lease cmon runs on this host"));
     for (size_t i = 0; i < ARRAY_SIZE(broken); i++) {
         assert_int_equal(fsio_replace(status_path, broken[i], strlen(broken[i]), 0644, false), 0);
         assert_int_equal(RUN_PROGRAM("status", "--config", "CONFIG"), CLI_UNREACHABLE);
-        assert_non_null(strstr(err, "no sidecar of lease cmon runs on this host"));
+        assert_non_null(strstr(err, "it is unknown whether a sidecar runs on this host"));
         assert_string_equal(out, "");
     }
     unlink(status_path);

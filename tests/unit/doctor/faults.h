@@ -174,7 +174,7 @@ FAULT(no_primary_key, facts.database.tables[1].primary_key = false)
 FAULT(no_lease, facts.database.lease_found = false)
 FAULT(definer_missing, facts.database.lease_found = false; facts.database.lease_error = ER_NO_SUCH_USER;
       strcpy(facts.database.lease_error_text, "The user specified as a definer does not exist"))
-FAULT(table_query_timed_out, facts.database.tables_read = false; facts.database.table_count = 0)
+FAULT(tables_not_listed, facts.database.tables_read = false; facts.database.table_count = 0)
 FAULT(cluster_not_recorded, facts.database.cluster_recorded = false)
 FAULT(table_missing, facts.database.schema.known = false;
       strcpy(facts.database.tables[3].name, "foreign_table"))

@@ -117,7 +117,7 @@ static const struct {
     {CASE(no_lease), FINDING_FAIL, "lease", "no row for the lease cmon", "galera-lease init"},
     {CASE(definer_missing), FINDING_FAIL, "lease",
      "cannot be read: The user specified as a definer does not exist (error 1449)", "run galera-lease init"},
-    {CASE(table_query_timed_out), FINDING_SKIP, "schema", "the tables timed out", NULL},
+    {CASE(tables_not_listed), FINDING_SKIP, "schema", "may not list the tables", NULL},
     {CASE(table_missing), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
     {CASE(old_schema), FINDING_NOTICE, "schema", "from an earlier version of galera-lease, or parts",
      "run galera-lease init"},
