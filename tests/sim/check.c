@@ -264,8 +264,6 @@ void check_role(struct world *w, struct host *h, enum lease_role from, enum leas
         if (!replaces)
             check_start(w, h);
     }
-    if (to == LEASE_FOLLOWER && reason == LEASE_REASON_PROMOTE_FAILED)
-        c->promote_failed_at[h->index] = w->now;
     bool stops = from == LEASE_LEADER || (from == LEASE_PROMOTING && to != LEASE_LEADER);
 
     if (stops && w->options.profile && w->options.profile->stable_leader && !is_planned(reason))
@@ -297,8 +295,9 @@ static int highest_priority_host(const struct world *w)
 void check_liveness(struct world *w)
 {
     if (!check_leader(w))
-        check_fail(w->check, RULE_L1, highest_priority_host(w), "no member leads %.1f s after healing",
-                   (double)(w->now - w->check->healed_at) / 1e9);
+        check_fail(w->check, RULE_L1, highest_priority_host(w),
+                   "no member has led for %.1f s, %.1f s after healing",
+                   (double)(w->now - w->outage.began_at) / 1e9, (double)(w->now - w->check->healed_at) / 1e9);
 }
 
 void check_stop_confirmed(struct world *w)

@@ -7,7 +7,7 @@
  *   S3  no guarded write of an old epoch commits after a takeover
  *   S4  never released while the controller is not stopped
  *   S5  no hook twice for one start
- *   L1  after healing a member leads in time
+ *   L1  after healing no outage lasts longer than a failover (outage.c)
  *   L2  no leader change without a cause; a twin is never seen where there is none
  *   L3  a leader that cannot write ends its pulses after stall_timeout, or at once if its writes are denied
  *   L4  a lost leader is replaced in the promised time
@@ -76,9 +76,8 @@ struct check {
     bool cloned;          /* there has been a clone */
     uint64_t twins_until; /* two clones may act until then: they have not noticed each other yet */
     uint64_t healed_at;
-    uint64_t promote_failed_at[HOSTS_MAX]; /* when the member last gave the lease up for that reason */
-    uint64_t pulses_until[HOSTS_MAX];      /* no round may extend its lease after this */
-    uint64_t leader_lost_at;               /* 0: no failover is timed */
+    uint64_t pulses_until[HOSTS_MAX]; /* no round may extend its lease after this */
+    uint64_t leader_lost_at;          /* 0: no failover is timed */
     const struct host *first_candidate;
     uint64_t demoted_epoch[HOSTS_MAX];
     uint32_t demoted_by[HOSTS_MAX];

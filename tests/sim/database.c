@@ -68,7 +68,6 @@ void database_write_locally(struct world *w, unsigned node, const struct lease_r
 
     simlog(w, "db", "epoch %" PRIu64 " counter %" PRIu64 " stays on node %u", row->version.epoch,
            row->version.counter, node);
-    w->db.longest_ttl_ns = max_u64(w->db.longest_ttl_ns, row->ttl_ms * MS);
     n->local_row = *row;
     n->local_row.epoch_table = row->version.epoch > epoch_table ? row->version.epoch : epoch_table;
     n->local_row_until = database_applied(w, node)->commit + 1;
@@ -119,7 +118,6 @@ void database_append(struct world *w, const struct lease_row *row, bool exists, 
     e->moves_epoch = e->row.epoch_table != before.row.epoch_table;
     e->takeover = is_takeover ? ++w->next_id : before.takeover;
     e->highest = e->row.epoch_table > before.highest ? e->row.epoch_table : before.highest;
-    db->longest_ttl_ns = max_u64(db->longest_ttl_ns, row->ttl_ms * MS);
     stats.takeovers += is_takeover;
     if (is_takeover)
         enable_claim_committed(w, row);

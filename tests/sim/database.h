@@ -84,8 +84,7 @@ struct database {
     uint64_t paused_until;                         /* by flow control */
     uint64_t write_stall_since, write_stall_until; /* DDL or flow control, on all nodes */
     uint64_t head;
-    uint64_t longest_ttl_ns; /* that the row has ever had */
-    uint64_t lost_epoch;     /* the highest whose commit was lost */
+    uint64_t lost_epoch; /* the highest whose commit was lost */
     struct write_set history[HISTORY_MAX];
     struct member_version members[HOSTS_MAX][VERSIONS]; /* newest first */
     struct statement stmts[STMTS_MAX];

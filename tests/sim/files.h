@@ -146,8 +146,10 @@ struct files {
     uint64_t disturbed_at;    /* the last loss, edit or operator's write */
     uint64_t lost_at, written_at, other_start_at[HOSTS_MAX];
     uint64_t last_writer, last_runner; /* disks */
+    bool seed_may_be_lost;
     enum file_drill drill;
     uint64_t drill_at;
+    uint64_t healthy_at; /* since then the same controller leads, and is known to be healthy */
     struct tree expected;
 };
 

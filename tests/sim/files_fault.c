@@ -5,7 +5,7 @@
 #include "files.h"
 #include "profile.h"
 
-#define DRILL_LIMIT_NS (400 * S) /* a slow stop, a failed start's minute, and a slow start */
+#define STORE_LIMIT_NS (15 * S) /* the longest pause between two scans, and a lost statement */
 #define REST_NS        (30 * S)
 
 static uint32_t new_version(struct world *w, uint64_t disk)
@@ -62,8 +62,10 @@ void files_write(struct world *w, struct host *h)
 
 void files_on_controller_start(struct world *w, struct host *h)
 {
-    if (w->files)
-        world_schedule(w, random_below(w, 2 * S), EV_FILES_WRITE, h->index, 0, h->controller.gen, 0);
+    if (!w->files)
+        return;
+    w->files->seed_may_be_lost |= !files_host_syncs(w, h->index);
+    world_schedule(w, random_below(w, 2 * S), EV_FILES_WRITE, h->index, 0, h->controller.gen, 0);
 }
 
 /* Sometimes it writes so often that no two scans are the same. */
@@ -121,26 +123,73 @@ static void kill_worker(struct world *w, struct host *h)
     world_schedule(w, random_below(w, S), EV_WORKER_UP, h->index, 0, 0, 0);
 }
 
-/* Does what the errors advise, if the files need an operator. True: they did. */
-bool files_repair(struct world *w)
+/* Only a fault leaves such a head: F5 checks each commit of a member. */
+static bool head_is_damaged(const struct file_store *s)
 {
-    if (!w->files)
-        return false;
-    const struct file_store *s = files_head(w);
     const struct tree head = tree_of(&s->row.head.root);
+
+    return s->row.state == SYNC_HEAD_DAMAGED ||
+           (s->row.state == SYNC_HEAD_VALID && !store_has_tree(s, &head, true));
+}
+
+/* There is no head, because a fault took it, or took the seed's disk. Or another member led first (R18.16).
+ */
+static bool head_is_lost(const struct world *w)
+{
+    return files_head(w)->row.state == SYNC_HEAD_NONE && w->files->seed_may_be_lost;
+}
+
+/* The head that this host had begun to apply is gone, and its own files are, too. */
+static bool is_stuck_in_apply(const struct world *w, const struct file_host *f)
+{
+    const struct file_store *s = files_head(w);
+
+    return f->disk.record.applying &&
+           (head_is_damaged(s) || head_is_lost(w) ||
+            (w->files->disturbed_at != 0 && sync_position_before(sync_lineage_end(&s->row.head.lineage),
+                                                                 sync_lineage_end(&f->disk.record.stored))));
+}
+
+/* True: docs/limits.md does not promise that this host can start. */
+bool files_bar_host(const struct world *w, const struct host *h)
+{
+    if (!files_host_syncs(w, h->index))
+        return database_head(w)->row.syncs;
+    const struct file_store *s = files_head(w);
+    const struct file_host *f = files_of(w, h);
+    const struct tree head = tree_of(&s->row.head.root);
+
+    if (is_stuck_in_apply(w, f))
+        return true;
+    if (!f->disk.record.applying && (s->closed || (f->disk.seed.present && f->disk.seed.replace)))
+        return false;
+    return head_is_damaged(s) || head_is_lost(w) || (tree_paths(&head) & ~f->configured) != 0;
+}
+
+/* True: the files bar every member that could lead. */
+bool files_need_operator(const struct world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++)
+        if (heal_competes(w, h))
+            return false;
+    return w->files != NULL;
+}
+
+/* Does what the errors advise. */
+void files_repair(struct world *w)
+{
+    const struct file_store *s = files_head(w);
     struct host *leader = check_leader(w);
-    bool needed = s->closed || s->row.state != SYNC_HEAD_VALID || !store_has_tree(s, &head, true) ||
+    bool needed = s->closed || head_is_damaged(s) || head_is_lost(w) ||
                   (leader && leader->controller.adoptable &&
                    (files_of(w, leader)->disk.id != s->row.disk || files_of(w, leader)->accepted.push_fails));
     bool seeding = false;
 
     for (struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
         struct file_host *f = files_of(w, h);
-        bool stuck = f->disk.record.applying &&
-                     (needed || sync_position_before(sync_lineage_end(&s->row.head.lineage),
-                                                     sync_lineage_end(&f->disk.record.stored)));
 
-        if (stuck && f->order.task == LEASE_FILES_NONE && !h->controller.alive && !h->promote.alive) {
+        if (is_stuck_in_apply(w, f) && f->order.task == LEASE_FILES_NONE && !h->controller.alive &&
+            !h->promote.alive) {
             install(w, f);
             f->accepted.fit = f->report.fit = false;
             kill_worker(w, h);
@@ -150,7 +199,6 @@ bool files_repair(struct world *w)
     }
     for (unsigned i = 0; i < w->options.members && needed && !seeding; i++)
         seeding = files_host_syncs(w, i) && ask_seed(w, &w->hosts[i], true);
-    return needed;
 }
 
 /* ------------------------------------------------------------------ faults */
@@ -160,6 +208,7 @@ void files_on_lost_commits(struct world *w)
     if (!w->files)
         return;
     w->files->disturbed_at = w->files->lost_at = w->now;
+    w->files->seed_may_be_lost = true;
     for (struct file_version *v = w->files->versions; v <= w->files->versions + w->files->newest; v++)
         v->stored_in = v->stored_in > w->db.head ? 0 : v->stored_in;
 }
@@ -177,6 +226,7 @@ static bool edit_store(struct world *w, enum fault fault)
         s.chunks[chunk] |= CHUNK_DAMAGED;
     } else if (fault == FAULT_HEAD_FORGED) {
         s.row = (struct head_row){.state = random_chance(w, 50) ? SYNC_HEAD_DAMAGED : SYNC_HEAD_NONE};
+        w->files->seed_may_be_lost = true;
     } else if (fault == FAULT_HEAD_REPLAYED) {
         const struct head_row now = s.row;
 
@@ -208,6 +258,7 @@ static bool replace_disk(struct world *w, struct host *h, enum fault fault)
     if (!h->up || (fault == FAULT_FILES_COPY && (from == f || from->disk.seed.present)))
         return false;
     host_crash(w, h, fault != FAULT_ROLLBACK);
+    w->files->seed_may_be_lost |= f->disk.seed.present;
     if (w->files->last_runner == f->disk.id)
         w->files->last_runner = 0;
     if (fault == FAULT_REINSTALL)
@@ -282,15 +333,20 @@ bool files_drill(struct world *w)
         return true;
     struct files *f = w->files;
     struct host *leader = check_leader(w);
-    uint64_t proofs_ns = 2 * min_u64(60 * S, w->options.restart_window_ns) + 15 * S;
+    uint64_t proofs_ns = 2 * min_u64(60 * S, w->options.restart_window_ns);
 
     if (f->drill_at == 0)
         f->drill_at = w->now;
     if (leader && !files_host_syncs(w, leader->index))
         return true;
-    if (f->drill == DRILL_STORE)
+    if (leader && f->drill == DRILL_STORE)
         files_repair(w);
-    if (!files_check_stored(w, leader, f->drill_at + DRILL_LIMIT_NS))
+    /* R18.14: only a healthy start stores. L1 limits the time without a leader. */
+    if (!leader || files_of(w, leader)->facts.trusted_epoch != leader->sidecar.lease.own.epoch)
+        f->healthy_at = w->now;
+    uint64_t limit_at = max_u64(f->drill_at, f->healthy_at) + STORE_LIMIT_NS;
+
+    if (!files_check_stored(w, leader, limit_at))
         return false;
     const struct tree head = tree_of(&files_head(w)->row.head.root);
 
@@ -300,7 +356,7 @@ bool files_drill(struct world *w)
         files_write(w, leader);
         begin_drill(w, DRILL_CHANGE);
         return files_head(w)->restore.number != 0; /* the next start must go back */
-    } else if (f->drill == DRILL_REST && f->written_at > f->drill_at + proofs_ns + DRILL_LIMIT_NS / 4) {
+    } else if (f->drill == DRILL_REST && f->written_at > limit_at + proofs_ns) {
         check_fail(w->check, RULE_F7, (int)leader->index, "the files are at rest, but the writes do not end");
     } else if (f->drill == DRILL_CHANGE && w->now - f->drill_at > 3 * S) {
         disturb(w, leader);

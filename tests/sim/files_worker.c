@@ -64,6 +64,8 @@ static void report_if_changed(struct world *w, struct host *h, const struct sync
     r.ok = p->answered_ok;
     if (r.id != f->report.id && r.id == f->order.id && r.ok && f->order.task == LEASE_FILES_FLUSH)
         files_check_flushed(w, h);
+    if (r.id != f->report.id && !r.ok && p->order.task == LEASE_FILES_PREPARE)
+        outage_on_failed_apply(w, h, f->facts.prepared_at);
     memcpy(r.preferred, f->worker.preferred, sizeof r.preferred);
     if (r.fit != f->report.fit || r.push_fails != f->report.push_fails || r.id != f->report.id ||
         memcmp(r.preferred, f->report.preferred, sizeof r.preferred) != 0)

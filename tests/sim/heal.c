@@ -5,7 +5,7 @@
  * 2. A member must lead (L1). The drills of file sync follow (files_fault.c).
  * 3. The operator ends a hold, and the leader's host is lost. Another member must replace it (L4).
  *
- * The limits come from the configured times and from what the world has seen, never from a core's state.
+ * L1 applies again whenever a leader leaves before that loss. outage.c has its limit.
  */
 #include "check.h"
 #include "profile.h"
@@ -14,13 +14,13 @@
 #define FAULTS_MIN       10
 #define STEP_NS          (50 * MS)
 #define SIDECARS_BACK_NS S
-#define BACKOFF_MAX_TTLS 16
+#define ENDING_MAX_NS    (3600 * S) /* ends a run in which leaders come and go for ever */
 
 /* A sidecar from before R15 cannot take a marked row. */
-static bool surely_competes(const struct world *w, unsigned host)
+bool heal_competes(const struct world *w, const struct host *h)
 {
-    return w->options.priority[w->hosts[host].name] != 0 &&
-           ((w->options.downgraded | w->options.without_sync) & 1u << host) == 0;
+    return w->options.priority[h->name] != 0 && !files_bar_host(w, h) &&
+           (w->options.downgraded & 1u << h->index) == 0;
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
@@ -32,7 +32,7 @@ static bool has_duplicate_name(const struct world *w, const struct host *h)
     return false;
 }
 
-/* ------------------------------------------------------------------ what excuses a wait */
+/* ------------------------------------------------------------------ holds */
 
 /* A member remembers a higher epoch than the row has. Then even a free row is watched first (R8). */
 static bool row_went_back(const struct world *w)
@@ -69,78 +69,22 @@ static bool releases_after_reboot(const struct world *w)
     return false;
 }
 
-static bool hold_lasts(const struct world *w)
+static bool is_hold(const struct world *w, const struct lease_row *row)
 {
-    const struct lease_row *row = &database_head(w)->row;
-
-    return row->ttl_ms * MS > w->options.timing.ttl_ns;
+    return row->state != LEASE_ROW_FREE && row->ttl_ms * MS > w->options.timing.ttl_ns;
 }
 
-/* Members wait for the ttl that the row names. If the row has lost a hold, they wait for the one they saw. */
-static uint64_t hold_wait_ns(const struct world *w)
+/* Also one whose write is still under way. */
+bool heal_hold_lasts(const struct world *w)
 {
-    if (w->ending.reboot_ends_hold)
-        return 0;
-    if (w->db.went_back && w->db.longest_ttl_ns > w->options.timing.ttl_ns)
-        return w->db.longest_ttl_ns;
-    return hold_lasts(w) ? database_head(w)->row.ttl_ms * MS : 0;
-}
-
-/* Until when every member that can lead may back off, because its promote hook has failed (R9). */
-static uint64_t backoff_end(const struct world *w)
-{
-    uint64_t first = UINT64_MAX;
-
-    for (unsigned i = 0; i < w->options.members; i++) {
-        uint64_t failed_at = w->check->promote_failed_at[i];
-
-        if (surely_competes(w, i))
-            first = min_u64(
-                first,
-                failed_at ? failed_at + check_slewed_ns(w, BACKOFF_MAX_TTLS * w->options.timing.ttl_ns) : 0);
-    }
-    return first;
-}
-
-static bool controller_runs_starts_or_stops(const struct world *w)
-{
-    for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
-        const struct sim_hook *hook = &h->hooks[SLOT_SIDECAR];
-
-        if (h->controller.alive || h->promote.alive || (hook->active && hook->kind == LEASE_HOOK_DEMOTE))
+    for (const struct statement *s = w->db.stmts; s < w->db.stmts + STMTS_MAX; s++)
+        if (s->used && s->is_write && !s->guarded && is_hold(w, &s->row) &&
+            s->expected.counter == database_head(w)->row.version.counter)
             return true;
-    }
-    return false;
-}
-
-/*
- * The limit of L1 and L6: twice the promised failover, because a fault may have left a start half done. It
- * counts while nothing runs. A hook that hung before the healing may use its budget, but only once.
- */
-static bool overdue(struct world *w)
-{
-    struct ending *e = &w->ending;
-    const struct lease_timing *t = &w->options.timing;
-    uint64_t hooks_ns = t->promote_budget_ns + w->options.stop_timeout_ns + w->options.start_timeout_ns;
-    uint64_t from = max_u64(e->began_at, backoff_end(w));
-
-    if (w->files) /* R18: a failed start keeps its member unfit for a minute */
-        from += 60 * S;
-    e->hold_ns = max_u64(e->hold_ns, hold_wait_ns(w));
-    if (controller_runs_starts_or_stops(w) &&
-        w->now < e->began_at + check_slewed_ns(w, e->hold_ns + hooks_ns))
-        e->busy_at = w->now;
-    return w->now > max_u64(from, e->busy_at) +
-                        check_slewed_ns(w, 2 * lease_timing_failover_ns(t) + e->hold_ns + e->hold_ns / 50);
+    return is_hold(w, &database_head(w)->row);
 }
 
 /* ------------------------------------------------------------------ the steps */
-
-static void begin_step(struct world *w, enum ending_step step)
-{
-    w->ending.step = step;
-    w->ending.began_at = w->now;
-}
 
 /* Only the holder confirms a stop, and a released sidecar does not do so in every case. */
 static bool holder_can_confirm(const struct world *w)
@@ -154,66 +98,95 @@ static bool holder_can_confirm(const struct world *w)
 static void await_stop(struct world *w)
 {
     if (database_head(w)->row.state != LEASE_ROW_FREE && holder_can_confirm(w)) {
-        if (overdue(w))
+        if (outage_overdue(w))
             check_stop_confirmed(w);
         return;
     }
     stats.confirmed_stops += database_head(w)->row.state == LEASE_ROW_FREE;
     bar_start(w);
-    begin_step(w, ENDING_LEADER);
+    outage_restart(w);
+    w->ending.step = ENDING_LEADER;
+}
+
+/* NULL: no member leads now. The operator comes only when the members have used up their time, and only once.
+ */
+static struct host *require_leader(struct world *w)
+{
+    struct host *leader = check_leader(w);
+
+    if (leader) {
+        w->outage.reboot_ends_hold = false;
+        outage_restart(w);
+        return leader;
+    }
+    bool overdue = outage_overdue(w);
+
+    if (overdue && !w->ending.operator_called && files_need_operator(w)) {
+        w->ending.operator_called = true;
+        outage_count(w, DELAY_OPERATOR);
+        outage_restart(w);
+    } else if (overdue) {
+        check_liveness(w);
+    }
+    if (w->ending.operator_called && w->files)
+        files_repair(w);
+    return NULL;
 }
 
 static void await_files(struct world *w)
 {
     const struct lease_timing *t = &w->options.timing;
 
+    require_leader(w);
     if (!files_drill(w))
         return;
-    begin_step(w, ENDING_UNHOLD);
+    w->ending.step = ENDING_UNHOLD;
     /* Members read again only when a statement that a fault has swallowed is out of time. */
-    w->ending.loss_at =
-        w->now + random_below(w, t->ttl_ns) + check_slewed_ns(w, lease_timing_endpoint_timeout_ns(t));
+    w->ending.unhold_at =
+        max_u64(w->now, w->outage.healthy_at + check_slewed_ns(w, lease_timing_endpoint_timeout_ns(t)));
+    w->ending.loss_at = w->ending.unhold_at + random_below(w, t->ttl_ns);
 }
 
 static void await_leader(struct world *w)
 {
-    if (check_leader(w)) {
-        stats.heal_ns_max = max_u64(stats.heal_ns_max, w->now - w->check->healed_at);
-        begin_step(w, ENDING_FILES);
-        await_files(w);
+    if (!require_leader(w))
         return;
-    }
-    files_repair(w);
-    if (overdue(w))
-        check_liveness(w);
+    stats.heal_ns_max = max_u64(stats.heal_ns_max, w->now - w->check->healed_at);
+    w->ending.step = ENDING_FILES;
 }
 
-static bool has_successor(const struct world *w, const struct host *leader)
+static bool has_successor(const struct world *w, const struct host *leader, bool ready)
 {
-    for (unsigned i = 0; i < w->options.members; i++)
-        if (i != leader->index && surely_competes(w, i) && w->hosts[i].sidecar.alive &&
-            !has_duplicate_name(w, &w->hosts[i]))
+    for (const struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
+        const struct outage_member *m = &w->outage.members[h->index];
+
+        if (h->name != leader->name && heal_competes(w, h) &&
+            (!ready || (!m->told_to_end && w->now >= m->unfit_until)))
             return true;
+    }
     return false;
 }
 
-/* A leader that was told to leave may be gone again by now. The run then ends without this test. */
 static void lose_leader(struct world *w)
 {
-    struct host *h = check_leader(w);
+    struct ending *e = &w->ending;
 
     request_unhold(w);
-    if (!h || !has_successor(w, h) ||
-        (w->options.without_sync & 1u << h->index)) { /* R18: none may be seeded */
-        w->ended = true;
-    } else if (hold_lasts(w)) {
-        if (w->now > w->ending.loss_at + 2 * lease_timing_failover_ns(&w->options.timing))
+    struct host *h = require_leader(w);
+
+    if (!h) {
+        e->unhold_at = w->now;
+    } else if (heal_hold_lasts(w)) {
+        if (w->now > e->unhold_at + lease_timing_failover_ns(&w->options.timing))
             check_fail(w->check, RULE_L1, (int)h->index, "%s does not end its hold", host_name(h->index));
-    } else if (w->now >= w->ending.loss_at) {
+    } else if (w->now >= e->loss_at && !has_successor(w, h, false)) {
+        stats.without_successor++;
+        w->ended = true;
+    } else if (w->now >= e->loss_at && has_successor(w, h, true)) {
         check_leader_lost(w, h);
         h->no_restart = true;
         host_crash(w, h, false);
-        begin_step(w, ENDING_FAILOVER);
+        e->step = ENDING_FAILOVER;
     }
 }
 
@@ -224,17 +197,20 @@ void heal_step(struct world *w)
     case ENDING_HEALTHY:
         if (random_chance(w, 25))
             bar_stop(w);
-        begin_step(w, database_head(w)->row.stopped ? ENDING_STOP : ENDING_LEADER);
+        outage_restart(w);
+        w->ending.step = database_head(w)->row.stopped ? ENDING_STOP : ENDING_LEADER;
         break;
     case ENDING_STOP: await_stop(w); break;
     case ENDING_LEADER: await_leader(w); break;
     case ENDING_FILES: await_files(w); break;
     case ENDING_UNHOLD: lose_leader(w); break;
     case ENDING_FAILOVER:
-        w->ended = w->check->leader_lost_at == 0 || hold_lasts(w); /* its last write may begin a hold */
+        w->ended = w->check->leader_lost_at == 0;
         check_failover(w);
         break;
     }
+    if (w->now > w->check->healed_at + ENDING_MAX_NS)
+        check_fail(w->check, RULE_L1, 0, "the members do not come to rest after healing");
     w->ended |= (w->check->fired & (RULE(L1) | RULE(L4) | RULE(L6) | RULE(F7))) != 0;
     world_schedule(w, STEP_NS, EV_ENDING, 0, 0, 0, 0);
 }
@@ -262,6 +238,7 @@ static void heal_hosts(struct world *w)
         files_end_slow_step(w, h);
         h->controller.unkillable = false;
         h->no_restart = false;
+        w->outage.members[i].told_to_end |= !h->sidecar.alive;
         w->drop_answers[i] = w->delay_answers[i] = false;
         if (!h->up)
             world_schedule(w, random_below(w, SIDECARS_BACK_NS), EV_HOST_UP, i, 0, 0, 0);
@@ -312,9 +289,10 @@ void heal_all(struct world *w)
     w->healed = true;
     w->check->healed_at = w->now;
     w->check->leader_lost_at = 0;
-    w->ending.reboot_ends_hold = releases_after_reboot(w);
+    w->outage.reboot_ends_hold = releases_after_reboot(w);
     simlog(w, "fault", "all faults are healed");
     heal_database(w);
     heal_hosts(w);
-    world_schedule(w, w->db.stall_until - w->now + SIDECARS_BACK_NS, EV_ENDING, 0, 0, 0, 0);
+    w->outage.healthy_at = max_u64(w->db.stall_until, w->now + SIDECARS_BACK_NS);
+    world_schedule(w, w->outage.healthy_at - w->now, EV_ENDING, 0, 0, 0, 0);
 }

@@ -126,6 +126,10 @@ static unsigned print_stats(double cpu)
            (double)stats.heal_ns_max / 1e9);
     printf("stops confirmed after healing=%" PRIu64 " heads of files=%" PRIu64 "\n", stats.confirmed_stops,
            stats.heads);
+    printf("runs without a successor=%" PRIu64 ", with a delay after healing:", stats.without_successor);
+    for (enum delay delay = DELAY_NONE + 1; delay < DELAYS; delay++)
+        printf(" %s=%" PRIu64, outage_delay_name(delay), stats.delays[delay]);
+    printf("\n");
     if (stats.failovers != 0)
         printf("failovers=%" PRIu64 " won by the first candidate=%.2f %% mean=%.3f s\n", stats.failovers,
                100 - 100 * (double)stats.upsets / (double)stats.failovers,

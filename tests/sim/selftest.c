@@ -223,6 +223,98 @@ static void exercise_core_assertion(struct world *w, bool broken)
     check_step(sidecar_feed, w, h, &e);
 }
 
+/* ------------------------------------------------------------------ the limit of an outage */
+
+static void read_row(struct world *w, uint64_t counter, uint64_t hold_ns)
+{
+    struct lease_event e = {.type = LEASE_EVENT_READ, .read = {.result = LEASE_RESULT_OK}};
+
+    e.read.row = (struct lease_row){.version = {.counter = counter},
+                                    .state = LEASE_ROW_HELD,
+                                    .ttl_ms = (uint32_t)((w->options.timing.ttl_ns + hold_ns) / MS)};
+    outage_on_event(w, w->hosts, &e);
+}
+
+static void lose_hold(struct world *w)
+{
+    read_row(w, 5, 100 * S);
+    read_row(w, 4, 0);
+}
+
+static void end_hold(struct world *w)
+{
+    read_row(w, 5, 100 * S);
+    read_row(w, 6, 0);
+    read_row(w, 4, 0);
+}
+
+static void hang_in_start(struct world *w)
+{
+    struct lease_command c = {.type = LEASE_COMMAND_HOOK, .hook = {.hook = LEASE_HOOK_PROMOTE}};
+
+    outage_on_command(w, w->hosts, &c);
+    w->hosts->hooks[SLOT_SIDECAR].active = true;
+}
+
+static void fail_start(struct world *w)
+{
+    struct lease_command c = {.type = LEASE_COMMAND_NOTE,
+                              .note = {.note = LEASE_NOTE_ROLE,
+                                       .from = LEASE_PROMOTING,
+                                       .role = LEASE_FOLLOWER,
+                                       .reason = LEASE_REASON_PROMOTE_FAILED}};
+
+    hang_in_start(w);
+    w->hosts->hooks[SLOT_SIDECAR].active = false;
+    outage_on_command(w, w->hosts, &c);
+}
+
+static void fail_apply(struct world *w)
+{
+    outage_on_failed_apply(w, w->hosts, w->now);
+}
+
+/* The first member meets the event. The ttl is 10 s. */
+static const struct delay_case {
+    const char *what;
+    void (*event)(struct world *);
+    unsigned members;
+    bool healed;
+    uint64_t delay_ns;
+} delay_cases[] = {
+    {"a hold whose end is lost", lose_hold, 1, false, 100 * S},
+    {"a hold that has ended", end_hold, 1, false, 0},
+    {"a promote hook that hangs", hang_in_start, 1, false, 60 * S},
+    {"a failed start", fail_start, 1, false, 20 * S},
+    {"a failed start without a fault", fail_start, 1, true, 0},
+    {"a failed start beside another member", fail_start, 2, false, 0},
+    {"a failed apply", fail_apply, 1, false, 60 * S},
+    {"a failed apply without a fault", fail_apply, 1, true, 0},
+    {"a failed apply beside another member", fail_apply, 2, false, 0},
+};
+
+static bool delay_is_right(const struct delay_case *c)
+{
+    struct world *w = new_world(RULE_F7);
+
+    lease_timing_defaults(10 * S, &w->options.timing);
+    w->options.members = c->members;
+    w->options.priority[0] = w->options.priority[1] = 100;
+    w->options.slew_ppm = 0;
+    w->healed = c->healed;
+    w->now = 1000 * S;
+    outage_restart(w);
+    c->event(w);
+    uint64_t due_at = w->now + 13500 * MS + c->delay_ns, latest_at = due_at + c->delay_ns / 40 + MS;
+
+    while (!outage_overdue(w) && w->now <= latest_at)
+        w->now += MS;
+    bool right = w->now >= due_at && w->now <= latest_at;
+
+    printf("%s L1 allows %" PRIu64 " s more for %s\n", right ? "ok  " : "FAIL", c->delay_ns / S, c->what);
+    return right;
+}
+
 unsigned selftest_run(void)
 {
     static void (*const tests[RULES])(struct world *, bool) = {
@@ -249,6 +341,8 @@ unsigned selftest_run(void)
                        : "fires where its rule is kept");
         failures += !(fires && quiet);
     }
+    for (size_t i = 0; i < ARRAY_SIZE(delay_cases); i++)
+        failures += !delay_is_right(&delay_cases[i]);
     world_deinit(&world);
     return failures;
 }

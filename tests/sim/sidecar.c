@@ -137,6 +137,7 @@ static void perform(struct world *w, struct host *h, struct queue *q, const stru
 {
     struct sim_sidecar *s = &h->sidecar;
 
+    outage_on_command(w, h, c);
     switch (c->type) {
     case LEASE_COMMAND_READ: statement_send(w, h, c); break;
     case LEASE_COMMAND_WRITE:
@@ -221,6 +222,7 @@ void sidecar_feed(struct world *w, struct host *h, struct lease_event *first)
             scenario_export_record(h->index, &s->lease.config, e);
         check_stepping(w, h);
         check_event(w, h, e);
+        outage_on_event(w, h, e);
         lease_step(&s->lease, e, &w->commands);
         files_on_core_step(w, h, e);
         for (size_t i = 0; i < w->commands.count; i++)

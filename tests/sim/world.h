@@ -245,11 +245,44 @@ enum ending_step { ENDING_HEALTHY, ENDING_STOP, ENDING_LEADER, ENDING_FILES, END
 /* What is tried after all faults have ended (heal.c). */
 struct ending {
     enum ending_step step;
-    uint64_t began_at; /* this step */
-    uint64_t busy_at;  /* a controller, a promote hook or a demote hook ran until then */
-    uint64_t hold_ns;  /* the longest hold that members may wait for */
+    uint64_t unhold_at;   /* since then the leader is asked to end its hold */
+    uint64_t loss_at;     /* of the leader's host */
+    bool operator_called; /* to repair the files */
+};
+
+/* Why an outage may last longer than a failover (outage.c). */
+enum delay {
+    DELAY_NONE,
+    DELAY_HOOK,
+    DELAY_STATEMENT,
+    DELAY_SIDECAR,
+    DELAY_BACKOFF,
+    DELAY_APPLY,
+    DELAY_HOLD,
+    DELAY_LOST_HOLD,
+    DELAY_OPERATOR,
+    DELAYS
+};
+
+struct outage_member {
+    uint64_t watches_from; /* a hold counts from then ... */
+    uint64_t from;         /* ... and the time of a failover */
+    enum delay delay;      /* the last one */
+    bool told_to_end, stalled;
+    uint64_t sent_at, confirmed_at, promoted_at, hook_until, backoff_until, unfit_until;
+    unsigned failed_starts;
+    struct lease_row written;     /* its last write */
+    struct lease_version version; /* the last that it saw */
+    uint64_t hold_ns;             /* what a hold adds to the ttl, until it sees the end of that hold */
+};
+
+struct outage {
+    uint64_t healthy_at; /* the last fault has ended, and the cluster commits */
+    uint64_t began_at;
+    unsigned starts; /* that no fault has disturbed */
     bool reboot_ends_hold;
-    uint64_t loss_at; /* of the leader's host */
+    uint32_t counted; /* the delays of this run, one bit each */
+    struct outage_member members[HOSTS_MAX];
 };
 
 struct retirement {
@@ -274,6 +307,7 @@ struct world {
     uint64_t refuse_until;
     uint64_t recovered_at; /* from the last FAULT_LEADER_LOST */
     struct ending ending;
+    struct outage outage;
     struct retirement retirement;
     uint64_t next_id, request_id;
     unsigned faults_done;
@@ -293,6 +327,8 @@ struct stats {
     uint64_t failovers, failover_ns,
         upsets; /* lost leaders; those that the first candidate did not replace */
     uint64_t confirmed_stops, heads;
+    uint64_t delays[DELAYS];    /* runs in which an outage outlasted the time of a failover */
+    uint64_t without_successor; /* runs that could not end with a failover */
 };
 extern struct stats stats;
 
@@ -458,6 +494,17 @@ void request_unhold(struct world *w);
 /* heal.c */
 void heal_all(struct world *w);
 void heal_step(struct world *w);
+bool heal_competes(const struct world *w, const struct host *h);
+bool heal_hold_lasts(const struct world *w);
+
+/* outage.c */
+const char *outage_delay_name(enum delay delay);
+void outage_on_event(struct world *w, const struct host *h, const struct lease_event *e);
+void outage_on_command(struct world *w, const struct host *h, const struct lease_command *c);
+void outage_on_failed_apply(struct world *w, const struct host *h, uint64_t began_at);
+void outage_restart(struct world *w);
+bool outage_overdue(struct world *w);
+void outage_count(struct world *w, enum delay delay);
 
 /* aim.c */
 void aim_at(struct world *w, const struct host *h, unsigned percent);
@@ -500,7 +547,9 @@ void files_on_controller_write(struct world *w, const struct event *e);
 void files_on_controller_exit(struct world *w, struct host *h);
 void files_on_lost_commits(struct world *w);
 bool files_inject(struct world *w, struct host *h, enum fault fault);
-bool files_repair(struct world *w);
+bool files_need_operator(const struct world *w);
+bool files_bar_host(const struct world *w, const struct host *h);
+void files_repair(struct world *w);
 bool files_drill(struct world *w);
 void files_check_event(struct world *w, struct host *h, const struct lease_event *e);
 void files_check_start(struct world *w, struct host *h);
