@@ -25,7 +25,7 @@ class Figure(NamedTuple):
 
 
 @contextlib.contextmanager
-def new_lease(lab, directory, root):
+def new_lease(lab, directory, root, add):
     """Three members of the build in ROOT, with the default times. They are not started."""
     lab.repair()
     directory.mkdir()
@@ -33,7 +33,7 @@ def new_lease(lab, directory, root):
     group.marks_row = root != RELEASE.tree() or "pulse" in RELEASE.source("sql/001_tables.sql")
     with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:  # for run_dir, as /run is on a host
         for index in (1, 2, 3):
-            member = group.add(index, ttl=f"{TTL_S}s", restarts=3, libexec_dir=str(root / PREFIX))
+            member = add(group, index, ttl=f"{TTL_S}s", restarts=3, libexec_dir=str(root / PREFIX))
             del member.options["check_interval"]
             member.binary, member.run = root / "usr/local/bin/galera-lease", pathlib.Path(memory, member.name)
             member.hook = dict.fromkeys(member.hook, str(root / PREFIX / "hooks/process"))
@@ -48,14 +48,14 @@ def new_lease(lab, directory, root):
             drop_schema(lab.nodes[0])
 
 
-def compare(lab, directory, measure):
+def compare(lab, directory, measure, add=Group.add):
     """MEASURE takes a new lease, and yields pairs of a Figure and a value. The order of the builds changes
-    with each round, so a machine that gets slower favours neither."""
+    with each round, so a machine that gets slower favours neither. ADD makes a member."""
     old, new = RELEASE.tree(), released.installed(BUILD, directory / "root")
     values = {root: collections.defaultdict(list) for root in (old, new)}
     turns = [root for i in range(ROUNDS) for root in ((new, old) if i % 2 else (old, new))]
     for turn, root in enumerate(turns):
-        with new_lease(lab, directory / f"turn{turn}", root) as group:
+        with new_lease(lab, directory / f"turn{turn}", root, add) as group:
             for figure, value in measure(group):
                 values[root][figure].append(value)
     for figure, ours in values[new].items():

@@ -5,12 +5,14 @@ import signal
 import time
 
 import pytest
+import synced
 from bench_table import IDLE_S, RUNS, SHORT, Tolerance, sleep_random_phase
 from builds import TTL_S, Figure, compare
 from default_config import wait_settled
 from lease_row import wait_marked
 from measure import counter_overhead, cpu_with_children_s, exact_cpu_s, gap_ms, log_times, memory_mb
 from measure import next_span, server_counters
+from member_steps import start_follower
 from mixed_versions import run_verb
 from observer import Observer
 from sidecars import boottime_ns, wait_for
@@ -26,6 +28,13 @@ REPLICATED = Figure("at rest: replicated by all three members", "bytes/s", COUNT
 RESIDENT = Figure("at rest: RSS of a member, with its guardian", "MB", MEMORY)
 PRIVATE = Figure("at rest: its private part", "MB", MEMORY, 3)
 
+SYNC_STATEMENTS = Figure("at rest with files: statements of all three members", "/s", COUNT)
+SYNC_REPLICATED = Figure("at rest with files: replicated by all three members", "bytes/s", COUNT)
+SYNC_CPU, SYNC_PRIVATE = (
+    [Figure(f"at rest with files: {what} of {who}", unit, tolerance) for who in ("the leader", "a follower")]
+    for what, unit, tolerance in (("CPU", "% of a core", CPU), ("private memory", "MB", MEMORY))
+)
+
 HANDOVER = Figure("step-down: gap between the controllers", "ms", MILLISECONDS)
 PROMOTE = Figure("step-down: from the confirmed stop to the next promote hook", "ms", MILLISECONDS, 20)
 RESTART = Figure("controller killed: next start in place after", "ms", MILLISECONDS, 300)
@@ -34,12 +43,12 @@ FENCE = Figure("sidecar killed: the fence begins after", "ms", MILLISECONDS, 20)
 FAILOVER = Figure("sidecar killed for good: next start after", "s", Tolerance(slack=1), TTL_S + 0.5)
 
 
-def rates_at_rest(lab, pids):
-    """For each second: the CPU of the processes and of the servers in percent, statements, and bytes."""
+def rates_at_rest(lab, *pid_lists):
+    """For each second: the CPU of each list and of the servers in percent, statements, and bytes."""
 
     def totals():
         servers = sum(exact_cpu_s(node.pid()) for node in lab.nodes)
-        return [100 * sum(map(cpu_with_children_s, pids)), 100 * servers]
+        return [*(100 * sum(map(cpu_with_children_s, pids)) for pids in pid_lists), 100 * servers]
 
     overhead = counter_overhead(lab)
     statements, replicated = server_counters(lab)
@@ -67,6 +76,35 @@ def test_cost_at_rest_against_release(lab, tmp_path):
         yield from ((RESIDENT, resident / 3), (PRIVATE, private / 3))
 
     compare(lab, tmp_path, measure)
+
+
+def test_cost_of_files_at_rest_against_release(lab, tmp_path):
+    """1,000 files of 10 KB. A member counts with its guardian and its worker."""
+
+    def measure(group):
+        leader, *followers = group.members
+        for member in group.members:
+            member.command = "sleep infinity"
+            member.options["restart_window"] = "2s"  # it shortens the minute until the proof
+        for number in range(100 if SHORT else 1000):
+            synced.write(leader, f"etc/d{number // 50}/f{number}", os.urandom(10_000))
+        synced.mark_as_seed(leader)
+        leader.start()
+        group.wait_leader()
+        for member in followers:
+            start_follower(member)
+            synced.wait_state(member, "ready", 30)
+        wait_marked(group)
+        wait_for("the proven snapshot", lambda: synced.head(leader)["proven"], 30)
+        time.sleep(1 if SHORT else TTL_S)  # a member sends extra queries just after its start
+        pids = [(m.process.pid, m.guardian(), synced.worker_pid(m)) for m in group.members]
+        *cpu, _, statements, replicated = rates_at_rest(lab, *pids)
+        private = [sum(memory_mb(pid)[1] for pid in own) for own in pids]
+        yield from ((SYNC_STATEMENTS, statements), (SYNC_REPLICATED, replicated))
+        for figures, values in (SYNC_CPU, cpu), (SYNC_PRIVATE, private):
+            yield from zip(figures, (values[0], sum(values[1:]) / len(followers)))
+
+    compare(lab, tmp_path, measure, synced.add_member)
 
 
 def step_down(group):

@@ -16,7 +16,6 @@ from machines import ADDRESS
 from steps import switch_over, track_changes, write
 
 ROLES, PLAYBOOK = "usr/share/ansible/roles", "usr/share/doc/galera-lease/examples/playbook.yml"
-RELEASE = releases.LATEST
 
 
 class Ansible:
@@ -131,12 +130,12 @@ def test_role_checks_refuses_and_applies_settings(ansible, hosts):
     assert ansible.play("--check", **plain) == []
 
 
-@pytest.mark.full
-def test_role_upgrades_a_release_with_one_handover(ansible, hosts):
-    """The same run adds synced files and a floating IP, which that release does not know."""
+@releases.each((releases.THIRD, releases.LATEST), in_ci=())
+def test_role_upgrades_a_release_with_one_handover(ansible, hosts, release):
+    """The same run adds synced files and a floating IP, which 0.2.0 does not know."""
     first, second, third = hosts.machines
     for machine in hosts.machines:
-        shutil.copy(RELEASE.package(), machine.root / "root/released.deb")
+        shutil.copy(release.package(), machine.root / "root/released.deb")
         machine.run("apt-get install -qy /root/released.deb")
     second.run("galera-lease enable --unit cmon.service")
     hosts.join([first, third], first=second)

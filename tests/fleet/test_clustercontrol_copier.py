@@ -25,8 +25,8 @@ def set_up_with_copier(site, package):
     first = site.machines[0]
     site.install_cmon(package, certificate_name="localhost")
     for machine, name in itertools.product(site.machines, RELEASED_EXAMPLE):
-        write(machine, f"root/example/{name}", released.LATEST.source(f"packaging/clustercontrol/{name}"))
-    page = released.LATEST.source("docs/clustercontrol.md").replace(EXAMPLE, "/root/example")
+        write(machine, f"root/example/{name}", released.THIRD.source(f"packaging/clustercontrol/{name}"))
+    page = released.THIRD.source("docs/clustercontrol.md").replace(EXAMPLE, "/root/example")
     first_host, other_host = code_blocks(page)[2:4]
     run_lines(first, first_host.replace("--unit cmon-cloud", "--unit cmon-cloud --unit cmon-mcp"))
     site.wait_leader()

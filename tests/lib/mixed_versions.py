@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 import released as releases
-from sidecars import BUILD
+from sidecars import BINARY, BUILD, HOOK_DIR, LIBEXEC
 
 PREFIX = "usr/local/libexec/galera-lease"
 TTL_S = 10
@@ -59,6 +59,15 @@ def install_tree(member, root):
     member.binary = root / "usr/local/bin/galera-lease"
 
 
+def install(member, release=None):
+    """The next start runs RELEASE, or this build."""
+    libexec = release.tree() / PREFIX if release else LIBEXEC
+    member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
+    member.options["libexec_dir"] = str(libexec)
+    member.hook = dict.fromkeys(member.hook, str((libexec / "hooks" if release else HOOK_DIR) / "process"))
+    member.trace, member.ignore_stalls = None, True  # both would come from two builds
+
+
 def add_released(group, index, release, root):
     member = group.add(index)
     member.trace = None  # only the build that wrote a trace can replay it
@@ -72,7 +81,7 @@ def add_released(group, index, release, root):
 
 def run_verb(member, *args):
     done = subprocess.run(
-        [member.binary, *args, "--config", member.config],
+        [*member.prefix, member.binary, *args, "--config", member.config],
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,

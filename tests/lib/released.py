@@ -69,8 +69,11 @@ class Release:
         return next(self.build("package", 'src/packaging/deb "$PWD"').glob("galera-lease_*.deb"))
 
 
-FIRST, SECOND, LATEST = ALL = Release("d2c9214"), Release("d48e6b8"), Release("6e31971")
+# 0.1.0 twice, 0.2.0 and 0.3.0
+FIRST, SECOND, THIRD, LATEST = ALL = tuple(map(Release, ("d2c9214", "d48e6b8", "6e31971", "d3563bd5")))
 WITHOUT_PULSES = FIRST, SECOND  # they neither mark the row nor take a marked one (R15)
+WITHOUT_RESTART = WITHOUT_SYNC = FIRST, SECOND, THIRD
+WITH_SYNC = tuple(release for release in ALL if release not in WITHOUT_SYNC)
 
 
 def cases(releases=ALL, in_ci=ALL):

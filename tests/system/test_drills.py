@@ -18,9 +18,9 @@ from failover import drill
 from lab import NO_UUID
 from lease_row import alarms, is_marked, wait_marked, wait_renewals
 from member_steps import hook_script, reload, start_follower
-from mixed_versions import drop_schema
+from mixed_versions import drop_schema, install
 from observer import spans, wait_stopped
-from sidecars import BINARY, HOOK_DIR, LIBEXEC, Raw, wait_for
+from sidecars import HOOK_DIR, Raw, wait_for
 from sql_leases import APP_SCHEMA
 from sql_session import NO_REFERENCED_ROW, Session
 from stall_steps import assert_undisturbed
@@ -269,22 +269,13 @@ def test_host_dies_during_a_hold(site, remedy):
 # ---------------------------------------------------------------- versions
 
 
-def install(member, release=None):
-    """The next start runs RELEASE, or this build."""
-    libexec = release.tree() / "usr/local/libexec/galera-lease" if release else LIBEXEC
-    member.binary = release.tree() / "usr/local/bin/galera-lease" if release else BINARY
-    member.options["libexec_dir"] = str(libexec)
-    member.hook = dict.fromkeys(member.hook, str((libexec / "hooks" if release else HOOK_DIR) / "process"))
-    member.trace, member.ignore_stalls = None, True  # both would come from two builds
-
-
 @drill("upgrade.md: Upgrade to MariaDB 12.3")
 def test_upgrade_the_servers(site):
     """init upgrades a released schema, and the nodes restart one at a time. They keep their version here."""
     drop_schema(site.lab.nodes[0])
     first = site.members[0]
     first.write_config()
-    program = released.LATEST.tree() / "usr/local/bin/galera-lease"
+    program = released.THIRD.tree() / "usr/local/bin/galera-lease"
     subprocess.run([program, "init", "--config", first.config, "--socket", first.node.socket], check=True)
     site.group.start()
     site.settle()
@@ -297,7 +288,7 @@ def test_upgrade_the_servers(site):
 
 
 @drill("upgrade.md: Downgrade")
-@released.each((released.SECOND, released.LATEST))
+@released.each((released.SECOND, released.THIRD, released.LATEST))
 def test_downgrade(site, release):
     """The released build reads the state files of this one."""
     for member in site.members:

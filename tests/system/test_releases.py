@@ -20,6 +20,7 @@ pytestmark = pytest.mark.deep
 
 CONSTRAINT_ERROR = "error=4025"
 without_pulses = releases.each(releases.WITHOUT_PULSES)
+without_restart = releases.each(releases.WITHOUT_RESTART, in_ci=[releases.THIRD])
 
 
 def hand_over_and_back(group, rounds=1):
@@ -92,6 +93,7 @@ def members_with_marked_row(group, mixed_members):
     return mixed_members
 
 
+@without_restart
 def test_released_leader_refuses_restart(group, mixed_members):
     """Its controller runs on, and later requests still work. A released leader reads 16 requests at most."""
     old, new = mixed_members
@@ -108,6 +110,7 @@ def test_released_leader_refuses_restart(group, mixed_members):
     hand_over_and_back(group)
 
 
+@without_restart
 def test_restart_on_released_schema_asks_for_init(group, mixed_members):
     old, new = mixed_members
     run_init(old)

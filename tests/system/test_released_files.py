@@ -1,0 +1,139 @@
+"""What a released build has stored of the synced files opens in this build, and the other way round."""
+
+import os
+import shutil
+
+import pytest
+
+import released
+from member_steps import start_follower, start_leader
+from mixed_versions import drop_schema, install, run_init, run_verb
+from sidecars import wait_for
+from synced import add_member, head, tree, wait_ready, wait_state, write, write_and_store
+
+pytestmark = [pytest.mark.deep, released.each(released.WITH_SYNC, in_ci=[released.LATEST])]
+
+
+def write_each_kind_of_entry(member):
+    write(member, "etc/a.cnf", "a=1\n")
+    write(member, "etc/empty", "")
+    write(member, os.fsdecode(b"etc/not utf-8 \xff\n"), "a=1\n")
+    write(member, "etc/sub/several-chunks", os.urandom(200_000)).chmod(0o750)
+    os.chown(write(member, "etc/sub/of-a-user", "secret"), 1, 2)
+    (member.root / "etc/link").symlink_to("sub/several-chunks")
+    (member.root / "etc/empty.d").mkdir(0o700)
+    for number in range(400):  # the manifest needs several chunks, too
+        write(member, f"etc/many/{number:0200}", "")
+
+
+def hand_over(member):
+    """With the member's own build."""
+    leader = member.group.leader()
+    wait_ready(member)
+    run_verb(member, "switchover", "--to", member.name, "--reason", "test")
+    assert member.group.wait_leader() is member and tree(member) == tree(leader)
+    wait_state(member, "stored")
+
+
+def exported(member, number):
+    directory = member.dir / f"export{number}"
+    run_verb(member, "files", "export", str(number), directory)
+    return tree(directory / member.group.root.relative_to("/"))
+
+
+def backups(member):
+    return tree(member.state / "files/backups")
+
+
+def contents(entries):
+    return [entry[-1] for entry in entries.values()]
+
+
+def file_alarms(member):
+    sql = "SELECT what FROM galera_lease.event WHERE lease = %s AND alarm AND what LIKE 'files%%'"
+    return list(member.node.causal(sql, (member.group.lease,)))
+
+
+@pytest.fixture
+def pair(group, release):
+    """The release has made the schema, the key and the first snapshot. The second member is not started."""
+    first, second = add_member(group, 1), add_member(group, 2)
+    for member in first, second:
+        install(member, release)
+        member.write_config()
+    drop_schema(first.node)
+    run_init(first)
+    write_each_kind_of_entry(first)
+    first.key.unlink()
+    start_follower(first)
+    run_verb(first, "files", "seed")
+    group.wait_leader()
+    wait_state(first, "stored")
+    shutil.copy(first.key, second.key)
+    return first, second
+
+
+def test_all_that_a_release_has_stored_opens(group, pair):
+    first, second = pair
+    oldest = head(first)["snapshot"]
+    snapshots = {oldest: tree(first)}
+    write(second, "etc/a.cnf", "the second host's own\n")
+    start_follower(second)
+    hand_over(second)
+    newest = write_and_store(second, "etc/a.cnf", "a=2\n")
+    snapshots[newest] = tree(second)
+    kept = backups(second)
+    assert b"the second host's own\n" in contents(kept)
+    for member in first, second:
+        assert member.terminate() == 0
+        install(member)
+    run_init(first)
+
+    assert {number: exported(first, number) for number in snapshots} == snapshots
+
+    # Only its record says that the second host is the owner, and may keep a change.
+    write(second, "etc/unstored", "kept\n")
+    own = tree(second)
+    start_leader(second)
+    wait_for("its push", lambda: head(second)["snapshot"] > newest, 10)
+    assert tree(second) == own
+
+    # Only its record says that the first host's files are in a snapshot, and need no backup.
+    start_follower(first)
+    hand_over(first)
+    assert backups(first) == {} and backups(second) == kept and file_alarms(first) == []
+
+    run_verb(first, "files", "restore", str(oldest))
+    assert tree(first) == snapshots[oldest]
+
+    write(second, "etc/a.cnf", "edited on a follower\n")
+    hand_over(second)
+    assert kept.items() < backups(second).items() and b"edited on a follower\n" in contents(backups(second))
+
+
+def test_files_move_between_versions(group, pair, release):
+    """First on the release's schema, then on ours. At last the release opens this build's record."""
+    old, new = pair
+    install(new)
+    start_follower(new)
+    for turn, member in enumerate((new, old, new, old)):
+        if turn == 2:
+            run_init(new)
+        write(group.leader(), "etc/sub/several-chunks", os.urandom(200_000))
+        (group.leader().root / f"etc/many/{turn:0200}").unlink()
+        hand_over(member)
+
+    number, wanted = write_and_store(old, "etc/a.cnf", "a=2\n"), tree(old)
+    write_and_store(old, "etc/a.cnf", "a=3\n")
+    run_verb(new, "files", "restore", str(number))
+    assert tree(old) == wanted
+    wait_state(old, "stored")
+    old.kill()
+    assert group.wait_leader() is new and tree(new) == wanted
+
+    assert new.terminate() == 0
+    install(new, release)
+    write(new, "etc/unstored", "kept\n")
+    own = tree(new)
+    start_leader(new)
+    assert tree(new) == own and backups(new) == backups(old) == {} and file_alarms(new) == []
