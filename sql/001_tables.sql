@@ -155,6 +155,29 @@ ALTER TABLE galera_lease.member ADD COLUMN IF NOT EXISTS (
                 COMMENT 'why_not as one word'
 );
 
+-- What must agree between members, and each one's last start (R22). A heartbeat replicates its whole row, so
+-- these have a row of their own. A setting that is NULL is not known, and is no difference.
+CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
+    lease          VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    member         VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    sidecar        VARCHAR(63) NOT NULL COMMENT 'the row counts while member.sidecar is the same',
+    digest         BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'tells the sidecar whether the row is current',
+    failover_ms    INT UNSIGNED NULL COMMENT 'the promised time, by its configuration',
+    controller     VARCHAR(255) NULL,
+    addresses      VARCHAR(255) NULL,
+    sync_paths     VARCHAR(255) NULL,
+    extra_hooks    VARCHAR(255) NULL,
+    start_result   ENUM('never', 'good', 'failed') CHARACTER SET ascii NOT NULL DEFAULT 'never',
+    start_epoch    BIGINT UNSIGNED NOT NULL DEFAULT 0,
+    start_at       DATETIME(3) NULL,
+    start_cause    VARCHAR(255) NOT NULL DEFAULT '',
+    start_log      VARCHAR(255) NOT NULL DEFAULT '',
+    start_repeated BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'the start before it had no success either',
+    acked_start_at DATETIME(3) NULL COMMENT 'equal to start_at: the failure is acknowledged',
+    down_since     DATETIME(3) NULL COMMENT 'shared time: a controller worked last, before its failure',
+    PRIMARY KEY (lease, member)
+) ENGINE = InnoDB;
+
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
     id          BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,

@@ -311,10 +311,10 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.alarm_ack(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'acknowledges the alarms of a lease'
+    COMMENT 'acknowledges the alarms and the failed starts of a lease'
 BEGIN
     DECLARE request_id BIGINT UNSIGNED;
-    DECLARE acknowledged INT UNSIGNED;
+    DECLARE acknowledged, failed_starts INT UNSIGNED;
     DECLARE ack_time DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE tries INT;
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
@@ -322,17 +322,23 @@ BEGIN
     CALL galera_lease.ask('ack', lease_name, NULL, NULL, reason);
     -- Needs no sidecar: alarms are rows.
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
+    SELECT COUNT(*) INTO failed_starts FROM galera_lease.member_detail
+        WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         UPDATE galera_lease.event SET acked_at = ack_time, acked_by = LEFT(USER(), 255),
             ack_reason = reason WHERE lease = lease_key AND alarm = 1 AND acked_at IS NULL;
+        UPDATE galera_lease.member_detail SET acked_start_at = start_at
+            WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
         LEAVE attempt;
     END; END LOOP;
     SELECT COUNT(*) INTO acknowledged FROM galera_lease.event
         WHERE lease = lease_key AND alarm = 1 AND acked_at = ack_time;
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-        outcome = IF(acknowledged > 0, CONCAT('done: ', acknowledged, ' alarm(s) acknowledged'),
+        outcome = IF(acknowledged + failed_starts > 0,
+                     CONCAT('done: ', acknowledged, ' alarm(s) acknowledged',
+                            IF(failed_starts > 0, CONCAT(', and ', failed_starts, ' failed start(s)'), '')),
                      'refused: there is no open alarm')
         WHERE id = request_id;
 END$$
@@ -503,6 +509,9 @@ BEGIN
                 WHERE lease = lease_key AND name = member_key AND heartbeat = first_heartbeat
                 AND role = member_role AND NOT EXISTS (SELECT 1 FROM galera_lease.lease
                     WHERE name = lease_key AND state <> 'free' AND holder = member_key FOR UPDATE);
+            DELETE FROM galera_lease.member_detail WHERE lease = lease_key AND member = member_key
+                AND NOT EXISTS (SELECT 1 FROM galera_lease.member
+                    WHERE lease = lease_key AND name = member_key FOR UPDATE);
             LEAVE attempt;
         END; END LOOP;
         SELECT COUNT(*) INTO remaining FROM galera_lease.member WHERE lease = lease_key AND name = member_key;
@@ -543,11 +552,16 @@ DELIMITER ;
 -- Views for operators. All times are UTC.
 
 -- Internal: each member with the age of its heartbeat. A sidecar before 0.3.0 does not measure its offset, so
--- the clock of this node has to do. With LIMIT, shared_now() runs only once.
+-- the clock of this node has to do. With LIMIT, shared_now() runs only once. A sidecar before 0.4.0
+-- publishes no code for its reason.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.member_ages AS
 SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clock_offset_ms,
-                     TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms
+                     TIMESTAMPDIFF(MICROSECOND, m.seen_at, UTC_TIMESTAMP(3)) / 1000) AS age_ms,
+       IF(m.reason_code = '' OR LEFT(m.sidecar, 4) IN ('0.1.', '0.2.', '0.3.'),
+          CASE m.why_not WHEN 'Another member holds the lease.' THEN 'held'
+                         WHEN 'Its controller is starting.' THEN 'starting' ELSE 'other' END,
+          m.reason_code) AS reason
 FROM galera_lease.member m JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) c;
 
 -- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/report/freshness.c.
@@ -571,6 +585,12 @@ FROM (SELECT a.*, LEAST(COALESCE(a.renewal_ms, a.heartbeat_ms), a.heartbeat_ms) 
             LEFT JOIN galera_lease.member_ages h ON h.lease = l.name AND h.name = l.holder) a) p
 WHERE p.pulsing OR IF(p.newest_ms > p.silence_ms / 2, galera_lease.backlog() > 0, FALSE);
 
+-- Internal: the details that count. After a downgrade, a member's row is that of another version.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.current_details AS
+SELECT d.* FROM galera_lease.member_detail d
+JOIN galera_lease.member m ON m.lease = d.lease AND m.name = d.member AND HEX(m.sidecar) = HEX(d.sidecar);
+
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.controllers AS
 SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS version,
@@ -580,12 +600,18 @@ SELECT s.lease AS lease, s.name AS name, s.standing AS standing, s.version AS ve
             WHEN s.standing = 'ended' THEN CONCAT('Ended at ', s.seen_at, '.')
             WHEN s.standing = 'not seen'
                 THEN CONCAT('Not seen since ', s.seen_at, '.', IF(s.holds, ' It holds the lease.', ''))
-            ELSE CONCAT(IF(s.why_not = 'Another member holds the lease.', 'Accepting heartbeats.', s.why_not),
-                        IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), ''))
+            ELSE CONCAT(IF(s.reason = 'held', 'Accepting heartbeats.', s.why_not),
+                        IF(s.standing = 'follower' AND s.drift <> '', CONCAT(' ', s.drift), ''),
+                        IF(s.standing = 'follower' AND s.differs <> '',
+                           CONCAT(' It differs from the leader in: ', s.differs, '.'), ''),
+                        IF(s.standing = 'follower' AND s.last_start = 'failed',
+                           ' Its last start failed.', ''))
        END AS comment,
        IF(s.standing = 'follower' AND s.ready_at >= s.seen_at,
           CAST(TIMESTAMPDIFF(MICROSECOND, s.seen_at, s.ready_at) / 1000000 AS DECIMAL(12,1)),
-          NULL) AS takeover_s
+          NULL) AS takeover_s,
+       s.differs AS differs, s.last_start AS last_start, s.start_at AS last_start_at,
+       NULLIF(s.start_cause, '') AS last_start_cause
 FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS stall,
              IF(l.state <> 'free' AND l.holder = m.name, l.epoch, m.epoch_seen) AS epoch,
              CAST(GREATEST(0, m.age_ms) / 1000 AS DECIMAL(12,1)) AS seen_s,
@@ -595,14 +621,62 @@ FROM (SELECT m.*, l.state <> 'free' AND l.holder = m.name AS holds, w.comment AS
                   WHEN m.age_ms > l.silence_ms THEN 'unclear'
                   WHEN m.role = 'leader' AND NOT (l.state <> 'free' AND l.holder = m.name) THEN 'unclear'
                   ELSE m.role END AS standing,
-             COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift
+             COALESCE(galera_lease.file_drift(m.digest, h.digest), '') AS drift,
+             CONCAT_WS(', ', IF(HEX(d.controller) <> HEX(hd.controller), 'controller', NULL),
+                       IF(HEX(d.addresses) <> HEX(hd.addresses), 'floating_ip', NULL),
+                       IF(HEX(d.sync_paths) <> HEX(hd.sync_paths), 'sync', NULL),
+                       IF(HEX(d.extra_hooks) <> HEX(hd.extra_hooks), 'extra_hooks', NULL)) AS differs,
+             IF(d.acked_start_at = d.start_at, 'acknowledged', d.start_result) AS last_start,
+             d.start_at, d.start_cause
       FROM galera_lease.member_ages m
       JOIN (SELECT name, state, holder, epoch,
                    IF(hold_until IS NULL, ttl_ms, LEAST(ttl_ms, 60000)) * 2 / 5 + 1000 AS silence_ms
             FROM galera_lease.lease) l ON l.name = m.lease
       LEFT JOIN galera_lease.write_stalls w ON w.lease = m.lease
+      LEFT JOIN galera_lease.current_details d ON d.lease = m.lease AND d.member = m.name
+      LEFT JOIN galera_lease.current_details hd ON hd.lease = m.lease AND hd.member = l.holder
       LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder) s
 ORDER BY s.lease, s.name;
+
+-- One row for each lease that has been without a working controller for longer than its promised time. The
+-- same rules as sidecar/report/rules_leader.c. h is the last holder, and f the member of the newest start.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
+VIEW galera_lease.outages AS
+SELECT o.lease AS lease, o.kind AS kind,
+       CAST(CASE o.kind WHEN 'stop' THEN o.stop_ms WHEN 'start' THEN GREATEST(o.start_ms, o.unrenewed_ms)
+            ELSE o.unrenewed_ms END / 1000 AS DECIMAL(14,1)) AS down_s,
+       CASE o.kind WHEN 'stop' THEN o.holder WHEN 'start' THEN o.starter END AS member,
+       CASE o.kind WHEN 'stop' THEN o.why_not WHEN 'start' THEN o.start_cause END AS cause,
+       IF(o.kind = 'start', o.start_log, NULL) AS log
+FROM (SELECT a.*,
+             CASE WHEN a.leads AND a.reason NOT IN ('unproven', 'starting') THEN NULL
+                  WHEN a.stop_failed AND a.stop_ms > a.bound_ms THEN 'stop'
+                  WHEN a.start_repeated AND a.start_ms > a.bound_ms THEN 'start'
+                  WHEN a.unrenewed_ms > a.bound_ms AND NOT a.leads
+                      THEN IF(a.start_epoch = a.epoch, 'start', 'idle') END AS kind
+      FROM (SELECT l.name AS lease, l.epoch, l.holder, h.reason, h.why_not, c.standing <=> 'leader' AS leads,
+                   l.state <> 'free' AND h.reason = 'unstopped' AND c.standing <> 'not seen' AS stop_failed,
+                   COALESCE(hd.failover_ms, l.ttl_ms * 1.1 + 2500) AS bound_ms,
+                   COALESCE(TIMESTAMPDIFF(MICROSECOND, l.renewed_at, h.seen_at) / 1000 + h.age_ms,
+                            TIMESTAMPDIFF(MICROSECOND, COALESCE(l.renewed_at, l.created_at),
+                                          UTC_TIMESTAMP(3)) / 1000) AS unrenewed_ms,
+                   TIMESTAMPDIFF(MICROSECOND, hd.down_since, t.now) / 1000 AS stop_ms,
+                   COALESCE(TIMESTAMPDIFF(MICROSECOND, f.down_since, t.now) / 1000, 0) AS start_ms,
+                   f.member AS starter, f.start_epoch, f.start_repeated, f.start_cause, f.start_log
+            FROM galera_lease.lease l
+            JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) t
+            LEFT JOIN galera_lease.member_ages h ON h.lease = l.name AND h.name = l.holder
+            LEFT JOIN galera_lease.controllers c ON c.lease = l.name AND c.name = l.holder
+            LEFT JOIN galera_lease.current_details hd ON hd.lease = l.name AND hd.member = l.holder
+            LEFT JOIN (SELECT lease, MAX(start_epoch) AS epoch FROM galera_lease.current_details
+                       GROUP BY lease) newest ON newest.lease = l.name
+            LEFT JOIN galera_lease.current_details f ON f.lease = l.name AND f.start_epoch = newest.epoch
+                AND f.start_result = 'failed'
+                AND f.start_epoch + (l.state <> 'free' AND hd.member IS NOT NULL) >= l.epoch
+            LEFT JOIN galera_lease.write_stalls w ON w.lease = l.name
+            WHERE l.stopped_at IS NULL AND l.retired_at IS NULL AND w.lease IS NULL) a) o
+WHERE o.kind IS NOT NULL
+ORDER BY o.lease;
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.leader AS

@@ -5,10 +5,14 @@ CREATE ROLE IF NOT EXISTS galera_lease_operator;
 CREATE ROLE IF NOT EXISTS galera_lease_sidecar;
 CREATE ROLE IF NOT EXISTS galera_lease_controller;
 
+-- First: a running sidecar begins to write this table as soon as it may see it.
+GRANT SELECT, INSERT, UPDATE ON galera_lease.member_detail TO galera_lease_sidecar;
+
 -- Read-only access.
 GRANT SELECT ON galera_lease.lease_and_epoch TO galera_lease_reader;
 GRANT SELECT ON galera_lease.lease TO galera_lease_reader;
 GRANT SELECT ON galera_lease.member TO galera_lease_reader;
+GRANT SELECT ON galera_lease.member_detail TO galera_lease_reader;
 GRANT SELECT ON galera_lease.request TO galera_lease_reader;
 GRANT SELECT ON galera_lease.event TO galera_lease_reader;
 GRANT SELECT ON galera_lease.writer TO galera_lease_reader;
@@ -17,6 +21,7 @@ GRANT SELECT ON galera_lease.schema_code TO galera_lease_reader;
 GRANT SELECT ON galera_lease.cluster TO galera_lease_reader;
 GRANT SELECT ON galera_lease.controllers TO galera_lease_reader;
 GRANT SELECT ON galera_lease.write_stalls TO galera_lease_reader;
+GRANT SELECT ON galera_lease.outages TO galera_lease_reader;
 GRANT SELECT ON galera_lease.leader TO galera_lease_reader;
 GRANT SELECT ON galera_lease.requests TO galera_lease_reader;
 GRANT SELECT ON galera_lease.history TO galera_lease_reader;

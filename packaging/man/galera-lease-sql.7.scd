@@ -24,6 +24,10 @@ on any node and with any client. Times are UTC and only for display: no decision
 	  node;
 	- what it is doing now, such as *promoting*.
 
+	differs lists the settings that are not the leader's. last_start is *never*, *good*, *failed* or
+	*acknowledged* (a failure), with last_start_at and last_start_cause. It is NULL for a sidecar that is
+	older than 0.4.0. The table _member_detail_ has each member's settings.
+
 	A _heartbeat_ is a regular write with which each sidecar shows that it is alive. The wall clocks of
 	the nodes may differ. Sidecars from 0.3.0 on measure that difference, and this view and *write_stalls*
 	correct for it. _seen_s_ may then be wrong by the time between two heartbeats.
@@ -34,6 +38,12 @@ on any node and with any client. Times are UTC and only for display: no decision
 *galera_lease.leader*
 	One row for each lease: lease, leader (NULL: none), state, epoch, address, port, since, renewed_at,
 	ttl_ms, hold_until, hold_reason. since is the last start of the controller.
+
+*galera_lease.outages*
+	One row for each lease that has had no working controller for longer than its promised time: lease,
+	kind, down_s, and where they are known member, cause and log. The kind is *start* (starts fail),
+	*stop* (the holder's stop fails) or *idle* (no member renews or takes the lease). A lease that is in
+	*stops* or *write_stalls* has no row.
 
 *galera_lease.stops*
 	One row for each lease that is stopped or retired: lease, leader (NULL once it has released the
@@ -122,8 +132,8 @@ call it in a transaction, the leader sees the request only after COMMIT.
 	Ends a hold early.
 
 *alarm_ack(*_lease_*,* _reason_*)*
-	Acknowledges the open alarms of the lease. Works without any sidecar, and without a leader. Acts at
-	once; the outcome says how many there were.
+	Acknowledges the open alarms of the lease, and its members' failed starts. Works without any sidecar,
+	and without a leader. Acts at once; the outcome says how many there were.
 
 *release_stopped(*_lease_*,* _epoch_*,* _reason_*)*
 	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed.

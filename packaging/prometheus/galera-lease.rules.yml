@@ -25,12 +25,16 @@ groups:
         Run "galera-lease list --lease {{ $labels.lease }}" on each host that says it leads. If the answers
         differ, the database was bootstrapped twice: decide which half is the right one, and on the hosts of
         the other one run "systemctl stop galera-lease@{{ $labels.lease }}".
+  # The second half needs no report: the database may be down, or the sidecars older than 0.4.0.
   - alert: GaleraLeaseNoLeader
-    expr: sum by (lease) (galera_lease_leader) == 0 unless max by (lease) (galera_lease_stopped) == 1
+    expr: >-
+      max by (lease) (galera_lease_finding{code="outage"})
+      or (sum by (lease) (galera_lease_leader) == 0
+        unless on (lease) (galera_lease_stopped == 1 or galera_lease_finding{code=~"retired|changing"}))
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: "No member that Prometheus reaches leads {{ $labels.lease }}"
+      summary: "No member that Prometheus reaches has a working controller of {{ $labels.lease }}"
       action: >-
         Run "galera-lease check --lease {{ $labels.lease }}" on any host: it says what is wrong and what to
         do. "galera-lease list --lease {{ $labels.lease }}" has each member's reason. If the alert
@@ -54,9 +58,14 @@ groups:
         now, two may run. Stop the controller by hand, at once. Then fix the hooks: the log of that host has
         event=fence-unconfirmed.
 
-  # ---- what has happened
+  # ---- what has happened. The counters cover an alarm that the database has not stored, or cannot show.
   - alert: GaleraLeaseCommitsLost
-    expr: sum by (lease) (increase(galera_lease_alarms_total{alarm="regression"}[1h])) > 0
+    expr: >-
+      max by (lease) (galera_lease_open_alarms{alarm="regression"})
+      or sum by (lease) (
+        (increase(galera_lease_alarms_total{alarm="regression"}[1h])
+          unless on (lease, instance) galera_lease_open_alarms_known == 1)
+        or increase(galera_lease_alarms_total{alarm="regression"}[5m])) > 0
     labels: {severity: critical}
     annotations:
       summary: "The database has lost commits: the epoch of {{ $labels.lease }} went back"
@@ -64,7 +73,12 @@ groups:
         Find the crash, the restore or the bootstrap from an old node, and what the controller has lost with
         it: docs/troubleshooting.md, Alarms. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
   - alert: GaleraLeaseAlarm
-    expr: sum by (lease, alarm) (increase(galera_lease_alarms_total{alarm!="regression"}[1h])) > 0
+    expr: >-
+      max by (lease, alarm) (galera_lease_open_alarms{alarm!="regression"})
+      or sum by (lease, alarm) (
+        (increase(galera_lease_alarms_total{alarm!="regression"}[1h])
+          unless on (lease, instance) galera_lease_open_alarms_known == 1)
+        or increase(galera_lease_alarms_total{alarm!="regression"}[5m])) > 0
     labels: {severity: critical}
     annotations:
       summary: "Alarm {{ $labels.alarm }} of {{ $labels.lease }}"
@@ -100,10 +114,11 @@ groups:
     annotations:
       summary: "Only {{ $value }} member of {{ $labels.lease }} is seen to be well: a failover may not come"
       action: Run "galera-lease check --lease {{ $labels.lease }}", and start the sidecars that are down.
-  # Silent while a sidecar before 0.3.0 runs: it has neither of the two times.
+  # The second half is for sidecars of 0.3.0. It is silent while an older one runs, which has neither time.
   - alert: GaleraLeaseNoFailover
     expr: >-
-      max by (lease) (galera_lease_leader) == 1
+      max by (lease) (galera_lease_finding{code="no-failover"})
+      or max by (lease) (galera_lease_leader) == 1
       unless on (lease)
         min by (lease) (galera_lease_takeover_seconds) <= max by (lease) (galera_lease_failover_limit_seconds)
       unless on (lease) (galera_lease_leader unless on (lease, instance) galera_lease_failover_limit_seconds)
@@ -112,6 +127,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "No follower of {{ $labels.lease }} is sure to replace a lost leader in the promised time"
+      action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
+  - alert: GaleraLeaseStandbyNotReady
+    expr: max by (lease, member, code) (galera_lease_finding{code=~"start-failed|differs|not-elected"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.member }} may be unable to provide {{ $labels.lease }}: {{ $labels.code }}"
       action: Run "galera-lease list --lease {{ $labels.lease }}". It says why, and what to do.
   - alert: GaleraLeaseMemberDown
     expr: up{job="galera-lease"} == 0

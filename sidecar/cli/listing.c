@@ -11,7 +11,6 @@
 #include "cli/output.h"
 #include "config/config.h"
 #include "report/view_json.h"
-#include "report/lease_warning.h"
 #include "report/member_status.h"
 #include "util/format.h"
 #include "util/utf8.h"
@@ -212,52 +211,46 @@ static size_t shown_alarm_count(const struct listing *l)
     return l->alarms->rows < LISTING_ALARMS_MAX ? l->alarms->rows : LISTING_ALARMS_MAX;
 }
 
-static void collect_warnings(const struct listing *l, struct lease_warnings *ret)
+/* The table shows what is well and what is unknown, and the alarms follow one by one. */
+static void print_findings(const struct lease_report *report, bool long_list, FILE *f)
 {
-    const struct lease_warning_facts facts = {
-        .context = *MEMBER_CONTEXT(l),
-        .members = l->members,
-        .member_count = l->count,
-        .failover_ms = l->failover_ms,
-        .crash_loop = &l->crash_loop,
-        .files = l->files,
-        .hold_until = table_text_or_null(l->hold, 0, 0),
-        .hold_reason = table_text(l->hold, 0, 1),
-        .stopped_at = table_text_or_null(l->bar, 0, 0),
-        .stopped_by = table_text(l->bar, 0, 1),
-        .stop_reason = table_text(l->bar, 0, 2),
-        .retired_at = table_text_or_null(l->bar, 0, 3),
-        .endpoint = l->endpoint,
-        .unusable_reason = l->unusable_reason,
-        .local_reason = l->local_reason,
-        .local_action = l->local_action,
-    };
+    char line[REPORT_LINE_SIZE];
 
-    lease_warnings_collect(&facts, ret);
-}
+    REPORT_FOREACH (finding, report) {
+        enum report_level level = report_info(finding)->level;
 
-static void print_warnings(const struct listing *l, FILE *f)
-{
-    struct lease_warnings warnings;
-
-    collect_warnings(l, &warnings);
-    for (const struct lease_warning *w = warnings.list; w < warnings.list + warnings.count; w++) {
-        if (w->level != LEASE_WARNING_NOTE)
-            fprintf(f, "%s  ", lease_warning_level_name(w->level));
-        fprintf(f, "%s\n", w->text);
-        if (w->advice[0])
-            fprintf(f, "      do: %s\n", w->advice);
+        if (level < (long_list ? REPORT_INFO : REPORT_NOTE) || finding->kind == REPORT_ALARMS)
+            continue;
+        if (level != REPORT_NOTE)
+            fprintf(f, "%s  ", report_level_name(level));
+        fprintf(f, "%s\n", report_line(finding, line));
+        if (finding->remedy[0])
+            fprintf(f, "      do: %s\n", finding->remedy);
     }
 }
 
-void listing_print_notices(const struct listing *l, FILE *f)
+static void print_last_starts(const struct listing *l, FILE *f)
+{
+    unsigned printed = 0;
+
+    for (size_t i = 0; i < l->count; i++)
+        if (l->members[i].detail.known)
+            fprintf(f, "%s%s=%s", printed++ ? ", " : "Last start: ", l->members[i].member.name,
+                    start_result_name(l->members[i].detail.start.result));
+    if (printed > 0)
+        fputc('\n', f);
+}
+
+void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
     char files[FILES_SUMMARY_TEXT_SIZE];
 
-    if (l->files && l->files->mode == FILES_ON)
-        fprintf(f, "Files: %s\n", files_summary_describe(l->files, files));
-    print_warnings(l, f);
+    if (long_list)
+        print_last_starts(l, f);
+    if (l->facts->files && l->facts->files->mode == FILES_ON)
+        fprintf(f, "Files: %s\n", files_summary_describe(l->facts->files, files));
+    print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
         bool has_reason = strcmp(text[3], text[2]) != 0 && strcmp(text[3], "none") != 0; /* the reason */
@@ -274,41 +267,35 @@ void listing_print_notices(const struct listing *l, FILE *f)
                 l->lease);
 }
 
-static json_t *hold_json(const struct listing *l)
+static json_t *hold_json(const struct rows_hold *hold)
 {
-    char text[NOTICE_COLUMNS][CELL_MAX];
-
-    if (l->hold->rows == 0)
-        return json_null();
-    copy_row(l->hold, 0, text);
-    return json_pack("{s:s, s:s}", "until", text[0], "reason", text[1]);
+    return hold->until[0] ? json_pack("{s:s, s:s}", "until", hold->until, "reason", hold->reason)
+                          : json_null();
 }
 
 static json_t *stopped_json(const struct listing *l)
 {
-    char text[NOTICE_COLUMNS][CELL_MAX];
+    const struct lease_summary *s = l->facts->summary;
 
-    if (!l->bar || !l->row->stopped)
+    if (!l->row->stopped)
         return json_null();
-    copy_row(l->bar, 0, text);
-    return json_pack("{s:s, s:s, s:s, s:b}", "at", text[0], "by", text[1], "reason", text[2], "confirmed",
-                     l->row->state == LEASE_ROW_FREE && !l->row->retired);
+    return json_pack("{s:s, s:s, s:s, s:b}", "at", s->stopped_at, "by", s->stopped_by, "reason",
+                     s->stop_reason, "confirmed", l->row->state == LEASE_ROW_FREE && !l->row->retired);
 }
 
 static json_t *retired_json(const struct listing *l)
 {
-    char text[NOTICE_COLUMNS][CELL_MAX];
-
-    if (!l->bar || !l->row->retired)
+    if (!l->row->retired)
         return json_null();
-    copy_row(l->bar, 0, text);
-    return json_pack("{s:s, s:s, s:b}", "at", text[3], "by", l->row->retired_by, "reviving",
-                     l->row->reviving);
+    return json_pack("{s:s, s:s, s:b}", "at", l->facts->summary->retired_at, "by", l->row->retired_by,
+                     "reviving", l->row->reviving);
 }
 
-static json_t *crash_loop_json(const struct crash_loop *loop)
+static json_t *crash_loop_json(const struct listing *l)
 {
-    if (!crash_loop_active(loop))
+    const struct crash_loop *loop = &l->facts->summary->crash_loop;
+
+    if (!report_has(l->report, REPORT_CRASH_LOOP))
         return json_null();
     return json_pack("{s:i, s:s, s:I, s:s, s:I}", "crashes", (int)loop->crashes, "member", loop->member,
                      "epoch", (json_int_t)loop->epoch, "reason", loop->reason, "age_ms",
@@ -334,7 +321,9 @@ static json_t *alarms_json(const struct listing *l)
 int listing_print_json(const struct listing *l, FILE *f)
 {
     json_t *list = json_array();
-    struct lease_warnings warnings;
+    const struct lease_facts *facts = l->facts;
+    bool explains = facts->local.runs && !listing_has_leader(l) && !listing_leader_unknown(l);
+    const char *action = facts->local.action ? facts->local.action : "";
 
     for (size_t i = 0; i < l->count; i++) {
         const struct rows_member *m = &l->members[i];
@@ -344,21 +333,20 @@ int listing_print_json(const struct listing *l, FILE *f)
                             rank_of(l, m) ? json_integer(rank_of(l, m)) : json_null());
     }
     /* json_pack() takes ownership of the lists, even if it fails. */
-    json_t *root = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}",
-                             "lease", l->lease, "state", rows_state_name(l->row->state), "holder",
-                             l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch",
-                             (json_int_t)l->row->version.epoch, "members", list, "hold", hold_json(l),
-                             "alarms", alarms_json(l), "more_alarms", l->alarms->rows > LISTING_ALARMS_MAX,
-                             "obstacle", l->unusable_reason, "why_not_leader", l->local_reason, "action",
-                             l->local_action, "crash_loop", crash_loop_json(&l->crash_loop), "write_stall",
-                             view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
-                             member_status_blocked_by_mark(MEMBER_CONTEXT(l), l->members, l->count));
+    json_t *root = json_pack(
+        "{s:s, s:s, s:s, s:I, s:o, s:o, s:o, s:b, s:s?, s:s?, s:s?, s:o, s:o, s:b}", "lease", l->lease,
+        "state", rows_state_name(l->row->state), "holder",
+        l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch", (json_int_t)l->row->version.epoch,
+        "members", list, "hold", hold_json(&facts->summary->hold), "alarms", alarms_json(l), "more_alarms",
+        l->alarms->rows > LISTING_ALARMS_MAX, "obstacle", facts->unusable_reason, "why_not_leader",
+        explains ? facts->local.reason : NULL, "action", explains ? action : NULL, "crash_loop",
+        crash_loop_json(l), "write_stall", view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
+        report_has(l->report, REPORT_BLOCKED_BY_MARK));
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
-    if (l->files && l->files->mode != FILES_UNKNOWN)
-        json_object_set_new(root, "sync", view_json_files(l->files, l->row));
-    collect_warnings(l, &warnings);
-    json_object_set_new(root, "warnings", view_json_warnings(&warnings));
+    if (facts->files && facts->files->mode != FILES_UNKNOWN)
+        json_object_set_new(root, "sync", view_json_files(facts->files, l->row));
+    view_json_add_report(root, l->report, REPORT_FINDINGS_MAX);
     return output_json(f, root) == CLI_OK ? 0 : -EIO;
 }

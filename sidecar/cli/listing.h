@@ -7,9 +7,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "db/report/crash_loop.h"
-#include "db/report/freshness.h"
-#include "db/sql/rows.h"
+#include "report/lease_report.h"
 
 struct config_list;
 struct libscols_table;
@@ -17,21 +15,16 @@ struct libscols_table;
 struct listing {
     const char *lease;
     const struct lease_row *row;
-    uint64_t ttl_ms;      /* as configured: the row's is longer during a hold. 0: the row's */
-    uint64_t failover_ms; /* the promised time, by this configuration */
+    uint64_t ttl_ms; /* as configured: the row's is longer during a hold. 0: the row's */
     const struct rows_member *members;
     size_t count;
     const struct config_list *prefer; /* that option; may be NULL */
-    const struct table *hold;         /* hold_until and hold_reason; no row: none */
-    const struct table *bar;          /* stopped_at, stopped_by, stop_reason, retired_at; NULL: neither */
-    const struct table *alarms;  /* at, member, what, reason, epoch; up to LISTING_ALARMS_MAX + 1 of them */
-    const char *unusable_reason; /* why nobody can lead through @endpoint; NULL: none is known */
-    const char *endpoint;
-    const char *local_reason; /* why the local sidecar does not lead; NULL: a leader exists, or no sidecar */
-    const char *local_action; /* what to do; NULL or empty: see local_reason */
-    const struct files_summary *files; /* NULL: not read */
-    struct crash_loop crash_loop;
     struct freshness freshness;
+
+    /* Only for the notices and the JSON. */
+    const struct lease_facts *facts;
+    const struct lease_report *report;
+    const struct table *alarms; /* at, member, what, reason, epoch; up to LISTING_ALARMS_MAX + 1 of them */
 };
 
 #define LISTING_ALARMS_MAX 20 /* shown at most; the output says if there are more */
@@ -57,9 +50,8 @@ void listing_format_comment(const struct listing *listing, const struct rows_mem
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
-/* What the table does not show: the stored files, the warnings (report/lease_warning.h), and open alarms.
- */
-void listing_print_notices(const struct listing *listing, FILE *file);
+/* What the table does not show: the stored files, the findings of the report, and open alarms. */
+void listing_print_notices(const struct listing *listing, bool long_list, FILE *file);
 
 /* An empty table for @file, with correct column widths for UTF-8. NULL: no memory. */
 struct libscols_table *listing_new_table(FILE *file);

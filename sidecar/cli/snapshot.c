@@ -5,16 +5,22 @@
 
 #include "cli/service.h"
 #include "db/blocking/report_read.h"
+#include "doctor/lease_facts.h"
+#include "doctor/status_file.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
+#include "util/utf8.h"
 
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
 {
     s->freshness = freshness_read_watched(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS,
                                           blocking_time_left_ns(s->db) / 4 * 3);
-    return blocking_read_members(s->db, false, c->name, &s->members, &s->count, ret_error);
+    int r = blocking_take_failed_read(s->db, ret_error);
+
+    return r != BLOCKING_OK ? r
+                            : blocking_read_members(s->db, false, c->name, &s->members, &s->count, ret_error);
 }
 
 /* Replaces @best if that endpoint shows who leads. */
@@ -78,9 +84,46 @@ struct listing snapshot_listing(const struct snapshot *s, const struct config *c
     return (struct listing){.lease = c->name,
                             .row = &s->row,
                             .ttl_ms = c->timing.ttl_ns / LEASE_NS_PER_MS,
-                            .failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
                             .members = s->members,
                             .count = s->count,
                             .prefer = &c->prefer,
                             .freshness = s->freshness};
+}
+
+/* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
+static void find_obstacle(struct blocking *db, struct snapshot_report *r)
+{
+    if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_FAILED &&
+        (r->obstacle.error == WORKER_ERROR_NOT_REPLICATED || r->obstacle.error == WORKER_ERROR_ENGINE)) {
+        r->facts.unusable_reason = r->obstacle.text;
+        r->facts.endpoint = r->obstacle.endpoint;
+    }
+}
+
+int snapshot_make_report(const struct snapshot *s, const struct config *c, struct snapshot_report *r)
+{
+    const struct listing listing = snapshot_listing(s, c);
+    json_auto_t *status = service_read_fresh_status(c);
+
+    r->facts =
+        (struct lease_facts){.context = {.row = &s->row, .ttl_ms = listing.ttl_ms, .freshness = s->freshness},
+                             .members = s->members,
+                             .member_count = s->count,
+                             .summary = &r->summary,
+                             .files = &r->files};
+    lease_facts_read(s->db, c, &s->row, &r->summary, &r->files);
+    int code = session_require_reads(
+        s->db, "cannot read the alarms, the hold, the history or the state of the files");
+
+    if (code != CLI_OK)
+        return code;
+    utf8_copy(r->reason, sizeof r->reason, status_file_text(status, "why_not_leader"));
+    utf8_copy(r->action, sizeof r->action, status_file_text(status, "action"));
+    lease_facts_add_host(
+        &r->facts, c,
+        (struct local_sidecar){status != NULL, status_file_text(status, "role"), r->reason, r->action});
+    if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
+        find_obstacle(s->db, r);
+    lease_report_make(&r->facts, &r->report);
+    return CLI_OK;
 }

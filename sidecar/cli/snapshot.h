@@ -17,3 +17,17 @@ void snapshot_deinit(struct snapshot *snapshot);
 
 /* Borrows from both arguments. */
 struct listing snapshot_listing(const struct snapshot *snapshot, const struct config *config);
+
+/* The report of a snapshot, and what its facts point to. It is too large for the stack. */
+struct snapshot_report {
+    struct lease_facts facts;
+    struct lease_summary summary;
+    struct files_summary files;
+    struct blocking_error obstacle;
+    char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
+    struct lease_report report;
+};
+
+/* Reads the other facts. Returns as snapshot_read() does. The connection may be unusable afterwards. */
+int snapshot_make_report(const struct snapshot *snapshot, const struct config *config,
+                         struct snapshot_report *ret);

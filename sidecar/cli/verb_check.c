@@ -80,10 +80,10 @@ static int print_json(const char *lease, const struct findings *f, int code)
 
     format_summary(f, true, text, sizeof text);
     for (size_t i = 0; i < f->count; i++)
-        json_array_append_new(list,
-                              json_pack("{s:s, s:s, s:s, s:s, s:s}", "level", json_level(f->list[i].level),
-                                        "topic", f->list[i].topic, "where", f->list[i].where, "text",
-                                        f->list[i].text, "fix", f->list[i].fix));
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level",
+                                              json_level(f->list[i].level), "topic", f->list[i].topic,
+                                              "where", f->list[i].where, "text", f->list[i].text, "fix",
+                                              f->list[i].fix, "code", f->list[i].code));
     return output_json(stdout,
                        json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
                                  "exit", code, "summary", text, "findings", list));

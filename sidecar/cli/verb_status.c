@@ -233,6 +233,29 @@ static void print_holder(const json_t *s)
         print_field("holder:", s, "holder", "nobody");
 }
 
+static void print_findings(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *finding = json_array_get(list, i);
+        char title[8];
+
+        utf8_copy(title, sizeof title, FORMAT(sizeof title, "%s:", status_file_text(finding, "level")));
+        print_field(title, finding, "text", "");
+        print_field("do:", finding, "action", "");
+    }
+}
+
+/* The report of a sidecar that does not answer is outdated. */
+static void print_report(const json_t *s)
+{
+    if (json_is_false(json_object_get(s, "answers")))
+        return;
+    print_findings(json_object_get(s, "warnings"));
+    if (json_is_true(json_object_get(s, "more_warnings")))
+        print_line("", "galera-lease list has more warnings");
+    print_findings(json_object_get(s, "notes"));
+}
+
 static void print_status_text(const json_t *s)
 {
     json_t *e;
@@ -266,6 +289,7 @@ static void print_status_text(const json_t *s)
     json_array_foreach(json_object_get(s, "receivers"), i, e) print_receiver(e);
     print_last_error(s);
     print_reload(json_object_get(s, "reload"));
+    print_report(s);
 }
 
 static int print_text_or_json(const struct cli_options *o, const json_t *s)
@@ -326,18 +350,23 @@ static int show_member_status(const struct cli_options *o, const char *member, c
                                l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "why_not_leader",
                                comment, "write_stall", view_json_write_stall(&l->freshness, l->row));
 
+    view_json_add_report(s, l->report, REPORT_FINDINGS_MAX);
     return s && print_text_or_json(o, s) == 0 ? CLI_NO_LEADER : CLI_FAILED;
 }
 
 static int show_database_status(const struct cli_options *o, const struct config *c)
 {
+    static struct snapshot_report report;
     _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
     int r = snapshot_read(o, c, &snapshot);
 
+    if (r == CLI_OK)
+        r = snapshot_make_report(&snapshot, c, &report);
     if (r != CLI_OK)
         return r;
-    const struct listing listing = snapshot_listing(&snapshot, c);
+    struct listing listing = snapshot_listing(&snapshot, c);
 
+    listing.report = &report.report;
     return show_member_status(o, c->member, &listing);
 }
 

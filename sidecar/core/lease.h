@@ -81,11 +81,13 @@ enum lease_status lease_status(const struct lease *lease);
 /* One sentence for operators; "" for a leader. */
 const char *lease_status_text(enum lease_status status);
 
-/* The member table stores only the text. Its readers, also in sql/, recognize a normal follower by it. */
+/* Versions up to 0.3.0 publish no code for their reason, and recognize a normal follower by this text. */
 #define LEASE_HELD_WORDS "Another member holds the lease"
 #define LEASE_HELD_TEXT  (LEASE_HELD_WORDS ".")
 
-#define LEASE_NO_SYNC_TEXT "The lease syncs files, and this member lacks the option sync."
+#define LEASE_NEVER_LEADS_TEXT "Its priority is 0: it never leads."
+#define LEASE_BACKOFF_TEXT     "It backs off after a failed start or a step-down."
+#define LEASE_NO_SYNC_TEXT     "The lease syncs files, and this member lacks the option sync."
 
 /*
  * Is this member a follower that waits for a silent holder? Always returns how long the row has been
@@ -135,6 +137,9 @@ enum lease_heartbeat_mode lease_heartbeat_mode(const struct lease *lease);
 
 /* Does this member lead, with a controller that has not answered well since its start? */
 bool lease_controller_starting(const struct lease *lease);
+
+/* Does this member lead, with a controller that was checked since its start, and is healthy? */
+bool lease_controller_proven(const struct lease *lease);
 
 /* What the worker that syncs files must know (R18). Pass it on after each step in which it changes. */
 struct lease_files_order lease_files_order(const struct lease *lease);

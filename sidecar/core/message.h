@@ -234,6 +234,7 @@ struct lease_member {
     uint64_t epoch_seen;
     uint32_t priority;
     bool drifted;
+    bool differs;     /* its settings are not those of the last leader (R22) */
     bool reads_pulse; /* its latest sidecar can take a marked row (R15) */
 };
 

@@ -122,8 +122,10 @@ static void record_members(struct lease *l, const struct lease_event *e)
         const struct lease_member *m = &e->members.list[i];
         struct lease_peer *p = find_or_add_peer(l, e, m);
 
-        if (is_our_name(l, m->name) && nonce_equal(&m->incarnation, &l->config.incarnation))
+        if (is_our_name(l, m->name) && nonce_equal(&m->incarnation, &l->config.incarnation)) {
             l->election.drifted = m->drifted;
+            l->election.differs = m->differs;
+        }
         if (!p)
             continue;
         if (p->member.heartbeat != m->heartbeat && is_our_name(l, m->name))
@@ -166,8 +168,8 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
         return true;
     if (files_preference(l, m->name) != files_preference(l, l->config.member))
         return files_preference(l, m->name) < files_preference(l, l->config.member);
-    if (m->drifted != l->election.drifted)
-        return l->election.drifted;
+    if ((m->drifted || m->differs) != (l->election.drifted || l->election.differs))
+        return l->election.drifted || l->election.differs;
     if (m->priority != l->config.priority)
         return m->priority > l->config.priority;
     return strcmp(m->name, l->config.member) < 0;

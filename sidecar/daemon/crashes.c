@@ -10,10 +10,7 @@
 #include "util/log.h"
 #include "util/utf8.h"
 
-#define QUERY_TICKS 3
-
-/* The drivers write "EPOCH TEXT". With custom hooks the file is missing or older, and @ret is empty. */
-static void read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
+void crashes_read_exit_status(const char *run_dir, uint64_t epoch, char *ret, size_t size)
 {
     const char *path = FSIO_PATH(run_dir, CONTROLLER_EXIT_FILE);
     char line[1024], prefix[32];
@@ -33,7 +30,7 @@ static void report_crash(struct node *n, uint64_t at_ms)
     struct statement_event event = {
         .at_ms = at_ms, .epoch = n->crashes.failed_epoch, .what = CRASH_LOOP_EVENT, .reason = reason};
 
-    read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
+    crashes_read_exit_status(n->config->run_dir, event.epoch, status, sizeof status);
     snprintf(reason, sizeof reason, "%s%s%s", cause, status[0] ? ": " : "", status);
     utf8_sanitise(reason); /* a character may have been cut */
     log_warning("crashed", "The controller ended by itself, failed its checks or did not start",
@@ -61,30 +58,4 @@ void crashes_detect_and_report(struct node *n, const struct lease_command *c, ui
         report_crash(n, at_ms);
         n->crashes.failed_epoch = 0;
     }
-}
-
-static struct crash_loop_window configured_window(const struct node *n)
-{
-    return crash_loop_window(&n->config->timing, n->config->restart_window_ns);
-}
-
-/* Queries only during a crash loop or after a new epoch: every restart raises the epoch. */
-void crashes_query_if_due(struct node *n)
-{
-    struct crashes *c = &n->crashes;
-
-    if (n->config->http_listen[0] == '\0' || n->exiting || ++c->ticks % QUERY_TICKS != 0)
-        return;
-    if (c->loop.crashes == 0 && c->known_epoch == n->lease.epoch_seen)
-        return;
-    if (client_read_crash_loop(n->client, configured_window(n)) == 0)
-        c->queried_epoch = n->lease.epoch_seen;
-}
-
-void crashes_store_crash_loop(struct node *n, const struct client_answer *a)
-{
-    if (!a->table || !*a->table)
-        return;
-    crash_loop_decode(*a->table, configured_window(n), &n->crashes.loop);
-    n->crashes.known_epoch = n->crashes.queried_epoch;
 }

@@ -221,6 +221,13 @@ const char *fitness_remedy(const struct node *n)
                                                                        : NULL;
 }
 
+enum rows_reason fitness_unfit_code(const struct node *n)
+{
+    if (n->fitness.selftest_missing || !fitness_remedy(n))
+        return ROWS_REASON_OTHER;
+    return first_start_problem(&n->fitness)->reason[0] ? ROWS_REASON_CANNOT_START : ROWS_REASON_NO_FILES;
+}
+
 /* ---------------------------------------------------------------- precheck */
 
 static void keep_first_line(void *userdata, const char *line)
@@ -283,9 +290,14 @@ static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
     struct start_problem problem = {0};
+    struct member_setting extra_hooks;
 
     pthread_mutex_lock(&n->config_lock);
     strcpy(n->fitness.start_check.extra_hooks, n->config->extra_hooks);
+    pthread_mutex_unlock(&n->config_lock);
+    detail_list_extra_hooks(n->fitness.start_check.extra_hooks, &extra_hooks);
+    pthread_mutex_lock(&n->config_lock);
+    n->fitness.listed_extra_hooks = extra_hooks;
     pthread_mutex_unlock(&n->config_lock);
     ret->ok = !start_check_fails(&n->fitness.start_check, n->config, &problem);
     if (!ret->ok)
@@ -301,6 +313,9 @@ static void on_start_check(void *userdata)
 
     if (!poller_take_result(f->start_poller, &result))
         return;
+    pthread_mutex_lock(&n->config_lock);
+    f->extra_hooks = f->listed_extra_hooks;
+    pthread_mutex_unlock(&n->config_lock);
     start_problem_set(&problem, "%s", result.text);
     utf8_sanitise(problem.reason);
     utf8_sanitise(problem.remedy);

@@ -5,6 +5,7 @@
  * passed start check.
  */
 #include "daemon/start_check.h"
+#include "db/sql/rows.h"
 #include "monitor/poller.h"
 
 struct node;
@@ -24,6 +25,9 @@ struct fitness {
     struct start_problem start_problem;   /* its last result */
     struct start_problem node_problem;    /* the controller's database node has read_only on */
     struct start_problem address_problem; /* a floating IP does not work here */
+
+    /* That poller also lists the extra hooks. It passes them on under config_lock. */
+    struct member_setting extra_hooks, listed_extra_hooks;
 };
 
 void fitness_start(struct node *node); /* if a configured precheck cannot start, this member never leads */
@@ -37,6 +41,7 @@ void fitness_mark_save_failed(struct node *node);    /* the state file could not
 
 /* Why this member cannot be elected: one sentence. */
 void fitness_unfit_reason(const struct node *node, char *buf, size_t size);
+enum rows_reason fitness_unfit_code(const struct node *node);
 
 /* What to do if the controller cannot start here; NULL: it can, or another reason comes first. */
 const char *fitness_remedy(const struct node *node);

@@ -13,6 +13,8 @@ void history_add(struct node *n, struct statement_event *event)
     event->number = ++n->history.last_number;
     if (!event->what)
         return;
+    if (event->alarm)
+        lease_facts_expect_alarm(&n->facts);
     dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);
     if (client_send_event(n->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",

@@ -6,6 +6,7 @@
 #include "controller/unit.h"
 #include "daemon/node.h"
 #include "util/clocks.h"
+#include "util/format.h"
 #include "util/log.h"
 #include "util/macro.h"
 
@@ -34,6 +35,10 @@ static void on_hook_line(void *userdata, const char *line)
 {
     struct node *n = userdata;
 
+    /* Other hooks may print secrets, and the cause of a failure goes into the database. */
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE && config_promotes_with(n->config, "systemd") &&
+        n->hooks.run.current_part + 1 == n->hooks.run.part_count)
+        snprintf(n->hooks.last_line, sizeof n->hooks.last_line, "%s", line);
     log_emit(check_has_failed_in_stall(n) ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "hook-output",
              "The hook printed a line", NULL, "lease=%s hook=%s step=%s line=%s", n->config->name,
              hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run), LOG_QUOTE(line));
@@ -99,6 +104,8 @@ static void record_outcome(struct node *n, enum hook_outcome outcome)
              is_check && outcome == HOOK_FAILED ? " expected=\"" CHECK_EXIT_CODES_TEXT "\"" : "");
     if (is_check)
         n->hooks.bad_check_code = outcome == HOOK_FAILED ? n->hooks.run.code : 0;
+    else
+        starts_record_hook(n, &n->hooks.run, outcome, n->hooks.last_line);
 }
 
 /* Detached units keep what these hooks have set up. */
@@ -260,6 +267,12 @@ static void run_hook_command(struct node *n, const struct lease_command *c)
                   "Check the path, libexec_dir and the limit on processes",
                   "lease=%s hook=%s path=%s launcher=%s error=%s", n->config->name, hook_kind_name(spec.kind),
                   spec.path, spec.launcher, LOG_QUOTE(start_error_text(&n->hooks.run, r, error)));
+        if (!check)
+            starts_record_hook(n, NULL, HOOK_NOT_RUN,
+                               FORMAT(DETAIL_TEXT_SIZE, "the %s hook %s%s could not be run: %s",
+                                      hook_kind_name(spec.kind), spec.path,
+                                      spec.extra ? " or an extra hook" : "",
+                                      start_error_text(&n->hooks.run, r, error)));
         queue_result(n, c->hook.id, HOOK_NOT_RUN);
         return;
     }
@@ -306,12 +319,14 @@ void hooks_continue(struct node *n)
     }
     log_error("floating-ip", "The controller is not started without its floating IP. The lease is released",
               problem->remedy, "lease=%s why=%s", n->config->name, LOG_QUOTE(problem->reason));
+    starts_record_hook(n, NULL, HOOK_NOT_RUN, problem->reason);
     queue_result(n, n->hooks.deferred_command.hook.id, HOOK_NOT_RUN);
 }
 
 void hooks_start(struct node *n, const struct lease_command *c)
 {
     n->hooks.kind = c->hook.hook;
+    n->hooks.last_line[0] = '\0';
     n->hooks.extra_hooks_done = n->hooks.extra_hooks_done && c->hook.hook == LEASE_HOOK_CHECK;
     n->hooks.until_fast_ns = n->lease.now.fast_ns + c->hook.budget_ns;
     counters_hook_started(&n->counters, hook_kinds[c->hook.hook].counter, clocks_boot_ns());
@@ -376,6 +391,8 @@ void hooks_kill(struct node *n, uint32_t id)
                     hook_kind_name(n->hooks.run.kind), hook_part_name(&n->hooks.run),
                     (unsigned long long)n->hooks.run.epoch,
                     timed_out ? "its budget is used up" : "something else is more urgent");
+    if (timed_out && n->hooks.kind != LEASE_HOOK_CHECK && !is_deferred(n))
+        starts_record_hook(n, &n->hooks.run, HOOK_TIMED_OUT, "");
     /* A hook that is killed for more urgent work does not count as failed. */
     count_hook_end(n, timed_out);
     if (!is_deferred(n)) {

@@ -20,6 +20,7 @@ struct hooks {
     int end_fd, out_fd;
     bool killing_leftovers; /* the check said "stopped", and the remaining processes are being killed */
     int bad_check_code;     /* the last check's exit code if that was neither 0 nor 3; else 0 */
+    char last_line[256];    /* of the shipped promote hook for units */
 
     bool extra_hooks_done; /* they have succeeded in the last demote, and no start has followed */
 

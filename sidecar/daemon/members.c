@@ -30,6 +30,7 @@ void members_send_heartbeat(struct node *n)
                                        .why_not = lease_controller_starting(&n->lease)
                                                       ? ROWS_STARTING_TEXT
                                                       : why_not_reason(n, reason, sizeof reason),
+                                       .reason_code = rows_reason_code(why_not_code(n)),
                                        .version = n->config->controller_version,
                                        .digest = n->monitors.digest,
                                        .sidecar = build_version};
@@ -37,8 +38,10 @@ void members_send_heartbeat(struct node *n)
     n->heartbeat_due = false;
     n->members.priority = beat.priority;
     n->members.ready = can_take_over_in_time(&n->lease);
-    if (mode != LEASE_HEARTBEAT_WAIT)
-        client_send_heartbeat(n->client, &beat);
+    if (mode == LEASE_HEARTBEAT_WAIT)
+        return;
+    detail_publish(n); /* first: it explains the new role */
+    client_send_heartbeat(n->client, &beat);
 }
 
 /*
@@ -79,6 +82,8 @@ bool members_accept_list(struct node *n, const struct client_answer *a)
     }
     if (a->duplicate_address)
         snprintf(m->duplicate_address, sizeof m->duplicate_address, "%s", a->duplicate_address);
+    if (a->lacks_details)
+        members_read(n);
     monitors_set_drift(n, a->drift);
     return true;
 }

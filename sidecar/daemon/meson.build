@@ -15,12 +15,12 @@ daemon_deps = [
   dep_jansson,
 ]
 libdaemon = static_library('daemon',
-  'cgroups.c', 'confinement.c', 'controller_watch.c', 'crash_cleanup.c', 'crashes.c', 'daemon.c',
+  'cgroups.c', 'confinement.c', 'controller_watch.c', 'crash_cleanup.c', 'crashes.c', 'daemon.c', 'detail.c',
   'directories.c', 'endpoints.c', 'errors.c', 'event_queue.c', 'execute.c', 'failback.c', 'fitness.c',
   'floating_ips.c', 'guardian.c', 'history.c', 'hooks.c', 'http_child.c', 'http_main.c', 'ip_keeper.c',
-  'members.c', 'monitors.c', 'node.c', 'notifications.c', 'quick_check.c', 'reload.c', 'report.c',
-  'requests.c', 'spawn.c', 'stall_status.c', 'start_check.c', 'status.c', 'sync_child.c', 'sync_main.c',
-  'tracing.c', 'unit_watch.c', 'warnings.c', 'why_not.c',
+  'lease_facts.c', 'members.c', 'monitors.c', 'node.c', 'notifications.c', 'quick_check.c', 'reload.c',
+  'report.c', 'requests.c', 'spawn.c', 'stall_status.c', 'start_check.c', 'starts.c', 'status.c',
+  'sync_child.c', 'sync_main.c', 'tracing.c', 'unit_watch.c', 'warnings.c', 'why_not.c',
   include_directories: inc_sidecar, dependencies: daemon_deps,
   c_args: ['-DGALERA_LEASE_LIBEXECDIR="@0@"'.format(pkglibexecdir)])
 daemon_dep = declare_dependency(link_with: libdaemon, include_directories: inc_sidecar,

@@ -81,6 +81,7 @@ static void run_steps(void *userdata)
         floating_ips_update(n);
         monitors_update_epoch(n);
         fitness_report_if_changed(n);
+        starts_update(n);
         members_announce_priority(n);
         unit_watch_update(n);
         stall_status_update(n);
@@ -197,6 +198,12 @@ static void on_probe(struct node *n, const struct client_answer *a)
     push_and_step(n, &e);
 }
 
+static void update_report(struct node *n, const struct client_answer *a)
+{
+    lease_facts_record_answer(n, a);
+    status_update_report(n);
+}
+
 /* The member list is valid only during the client's callback, so the core steps here. */
 static void on_members(struct node *n, const struct client_answer *a)
 {
@@ -209,9 +216,11 @@ static void on_members(struct node *n, const struct client_answer *a)
         if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
             members_send_heartbeat(n); /* so that the others see us at once */
         requests_query_unfinished(n);
+        starts_observe_members(n);
+        detail_publish(n);
     }
     stall_status_track_holder(n);
-    status_post(n);
+    update_report(n, a);
 }
 
 static void on_read(struct node *n, const struct client_answer *a)
@@ -266,7 +275,8 @@ static void on_answer(const struct client_answer *a, void *userdata)
         post_table(n, BUFFER_MEMBERS, a);
         break;
     case CLIENT_HISTORY: post_table(n, BUFFER_HISTORY, a); break;
-    case CLIENT_CRASH_LOOP: crashes_store_crash_loop(n, a); break;
+    case CLIENT_CRASH_LOOP:
+    case CLIENT_ALARMS: update_report(n, a); break;
     case CLIENT_REQUESTS:
         if (ok)
             requests_claim_next(n, a);
@@ -282,6 +292,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_FAILBACK_FACTS: failback_request_if_allowed(n, a); break;
     case CLIENT_FAILBACK_REQUEST:
     case CLIENT_HEARTBEAT:
+    case CLIENT_DETAIL:
     case CLIENT_ABANDON_REQUESTS: break;
     }
     run_steps(n); /* one dispatch may bring several answers */
@@ -323,7 +334,7 @@ static void on_tick(void *userdata)
     tracing_log_problems(&n->tracing, n->config->name);
     history_prune_if_due(n);
     service_send_pending();
-    crashes_query_if_due(n);
+    lease_facts_query_if_due(n);
     loop_set_inexact_timer(n->loop, NODE_TIMER_TICK, TICK_NS, on_tick, n);
 }
 

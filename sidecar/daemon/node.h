@@ -13,6 +13,7 @@
 #include "daemon/controller_watch.h"
 #include "daemon/crash_cleanup.h"
 #include "daemon/crashes.h"
+#include "daemon/detail.h"
 #include "daemon/errors.h"
 #include "daemon/event_queue.h"
 #include "daemon/failback.h"
@@ -22,6 +23,7 @@
 #include "daemon/history.h"
 #include "daemon/hooks.h"
 #include "daemon/http_child.h"
+#include "daemon/lease_facts.h"
 #include "daemon/members.h"
 #include "daemon/monitors.h"
 #include "daemon/notifications.h"
@@ -29,6 +31,7 @@
 #include "daemon/report.h"
 #include "daemon/requests.h"
 #include "daemon/stall_status.h"
+#include "daemon/starts.h"
 #include "daemon/status.h"
 #include "daemon/sync_child.h"
 #include "daemon/tracing.h"
@@ -88,6 +91,9 @@ struct node {
     struct failback failback;
     struct history history;
     struct crashes crashes;
+    struct starts starts;
+    struct detail detail;
+    struct known_facts facts;
     struct status status;
     struct stall_status stall_status;
     struct errors errors;

@@ -12,6 +12,7 @@
 #include "util/build_version.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/hash.h"
 #include "util/log.h"
 #include "util/macro.h"
 #include "util/service.h"
@@ -100,6 +101,8 @@ static void collect_details(struct node *n, struct view_details *d)
     d->written_s = (int64_t)time(NULL);
     d->starting = lease_controller_starting(l);
     d->name_confirmed = l->name.state == LEASE_NAME_OURS;
+    d->reason = why_not_code(n);
+    d->last_start = n->starts.last;
     d->rank = lease_rank(l);
     d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = n->guardian.process.pid;
@@ -119,7 +122,6 @@ static void collect_details(struct node *n, struct view_details *d)
     d->sync = n->sync.report.status;
     d->unstored = n->sync.report.unstored;
     d->missed_flush = n->sync.missed_flush;
-    d->crash_loop = n->crashes.loop;
     client_get_status(n->client, &d->database);
     d->loop_stall_max_ns = loop_longest_stall_ns(n->loop);
     d->loop_stall_own_max_ns = loop_longest_own_stall_ns(n->loop);
@@ -127,8 +129,8 @@ static void collect_details(struct node *n, struct view_details *d)
     d->receiver_count = notifications_status(&n->notifications, d->receivers);
 }
 
-/* Collects all but the details, and posts the whole view if there is an HTTP process. */
-static void collect_and_post(struct node *n)
+/* Posts the whole view if there is an HTTP process. */
+static void collect_and_post(struct node *n, bool with_details)
 {
     struct view *v = &n->status.view;
 
@@ -139,8 +141,12 @@ static void collect_and_post(struct node *n)
     collect_stall(n, v);
     collect_holder(n, v);
     v->counters = n->counters;
+    if (with_details) {
+        collect_details(n, &v->details);
+        lease_facts_make_report(n);
+    }
     if (n->http_child.double_buffer)
-        double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, sizeof *v);
+        double_buffer_write(n->http_child.double_buffer, BUFFER_VIEW, v, view_size(v));
 }
 
 /* ---------------------------------------------------------------- for the HTTP process */
@@ -148,16 +154,15 @@ static void collect_and_post(struct node *n)
 void status_post(struct node *n)
 {
     if (n->http_child.double_buffer)
-        collect_and_post(n);
+        collect_and_post(n, false);
 }
 
 void status_post_with_details(struct node *n)
 {
     if (!n->http_child.double_buffer)
         return;
-    collect_details(n, &n->status.view.details);
     clocks_sample(&n->clocks);
-    collect_and_post(n);
+    collect_and_post(n, true);
 }
 
 bool status_record_answer(struct node *n, const struct client_answer *a)
@@ -213,14 +218,31 @@ static void notify_service_manager(struct node *n, const char *reason)
     service_notify(text);
 }
 
+/* Ages in the texts change all the time, so only the kinds count. */
+static uint64_t digest_of(const struct lease_report *report)
+{
+    uint64_t hash = HASH_INIT;
+
+    REPORT_FOREACH (finding, report)
+        hash = hash_bytes(hash, &finding->kind, sizeof finding->kind);
+    return hash;
+}
+
+void status_update_report(struct node *n)
+{
+    collect_and_post(n, true);
+    if (digest_of(&n->status.view.report) != n->status.written_report && !n->lease.exited)
+        n->status_due = true;
+}
+
 /* run_dir is memory, so this writes to no disk. */
 void status_write(struct node *n)
 {
     const char *path = FSIO_PATH(n->config->run_dir, "status.json");
 
     n->status_due = false;
-    collect_details(n, &n->status.view.details);
-    collect_and_post(n);
+    collect_and_post(n, true);
+    n->status.written_report = digest_of(&n->status.view.report);
     notify_service_manager(n, n->status.view.details.why_not);
     json_auto_t *json = view_json(&n->status.view);
     _cleanup_(freep) char *text = json_dumps(json, JSON_INDENT(2));

@@ -12,11 +12,15 @@ struct node;
 struct status {
     struct view view;                      /* as collected last */
     uint64_t db_answered_fast_ns;          /* of the last answer about the lease; 0: none */
+    uint64_t written_report;               /* a digest of the findings in status.json */
     char service_text[ROWS_TEXT_MAX + 64]; /* as last sent to the service manager */
 };
 
 /* Collects the whole view, and passes it to all readers. */
 void status_write(struct node *node);
+
+/* After new facts. status.json follows only if the findings have changed. */
+void status_update_report(struct node *node);
 
 /* The following ones serve only the HTTP process. Without it they do nothing. */
 void status_post(struct node *node);              /* all but the details */

@@ -28,6 +28,55 @@ static bool holder_seen_recently(const struct node *n)
                                 l->now.slow_ns - seen_ns <= 2 * lease_timing_heartbeat_ns(&l->config.timing));
 }
 
+static bool has_handed_over(const struct lease *l)
+{
+    return l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER;
+}
+
+enum rows_reason why_not_code(const struct node *n)
+{
+    static const enum rows_reason codes[LEASE_STATUSES] = {[LEASE_STATUS_PRIORITY_ZERO] =
+                                                               ROWS_REASON_NEVER_LEADS,
+                                                           [LEASE_STATUS_NO_SYNC] = ROWS_REASON_NO_SYNC,
+                                                           [LEASE_STATUS_BACKOFF] = ROWS_REASON_BACKOFF};
+    const struct lease *l = &n->lease;
+    enum lease_status status = lease_status(l);
+    uint64_t unchanged_ns, left_ns;
+
+    if (lease_controller_starting(l))
+        return ROWS_REASON_STARTING;
+    if (status == LEASE_STATUS_LEADER)
+        return starts_is_unproven(n) ? ROWS_REASON_UNPROVEN : ROWS_REASON_LEADS;
+    if (l->stop.phase == LEASE_STOP_FENCE)
+        return ROWS_REASON_UNSTOPPED;
+    if (status == LEASE_STATUS_HELD)
+        return lease_waits_for_holder(l, &unchanged_ns, &left_ns) && !holder_seen_recently(n)
+                   ? ROWS_REASON_WAITS
+                   : ROWS_REASON_HELD;
+    if (client_unusable_reason(n->client))
+        return ROWS_REASON_OTHER;
+    if (status == LEASE_STATUS_UNFIT)
+        return fitness_unfit_code(n);
+    return codes[status] ? codes[status] : ROWS_REASON_OTHER;
+}
+
+/* The guardian runs the hooks of a fence, so only its log has their results. */
+static const char *explain_failed_stop(const struct node *n, const char *reason, char *buf, size_t size)
+{
+    if (check_hook_misbehaves(n))
+        snprintf(buf, size,
+                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT
+                 ".",
+                 reason, n->hooks.bad_check_code);
+    else if (n->starts.stop_failure[0])
+        snprintf(buf, size, "%s That is not confirmed: %s.", reason, n->starts.stop_failure);
+    else
+        snprintf(buf, size, "%s It waits until the check hook reports the stop%s.", reason,
+                 n->config->extra_hooks[0] ? ", and each extra hook succeeds" : "");
+    utf8_sanitise(buf);
+    return buf;
+}
+
 /*
  * Adds details to the reason from the core: why this member is unfit, or how long a silent holder keeps the
  * lease. If endpoints answer but none is usable, only that is reported.
@@ -47,7 +96,7 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
         snprintf(buf, size, "%s It may be taken in %.1f s.", reason, (double)left_ns / LEASE_NS_PER_S);
         return buf;
     }
-    if (status == LEASE_STATUS_HELD && holder_silent && !holder_seen_recently(n)) {
+    if (holder_silent && why_not_code(n) == ROWS_REASON_WAITS) {
         snprintf(buf, size, "%.*s, silent for %.1f s; it may be taken in %.1f s.", (int)strlen(reason) - 1,
                  reason, (double)unchanged_ns / LEASE_NS_PER_S, (double)left_ns / LEASE_NS_PER_S);
         return buf;
@@ -61,6 +110,8 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
     const struct poller_result *health = &n->monitors.last_health;
     uint64_t backoff_ns = lease_backoff_left_ns(&n->lease);
 
+    if (status == LEASE_STATUS_BACKOFF && has_handed_over(&n->lease))
+        return "It has handed the lease over.";
     if (status == LEASE_STATUS_BACKOFF) {
         snprintf(buf, size, "%s That ends in %.1f s, or with a switchover to it.", reason,
                  (double)backoff_ns / LEASE_NS_PER_S);
@@ -68,13 +119,8 @@ const char *why_not_reason(const struct node *n, char *buf, size_t size)
             strbuf_append_or_cut(buf, size, " health_url said last: %s", health->text);
         return buf;
     }
-    if (check_hook_misbehaves(n)) {
-        snprintf(buf, size,
-                 "%s The check hook does not confirm it: exit code %d. Expected is " CHECK_EXIT_CODES_TEXT
-                 ".",
-                 reason, n->hooks.bad_check_code);
-        return buf;
-    }
+    if (n->lease.stop.phase == LEASE_STOP_FENCE)
+        return explain_failed_stop(n, reason, buf, size);
     if (status != LEASE_STATUS_UNFIT)
         return reason;
     fitness_unfit_reason(n, buf, size);

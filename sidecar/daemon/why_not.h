@@ -2,7 +2,12 @@
 /* Explains why this member does not lead. The results may point into @buf. */
 #include <stddef.h>
 
+#include "db/sql/rows.h"
+
 struct node;
+
+/* The reason as a code, for the readers of the member table. */
+enum rows_reason why_not_code(const struct node *node);
 
 const char *why_not_reason(const struct node *node, char *buf, size_t size);
 

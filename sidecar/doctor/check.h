@@ -2,11 +2,16 @@
 /* Turns facts into findings, each with a reason and a fix. Pure: no clock, no file, no database. */
 #include "doctor/facts.h"
 #include "doctor/findings.h"
+#include "report/lease_report.h"
 
 #define DOCTOR_INIT_ADVICE "run galera-lease init with this configuration"
 
-/* A member whose only node gives or gets a state transfer can be silent for long. */
-#define DOCTOR_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
+/*
+ * Adds the findings of the lease's report that have @topic, but none about the member @except, which may be
+ * NULL. Returns the whole report, until the next call.
+ */
+const struct lease_report *doctor_add_report(const struct doctor_facts *facts, const char *topic,
+                                             const char *except, struct findings *f);
 
 void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f);
 void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f);
@@ -25,6 +30,9 @@ void doctor_check_host(const struct doctor_facts *facts, struct findings *f);
 
 /* A write stall or a lagging node, now; or a mark that prevents a takeover. */
 void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f);
+
+/* Which node causes the stall, as a clause that begins with "; ". Empty if the nodes show no cause. */
+void doctor_describe_stall_cause(const struct doctor_facts *facts, char *buf, size_t size);
 
 /* Would the leader keep leading through a write stall? */
 void doctor_check_stall_protection(const struct doctor_facts *facts, struct findings *f);

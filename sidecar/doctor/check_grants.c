@@ -47,6 +47,12 @@ static const struct need {
     {"EXECUTE", "file_drift", NULL},
 };
 
+static const struct need detail_grants[] = {
+    {"SELECT", "member_detail", NULL},
+    {"INSERT", "member_detail", NULL},
+    {"UPDATE", "member_detail", NULL},
+};
+
 /* Only with the option sync. */
 static const struct need sync_grants[] = {
     {"SELECT", "files", NULL},
@@ -108,6 +114,9 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
     for (size_t i = 0; i < ACTION_COUNT; i++)
         if (i != ACTION_RESTART || !schema_report_is_before(&d->schema, SCHEMA_REVISION_FOR_RESTART))
             count += add_if_missing(d, &(struct need){"EXECUTE", action_specs[i].procedure, NULL}, missing);
+    for (size_t i = 0; d->schema.revision >= SCHEMA_REVISION_FOR_DETAILS && i < ARRAY_SIZE(detail_grants);
+         i++)
+        count += add_if_missing(d, &detail_grants[i], missing);
     for (size_t i = 0; syncs && i < ARRAY_SIZE(sync_grants); i++)
         count += add_if_missing(d, &sync_grants[i], missing);
     if (count > 0)

@@ -56,8 +56,7 @@ static void report_unresponsive(const struct doctor_facts *facts, struct finding
 static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_host *h = &facts->host;
-    bool reason_reported =
-        facts->database.connected || !h->reason[0]; /* report_no_leader() reports the reason */
+    bool reason_reported = facts->database.connected || !h->reason[0]; /* the lease's report has it */
 
     if (h->status_unknown)
         return;

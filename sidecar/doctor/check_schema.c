@@ -133,6 +133,8 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }
+    if (!doctor_knows(facts, DOCTOR_PART_LEASE))
+        return;
     if (!d->lease_found) {
         findings_add(f, FINDING_FAIL, "lease", NULL, DOCTOR_INIT_ADVICE, "there is no row for the lease %s",
                      facts->config->name);
@@ -145,21 +147,12 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
             "the lease row has epoch %" PRIu64 ", the epoch table %" PRIu64
             ": guarded work is refused until the next start",
             d->row.version.epoch, d->row.epoch_table);
-    if (d->row.state != LEASE_ROW_FREE && !d->on_hold && d->row.ttl_ms != ttl_ms)
+    if (d->row.state != LEASE_ROW_FREE && doctor_knows(facts, DOCTOR_PART_SUMMARY) &&
+        !d->summary.hold.until[0] && d->row.ttl_ms != ttl_ms)
         findings_add(f, FINDING_WARN, "lease", NULL, "set the same ttl on every host",
                      "the leader's ttl is %" PRIu32 " ms, this configuration's %" PRIu64 " ms", d->row.ttl_ms,
                      ttl_ms);
-    if (crash_loop_active(&d->crash_loop)) {
-        char text[CRASH_LOOP_TEXT_SIZE], advice[CRASH_LOOP_TEXT_SIZE];
-
-        crash_loop_describe(&d->crash_loop, text, sizeof text);
-        findings_add(f, FINDING_WARN, "lease", NULL, crash_loop_advice(&d->files, advice), "%s", text);
-    }
-    if (d->open_alarms > 0)
-        findings_add(
-            f, FINDING_WARN, "lease", NULL,
-            "read them with galera-lease list, then run galera-lease alarm ack --lease NAME --reason TEXT",
-            "%" PRIu64 " alarm(s) are not acknowledged", d->open_alarms);
+    doctor_add_report(facts, "lease", NULL, f);
 }
 
 void doctor_check_schema(const struct doctor_facts *facts, struct findings *f)

@@ -3,19 +3,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "report/member_status.h"
 #include "doctor/check.h"
 #include "util/macro.h"
 #include "util/parse.h"
 
-static void check_mark(const struct doctor_facts *facts, struct findings *f)
+static void check_pulse(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    const struct member_context member_context = {
-        .row = &d->row, .ttl_ms = doctor_ttl_ms(facts), .freshness = d->freshness};
 
-    if (member_status_blocked_by_mark(&member_context, d->members, d->member_count))
-        findings_add(f, FINDING_FAIL, "stall", NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
     if (d->row.marked && d->row.pulse == 0)
         findings_add(
             f, FINDING_FAIL, "stall", d->endpoint,
@@ -37,9 +32,9 @@ static bool asks_for_pause(const struct doctor_node *n)
 
 /*
  * The cluster waits for the node that has committed least. A schema change blocks all nodes at one position,
- * and each of them may ask for a pause. @buf gets a clause, or is empty if the nodes show no cause.
+ * and each of them may ask for a pause.
  */
-static void describe_cause(const struct doctor_facts *facts, char *buf, size_t size)
+void doctor_describe_stall_cause(const struct doctor_facts *facts, char *buf, size_t size)
 {
     const struct doctor_node *slowest = NULL;
     uint64_t position, lowest = UINT64_MAX, highest = 0;
@@ -79,23 +74,10 @@ static void describe_cause(const struct doctor_facts *facts, char *buf, size_t s
 
 void doctor_check_current_stall(const struct doctor_facts *facts, struct findings *f)
 {
-    const struct lease_row *row = &facts->database.row;
-    struct freshness freshness = facts->database.freshness;
-    char text[FRESHNESS_TEXT_SIZE], cause[2 * DOCTOR_TEXT_MAX];
-
-    check_mark(facts, f);
-    if (freshness_leader_unknown(&freshness) && doctor_sidecar_leads(&facts->host) &&
-        row->state == LEASE_ROW_HELD && strcmp(row->holder, facts->config->member) == 0)
-        freshness.evidence = EVIDENCE_LOCAL;
-    if (freshness.stale_ms > 0) {
-        describe_cause(facts, cause, sizeof cause);
-        /* Without pulses the controller stops when the lease runs out. */
-        findings_add(f, freshness.evidence == EVIDENCE_PULSE ? FINDING_WARN : FINDING_FAIL, "stall", NULL,
-                     FRESHNESS_ADVICE, "%s (last write %" PRIu64 " s ago)%s",
-                     freshness_describe(&freshness, row, text, sizeof text), freshness.stale_ms / 1000,
-                     cause);
+    doctor_add_report(facts, "stall", NULL, f);
+    check_pulse(facts, f);
+    if (facts->database.freshness.stale_ms > 0)
         return;
-    }
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].freshness.stale_ms > 0)
             findings_add(f, FINDING_WARN, "stall", facts->nodes[i].endpoint, FRESHNESS_ADVICE,

@@ -40,7 +40,8 @@ static size_t check_members_read_pulse(const struct doctor_database *d, struct f
 
         if (m->member.reads_pulse)
             continue;
-        if (strcmp(m->role, "ended") == 0 || m->seen_ms > d->freshness.stale_ms + DOCTOR_FORGET_AFTER_MS)
+        if (strcmp(m->role, "ended") == 0 ||
+            m->seen_ms > d->freshness.stale_ms + LEASE_REPORT_FORGET_AFTER_MS)
             snprintf(
                 remedy, sizeof remedy,
                 "start an upgraded sidecar there; if it will not come back: galera-lease forget --member %s",

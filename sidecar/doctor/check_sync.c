@@ -1,7 +1,6 @@
 /* File sync (R18): would the next leader get the current files? */
 #include <stdlib.h>
 
-#include "report/lease_warning.h"
 #include "db/sql/version.h"
 #include "doctor/check.h"
 #include "util/format.h"
@@ -58,18 +57,12 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
     return f->level_counts[FINDING_FAIL] > failures;
 }
 
-static void check_head(const struct doctor_facts *facts, struct findings *f)
+static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
+                          struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    const struct lease_warning_facts warning_facts = {.context = doctor_member_context(facts),
-                                                      .files = &d->files};
-    struct lease_warnings warnings = {0};
     char text[FILES_SUMMARY_TEXT_SIZE];
 
-    lease_warnings_add_files(&warning_facts, &warnings);
-    for (const struct lease_warning *w = warnings.list; w < warnings.list + warnings.count; w++)
-        findings_add(f, w->level == LEASE_WARNING_FAIL ? FINDING_FAIL : FINDING_WARN, TOPIC, NULL, w->advice,
-                     "%s", w->text);
     if (d->files.mode != FILES_ON)
         return;
     files_summary_describe(&d->files, text);
@@ -77,33 +70,8 @@ static void check_head(const struct doctor_facts *facts, struct findings *f)
         findings_add(f, FINDING_NOTICE, TOPIC, NULL,
                      "if this lasts, exclude the files that change all the time with sync_exclude",
                      "%s. The files kept changing while they were read, so they may not fit together", text);
-    else if (warnings.count == 0)
+    else if (!report_has(report, REPORT_FILES_UNSTORED))
         findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s", text);
-}
-
-/* A failing push, and a lease without a seed, have one finding for all members. */
-static void check_member(const struct doctor_facts *facts, const struct rows_member *m, bool own_is_reported,
-                         struct findings *f)
-{
-    const struct doctor_database *d = &facts->database;
-    const struct member_context context = doctor_member_context(facts);
-    const struct files_member *report = files_summary_find(&d->files, m->member.name);
-    bool own = strcmp(m->member.name, facts->config->member) == 0;
-
-    if (rows_member_silent(m, context.ttl_ms, &d->row) || (own && own_is_reported))
-        return;
-    if (member_status_lacks_sync(&context, m))
-        findings_add(
-            f, FINDING_WARN, TOPIC, m->member.name,
-            own ? "restart its sidecar"
-            : rows_member_reason(m) == ROWS_REASON_NO_SYNC
-                ? "on that host, " FILES_SUMMARY_JOIN_ADVICE
-                : "on that host, upgrade galera-lease, " FILES_SUMMARY_JOIN_ADVICE,
-            "the lease syncs files, but its sidecar runs without the option sync: it cannot take over");
-    else if (report && report->problem[0] && report != files_summary_unstored(&d->files, &d->row) &&
-             d->files.mode != FILES_UNSEEDED)
-        findings_add(f, FINDING_WARN, TOPIC, m->member.name, report->remedy, "%s%s",
-                     m->member.priority == 0 ? "it is not elected: " : "", report->problem);
 }
 
 void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
@@ -119,7 +87,6 @@ void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
     else
         return;
     check_packet_size(facts, f);
-    check_head(facts, f);
-    for (size_t i = 0; i < d->member_count; i++)
-        check_member(facts, &d->members[i], own_is_reported, f);
+    describe_head(facts, doctor_add_report(facts, TOPIC, own_is_reported ? facts->config->member : NULL, f),
+                  f);
 }

@@ -7,11 +7,11 @@
 #include "db/sql/node_sql.h"
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
-#include "db/sql/shared_time.h"
+#include "db/link/answer.h"
 #include "db/blocking/blocking.h"
 #include "db/sql/verb_sql.h"
 #include "doctor/collect.h"
-#include "doctor/status_file.h"
+#include "doctor/lease_facts.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
@@ -64,19 +64,6 @@ static void query_grants(struct blocking *db, struct doctor_database *d)
             utf8_copy(d->grants[d->grant_count++], DOCTOR_GRANT_TEXT_MAX, table_text(grants, i, 0));
 }
 
-static void query_lease_summary(struct blocking *db, const char *lease, struct doctor_database *d)
-{
-    _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(db, LEASE_SUMMARY_SQL, lease, lease, lease, lease, lease);
-    uint64_t held = 0;
-
-    if (!t)
-        return;
-    table_u64(t, 0, 0, &d->open_alarms);
-    table_u64(t, 0, 2, &d->unrenewed_s);
-    d->on_hold = table_u64(t, 0, 1, &held) && held > 0;
-}
-
 static bool pulse_readable(struct blocking *db, const char *lease)
 {
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, PULSE_SQL, lease);
@@ -111,7 +98,6 @@ static void watch_members(struct blocking *db, const struct doctor_login *l, str
     blocking_set_timeout(db, left_ns + l->watch_ns);
     d->freshness =
         freshness_read_watched(db, c->name, &d->row, c->timing.ttl_ns / LEASE_NS_PER_MS, l->watch_ns);
-    d->unrenewed_s = sightings_lease_age_ms(blocking_sightings(db), d->unrenewed_s * 1000) / 1000;
     blocking_set_timeout(db, left_ns);
 }
 
@@ -121,14 +107,21 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
     struct blocking_error error = {0};
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
-    if (r == BLOCKING_OK && d->lease_found) {
-        watch_members(db, l, d);
-        blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
-    } else if (r != BLOCKING_OK) {
-        d->lease_error = error.error ? error.error : CR_SERVER_LOST;
-        snprintf(d->lease_error_text, sizeof d->lease_error_text, "%s",
-                 error.error ? error.text : "no answer in time");
+    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_permanent(error.error))) {
+        d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
+        utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
     }
+    finish_part(db, d, DOCTOR_PART_LEASE);
+    d->lease_found = d->lease_found && r == BLOCKING_OK;
+    if (!d->lease_found)
+        return;
+    watch_members(db, l, d);
+    blocking_require_objects(db, true);
+    blocking_read_members(db, false, lease, &d->members, &d->member_count, &error);
+    blocking_require_objects(db, false);
+    finish_part(db, d, DOCTOR_PART_MEMBERS);
+    lease_facts_read(db, l->config, &d->row, &d->summary, &d->files);
+    finish_part(db, d, DOCTOR_PART_SUMMARY);
 }
 
 /* NULL: no endpoint is usable. */
@@ -156,21 +149,11 @@ static struct blocking *connect_to(const struct doctor_node *n, const struct doc
 
 static void query_database(struct blocking *db, const struct doctor_login *l, struct doctor_database *d)
 {
-    struct blocking_error error = {0};
-
     d->server = *blocking_facts(db);
     query_setup(db, l->config->name, d);
-    query_lease_summary(db, l->config->name, d);
     blocking_keep_sightings(db, l->config->run_dir, lease_timing_heartbeat_ns(&l->config->timing),
                             l->config->timing.renew_ns);
     query_lease(db, l, d);
-    blocking_read_crash_loop(db, l->config->name,
-                             crash_loop_window(&l->config->timing, l->config->restart_window_ns),
-                             &d->crash_loop, &error);
-    if (d->lease_found && (d->row.syncs || l->config->sync.count > 0)) {
-        files_summary_read(db, l->config->name, &d->files);
-        status_file_update_files(l->config, &d->files);
-    }
 }
 
 void doctor_collect_database(const struct doctor_login *l, struct doctor_facts *facts)

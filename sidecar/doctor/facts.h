@@ -9,7 +9,7 @@
 #include "db/report/selftest_record.h"
 #include "systemd/shape.h"
 #include "systemd/startable.h"
-#include "db/report/crash_loop.h"
+#include "db/report/lease_summary.h"
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
 #include "report/member_status.h"
@@ -37,6 +37,9 @@ enum doctor_part {
     DOCTOR_PART_SCHEMA,
     DOCTOR_PART_CLUSTER,
     DOCTOR_PART_PULSE,
+    DOCTOR_PART_LEASE,
+    DOCTOR_PART_MEMBERS,
+    DOCTOR_PART_SUMMARY,
     DOCTOR_PART_HEAD,
     DOCTOR_PARTS,
 };
@@ -101,10 +104,7 @@ struct doctor_database {
     struct rows_member *members; /* malloc'ed */
     size_t member_count;
     bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
-    bool on_hold;           /* a hold is on: the row has another ttl */
-    uint64_t unrenewed_s;   /* since the lease was renewed last, or made */
-    uint64_t open_alarms;
-    struct crash_loop crash_loop;
+    struct lease_summary summary;
     struct files_summary files;
     bool cluster_recorded;       /* the database says which cluster the leases belong to */
     struct schema_report schema; /* compared with this program's schema */

@@ -22,24 +22,26 @@ static bool make_room(struct findings *f, enum finding_level level)
     return f->count < FINDINGS_MAX;
 }
 
-void findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
-                  const char *fix, const char *format, ...)
+struct finding *findings_add(struct findings *f, enum finding_level level, const char *topic,
+                             const char *where, const char *fix, const char *format, ...)
 {
     va_list args;
 
     f->level_counts[level]++;
     if (!make_room(f, level))
-        return;
+        return NULL;
     struct finding *finding = &f->list[f->count++];
 
     finding->level = level;
     finding->topic = topic;
+    finding->code = NULL;
     copy_sanitised(finding->where, sizeof finding->where, where);
     copy_sanitised(finding->fix, sizeof finding->fix, fix);
     va_start(args, format);
     vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);
     utf8_sanitise(finding->text);
+    return finding;
 }
 
 enum finding_level findings_worst_level(const struct findings *f)

@@ -108,7 +108,8 @@ const ALARMS = {
 };
 
 function notices(s) {
-  const list = s.warnings.map((w) => ["p", { class: w.level === "FAIL" ? "notice bad" : "notice warn" },
+  const warnings = s.warnings.filter((w) => w.code !== "alarms"); // they are listed below
+  const list = warnings.map((w) => ["p", { class: w.level === "FAIL" ? "notice bad" : "notice warn" },
     ["strong", {}, w.text], w.action ? ["span", { class: "action" }, `do: ${w.action}`] : null]);
   for (const a of s.alarms) {
     const reason = a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`;
@@ -129,6 +130,7 @@ function notices(s) {
 // The banner has the verdict and the notices. It is green only without a notice.
 function banner(s) {
   const [kind, text, detail] = verdict(s), list = notices(s);
+  if (s.warnings.some((w) => w.level === "FAIL")) return ["bad", text, detail, list];
   return [kind === "good" && list.length ? "warn" : kind, text, detail, list];
 }
 
@@ -163,7 +165,8 @@ function showMembers(s) {
     : s.state === "unknown" ? `As the database said ${duration(s.members_read_s)} ago.`
       : s.write_stall ? "Heartbeats and takeovers wait for the end of the stall." : "";
   const takeover = s.hold ? "none takes over during the hold" : `${standbys(s).length} could take over`;
-  patch($("members-note"), [caveat || `${s.members.length} in all; ${takeover}.`]);
+  const notes = s.notes.map((n) => ` Note: ${n.text}.`).join("");
+  patch($("members-note"), [(caveat || `${s.members.length} in all; ${takeover}.`) + notes]);
 }
 
 const explained = (text, explanation) => (explanation ? `${text} (${explanation})` : text);

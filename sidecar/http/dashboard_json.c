@@ -49,51 +49,17 @@ static json_t *age_json(const struct context *s, uint64_t then_fast_ns)
 
 /* ---------------------------------------------------------------- members */
 
-/* Uses this member's current state, which is newer than its row in the database. */
-static void fill_own_member(const struct context *s, struct rows_member *m)
-{
-    const struct view_details *d = &s->view->details;
-
-    snprintf(m->member.name, sizeof m->member.name, "%s", s->view->constants.member);
-    snprintf(m->role, sizeof m->role, "%s", lease_role_name(s->view->role));
-    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
-    snprintf(m->sidecar, sizeof m->sidecar, "%s", s->view->constants.version);
-    m->member.epoch_seen = s->view->epoch_seen;
-    m->seen_ms = 0;
-    m->pace = ROWS_PACE_BY_AGE;
-    m->has_takeover = d->takeover_ns != LEASE_NEVER;
-    m->takeover_ms = d->takeover_ns / LEASE_NS_PER_MS;
-}
-
 static void decode_members(struct context *s)
 {
     const struct table *t = &s->dashboard->members.table;
-    uint64_t newest_ms = UINT64_MAX;
-    bool has_self = false, stale = false;
 
     s->list = calloc(t->rows + 1, sizeof *s->list);
     if (!s->list)
         return;
-    for (size_t i = 0; i < t->rows; i++) {
-        struct rows_member *m = &s->list[s->count];
-
-        if (!rows_member_decode(t, i, m))
-            continue;
-        sightings_correct_member(&s->dashboard->sightings, m);
-        newest_ms = m->seen_ms < newest_ms ? m->seen_ms : newest_ms;
-        if (strcmp(m->member.name, s->view->constants.member) == 0) {
-            stale = m->pace != ROWS_PACE_UNKNOWN &&
-                    m->seen_ms > rows_silence_ms(s->member_context.ttl_ms, s->member_context.row) / 2;
-            fill_own_member(s, m);
-            has_self = true;
-        }
-        s->count++;
-    }
-    /* This member is alive, so a stale row of its own means that the whole table is stale. */
-    if (stale && newest_ms > s->member_context.freshness.stale_ms)
-        s->member_context.freshness.stale_ms = newest_ms;
-    if (!has_self) /* the table was never read, or this member has only begun */
-        fill_own_member(s, &s->list[s->count++]);
+    s->count = rows_members_decode(t, s->list, t->rows);
+    for (size_t i = 0; i < s->count; i++)
+        sightings_correct_member(&s->dashboard->sightings, &s->list[i]);
+    s->member_context = view_update_members(s->view, s->now, s->list, &s->count);
 }
 
 static const struct rows_member *find_member(const struct context *s, const char *name)
@@ -312,63 +278,7 @@ static json_t *held_since_json(const struct context *s)
     return json_string("");
 }
 
-/* ---------------------------------------------------------------- synced files */
-
-/* From the worker's last report, so the page costs no statement. */
-static struct files_summary *summarise_files(const struct view *v, const struct view_now *now)
-{
-    const struct sync_status *s = &v->details.sync;
-    struct files_member own = {.unstored = s->unstored_since_ns != 0,
-                               .unstored_ms = view_unstored_ns(v, now) / LEASE_NS_PER_MS};
-    bool known = s->state != SYNC_STATE_NONE && s->state != SYNC_STATE_UNKNOWN;
-    struct files_summary *files = known ? calloc(1, sizeof *files) : NULL;
-
-    if (!files)
-        return NULL;
-    files->mode = s->state == SYNC_STATE_OFF         ? FILES_OFF
-                  : v->row.syncs || s->snapshot != 0 ? FILES_ON
-                                                     : FILES_UNSEEDED;
-    files->snapshot = s->snapshot;
-    files->proven = s->proven;
-    files->age_ms = view_snapshot_age_ns(v, now) / LEASE_NS_PER_MS;
-    files->files = s->files;
-    files->bytes = s->bytes;
-    files->torn = s->torn;
-    utf8_copy(files->owner, sizeof files->owner, s->owner ? v->constants.member : v->details.unstored.name);
-    utf8_copy(own.name, sizeof own.name, v->constants.member);
-    utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.reason : "");
-    utf8_copy(own.remedy, sizeof own.remedy, s->problem.remedy);
-    files_summary_set_member(files, &v->details.unstored);
-    files_summary_set_member(files, &own);
-    return files;
-}
-
 /* ---------------------------------------------------------------- the whole object */
-
-/* Without a current lease row, the banner says only that this sidecar cannot tell who leads. */
-static json_t *warnings_json(const struct context *s, const char *state, const json_t *hold)
-{
-    const struct view_details *d = &s->view->details;
-    bool leaderless = strcmp(state, "nobody") == 0 || strcmp(state, "silent") == 0;
-    const struct lease_warning_facts facts = {
-        .context = s->member_context,
-        .members = s->list,
-        .member_count = s->count,
-        .failover_ms = s->dashboard->members.read_at_fast_ns != 0 ? failover_ms(s) : 0,
-        .crash_loop = &d->crash_loop,
-        .files = s->files,
-        .hold_until = json_string_value(json_object_get(hold, "until")),
-        .hold_reason = json_string_value(json_object_get(hold, "reason")),
-        .local_reason = leaderless && d->why_not[0] ? d->why_not : NULL,
-        .local_action = d->action,
-    };
-    struct lease_warnings warnings = {0};
-
-    if (!view_is_stale(s->view, s->now) &&
-        (!view_database_is_silent(s->view, s->now) || view_is_leader(s->view, s->now)))
-        lease_warnings_collect(&facts, &warnings);
-    return view_json_warnings(&warnings);
-}
 
 /* The core keeps the reason of an election after the member has stopped leading. It is not shown then. */
 static const char *role_explanation(const struct view *v)
@@ -416,7 +326,7 @@ static json_t *dashboard_object(const struct context *s)
     json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->view->row));
     if (s->files)
         json_object_set_new(root, "sync", view_json_files(s->files, &s->view->row));
-    json_object_set_new(root, "warnings", warnings_json(s, state, json_object_get(root, "hold")));
+    view_json_add_report(root, view_report(s->view, s->now), REPORT_FINDINGS_MAX);
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
     json_object_set_new(root, "role_explanation", json_string(role_explanation(s->view)));
@@ -427,15 +337,13 @@ static json_t *dashboard_object(const struct context *s)
 json_t *dashboard_json(const struct dashboard *d, const struct view *v, const struct view_now *now)
 {
     struct context s = {.dashboard = d, .view = v, .now = now, .stall = view_write_stall(v, now)};
+    _cleanup_(freep) struct files_summary *files = malloc(sizeof *files);
 
     s.history_rows = d->history.table.columns == COLUMNS ? d->history.table.rows : 0;
-    s.member_context = (struct member_context){
-        .row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = s.stall};
     decode_members(&s);
-    s.files = summarise_files(v, now);
+    s.files = files && view_summarise_files(v, now, files) ? files : NULL;
     json_t *root = dashboard_object(&s);
 
     free(s.list);
-    free(s.files);
     return root;
 }

@@ -103,12 +103,14 @@ static void render_health(struct metrics *m, const struct view *v)
     add_sample(m, "outcome", "unhealthy", v->counters.unhealthy_answers);
 }
 
-static void render_crashes(struct metrics *m, const struct crash_loop *loop)
+static void render_crashes(struct metrics *m, const struct view *v)
 {
-    add_metric(m, "crash_loop", "gauge", crash_loop_active(loop),
-               "1: the controller is in a crash loop, on any members.");
+    const struct crash_loop *loop = &v->details.crash_loop;
+    bool active = v->details.crash_loop_reported;
+
+    add_metric(m, "crash_loop", "gauge", active, "1: the controller is in a crash loop, on any members.");
     add_family(m, "last_crash_info", "gauge", "The last crash of the crash loop, with its exit status.");
-    if (crash_loop_active(loop)) {
+    if (active) {
         begin_sample(m, "", "member", loop->member, "reason", loop->reason);
         strbuf_add(m->out, "1\n");
     }
@@ -138,6 +140,29 @@ static void render_lease(struct metrics *m, const struct view *v, const struct v
                        "Remaining time of the lease held here.");
     add_duration_gauge(m, "hold_remaining_seconds", v->hold_left_ns,
                        "Remaining time of a hold that an operator asked for.");
+}
+
+/* Prometheus refuses a series that comes twice. */
+static bool repeats_labels(const struct lease_report *report, const struct report_finding *finding)
+{
+    for (const struct report_finding *earlier = report->list; earlier < finding; earlier++)
+        if (earlier->kind == finding->kind && strcmp(earlier->member, finding->member) == 0)
+            return true;
+    return false;
+}
+
+static void render_report(struct metrics *m, const struct lease_report *report)
+{
+    add_family(m, "finding", "gauge",
+               "A finding in the report of the lease. 0: a note; 1: a warning; 2: a failure.");
+    REPORT_FOREACH (finding, report) {
+        const struct report_kind_info *info = report_info(finding);
+
+        if (info->level == REPORT_OK || repeats_labels(report, finding))
+            continue;
+        begin_sample(m, "", "code", info->code, finding->member[0] ? "member" : NULL, finding->member);
+        strbuf_add(m->out, "%d\n", (info->level >= REPORT_WARN) + (info->level == REPORT_FAIL));
+    }
 }
 
 static void render_takeover(struct metrics *m, const struct view *v, const struct view_now *now)
@@ -230,7 +255,18 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
     add_metric(m, "sync_snapshot_torn", "gauge", s->torn, "1: they kept changing while they were read.");
 }
 
-/* Alarms are counters, because a scrape could miss a short alarm in a gauge. */
+static void render_open_alarms(struct metrics *m, const struct view *v, const struct view_now *now)
+{
+    const struct open_alarms *alarms = &v->details.alarms;
+
+    add_family(m, "open_alarms", "gauge", "Alarms of all members that are not acknowledged, as last read.");
+    for (size_t i = 0; i < alarms->kind_count; i++)
+        add_sample(m, "alarm", alarms->kinds[i].what, alarms->kinds[i].count);
+    add_metric(m, "open_alarms_known", "gauge", v->details.alarms_known && !view_is_stale(v, now),
+               "1: the open alarms were read in the last minute.");
+}
+
+/* The counters also show an alarm that the database has not stored. */
 static void render_alarms(struct metrics *m, const struct view *v)
 {
     static const enum lease_note notes[] = {LEASE_NOTE_LOST, LEASE_NOTE_ROGUE, LEASE_NOTE_REGRESSION,
@@ -343,15 +379,17 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     add_metric(&m, "old_build", "gauge", now->old_build,
                "1: another build was installed; the old one runs until the sidecar is restarted.");
     render_lease(&m, v, now);
+    render_report(&m, view_report(v, now));
     render_takeover(&m, v, now);
     render_renewals(&m, v);
     render_write_stalls(&m, v, now);
     render_sync(&m, v, now);
     render_floating_ips(&m, &v->details.floating_ips);
+    render_open_alarms(&m, v, now);
     render_alarms(&m, v);
     render_hooks(&m, v);
     render_health(&m, v);
-    render_crashes(&m, &v->details.crash_loop);
+    render_crashes(&m, v);
     render_guardian_and_loop(&m, v, now);
     render_database(&m, v, now);
     render_notices(&m, &v->details);

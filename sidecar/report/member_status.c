@@ -47,6 +47,16 @@ bool member_status_starting(const struct member_context *s, const struct rows_me
     return member_status_state_char(s, m) == 'l' && rows_member_reason(m) == ROWS_REASON_STARTING;
 }
 
+bool member_status_unproven(const struct rows_member *m)
+{
+    return rows_member_reason(m) == ROWS_REASON_UNPROVEN || rows_member_reason(m) == ROWS_REASON_STARTING;
+}
+
+bool member_status_start_failed(const struct rows_member *m)
+{
+    return m->detail.start.result == START_FAILED && !m->detail.start.acknowledged;
+}
+
 static bool is_too_old_for_sync(const struct member_context *s, const struct rows_member *m)
 {
     return s->row->syncs && (starts_with(m->sidecar, "0.1.") || starts_with(m->sidecar, "0.2."));
@@ -78,11 +88,12 @@ void member_status_comment(const struct member_context *s, const struct rows_mem
         break;
     case 'f':
         /* The member list has its own wording for a normal follower. */
-        snprintf(buf, size, "%s%s%s",
+        snprintf(buf, size, "%s%s%s%s%s%s",
                  rows_member_reason(m) == ROWS_REASON_HELD && !member_status_lacks_sync(s, m)
                      ? "Accepting heartbeats."
                      : member_status_why_not(s, m),
-                 m->drift[0] ? " " : "", m->drift);
+                 m->drift[0] ? " " : "", m->drift, m->differs ? " " : "", m->difference,
+                 member_status_start_failed(m) ? " Its last start failed." : "");
         break;
     default:
         if (heartbeat_stalled(s, m))
@@ -99,11 +110,12 @@ bool member_status_can_take_over(const struct member_context *s, const struct ro
                                  uint64_t limit_ms)
 {
     if (member_status_state_char(s, m) != 'f' || member_status_is_holder(s, m) ||
-        member_status_lacks_sync(s, m))
+        member_status_lacks_sync(s, m) || m->differs || member_status_start_failed(m))
         return false;
     if (m->has_takeover)
         return m->takeover_ms <= limit_ms;
-    return m->member.priority > 0 && starts_with(m->why_not, LEASE_HELD_WORDS);
+    return m->member.priority > 0 &&
+           (rows_member_reason(m) == ROWS_REASON_HELD || rows_member_reason(m) == ROWS_REASON_WAITS);
 }
 
 bool member_status_leader_unknown(const struct member_context *s, const struct rows_member *members,

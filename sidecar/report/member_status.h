@@ -18,6 +18,12 @@ char member_status_state_char(const struct member_context *member_context, const
 /* The member leads, and its controller has given no healthy answer since its start. */
 bool member_status_starting(const struct member_context *member_context, const struct rows_member *member);
 
+/* Its controller has not passed a check since its start. Unlike the above, none needs to have failed. */
+bool member_status_unproven(const struct rows_member *member);
+
+/* Its last start has failed, and no operator has acknowledged that (R22). */
+bool member_status_start_failed(const struct rows_member *member);
+
 /* The lease syncs files, so the database refuses a claim of this member (R18). */
 bool member_status_lacks_sync(const struct member_context *member_context, const struct rows_member *member);
 
@@ -29,7 +35,7 @@ const char *member_status_why_not(const struct member_context *member_context,
 void member_status_comment(const struct member_context *member_context, const struct rows_member *member,
                            char *buf, size_t size);
 
-/* Could it replace a lost leader within @limit_ms (R17)? Sidecars up to 0.2.0 publish no time. */
+/* Could it provide the service within @limit_ms (R17, R22)? Sidecars up to 0.2.0 publish no time. */
 bool member_status_can_take_over(const struct member_context *member_context,
                                  const struct rows_member *member, uint64_t limit_ms);
 

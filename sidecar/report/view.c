@@ -1,6 +1,9 @@
 #include "report/view.h"
 
+#include <stdio.h>
+
 #include "util/macro.h"
+#include "util/utf8.h"
 
 bool view_is_leader(const struct view *v, const struct view_now *now)
 {
@@ -79,4 +82,82 @@ uint64_t view_unstored_ns(const struct view *v, const struct view_now *now)
 uint64_t view_snapshot_age_ns(const struct view *v, const struct view_now *now)
 {
     return sub_u64((uint64_t)now->wall_s, v->details.sync.stored_s) * LEASE_NS_PER_S;
+}
+
+const struct lease_report *view_report(const struct view *v, const struct view_now *now)
+{
+    static struct lease_report none; /* not const: it takes no room in the program */
+
+    return view_is_stale(v, now) ? &none : &v->report;
+}
+
+static void fill_own_member(const struct view *v, struct rows_member *m)
+{
+    const struct view_details *d = &v->details;
+
+    snprintf(m->member.name, sizeof m->member.name, "%s", v->constants.member);
+    snprintf(m->role, sizeof m->role, "%s", lease_role_name(v->role));
+    snprintf(m->why_not, sizeof m->why_not, "%s", d->starting ? ROWS_STARTING_TEXT : d->why_not);
+    snprintf(m->sidecar, sizeof m->sidecar, "%s", v->constants.version);
+    m->reason = d->reason;
+    m->member.epoch_seen = v->epoch_seen;
+    m->seen_ms = 0;
+    m->pace = ROWS_PACE_BY_AGE;
+    m->has_takeover = d->takeover_ns != LEASE_NEVER;
+    m->takeover_ms = d->takeover_ns / LEASE_NS_PER_MS;
+    if (d->last_start.result == START_GOOD) /* only the database knows whether a failure is acknowledged */
+        m->detail.start = d->last_start;
+}
+
+struct member_context view_update_members(const struct view *v, const struct view_now *now,
+                                          struct rows_member *members, size_t *count)
+{
+    struct member_context context = {
+        .row = &v->row, .ttl_ms = v->timing.ttl_ns / LEASE_NS_PER_MS, .freshness = view_write_stall(v, now)};
+    struct rows_member *own = NULL;
+    uint64_t newest_ms = UINT64_MAX;
+
+    for (struct rows_member *m = members; m < members + *count; m++) {
+        newest_ms = min_u64(newest_ms, m->seen_ms);
+        if (strcmp(m->member.name, v->constants.member) == 0)
+            own = m;
+    }
+    if (!own) { /* the table was never read, or this member has only begun */
+        own = &members[(*count)++];
+        *own = (struct rows_member){0};
+    }
+    /* This member is alive, so a stale row of its own means that the whole table is stale. */
+    if (own->pace != ROWS_PACE_UNKNOWN && !rows_member_has_role(own, "ended") &&
+        own->seen_ms > rows_silence_ms(context.ttl_ms, &v->row) / 2)
+        context.freshness.stale_ms = max_u64(context.freshness.stale_ms, newest_ms);
+    fill_own_member(v, own);
+    return context;
+}
+
+bool view_summarise_files(const struct view *v, const struct view_now *now, struct files_summary *files)
+{
+    const struct sync_status *s = &v->details.sync;
+    struct files_member own = {.unstored = s->unstored_since_ns != 0,
+                               .unstored_ms = view_unstored_ns(v, now) / LEASE_NS_PER_MS};
+
+    if (s->state == SYNC_STATE_NONE || s->state == SYNC_STATE_UNKNOWN)
+        return false;
+    files->member_count = 0;
+    files->restore_asked = false;
+    files->mode = s->state == SYNC_STATE_OFF         ? FILES_OFF
+                  : v->row.syncs || s->snapshot != 0 ? FILES_ON
+                                                     : FILES_UNSEEDED;
+    files->snapshot = s->snapshot;
+    files->proven = s->proven;
+    files->age_ms = view_snapshot_age_ns(v, now) / LEASE_NS_PER_MS;
+    files->files = s->files;
+    files->bytes = s->bytes;
+    files->torn = s->torn;
+    utf8_copy(files->owner, sizeof files->owner, s->owner ? v->constants.member : v->details.unstored.name);
+    utf8_copy(own.name, sizeof own.name, v->constants.member);
+    utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.reason : "");
+    utf8_copy(own.remedy, sizeof own.remedy, s->problem.remedy);
+    files_summary_set_member(files, &v->details.unstored);
+    files_summary_set_member(files, &own);
+    return true;
 }

@@ -4,7 +4,8 @@
  * process. status.json, the HTTP responses, the metrics and the dashboard are printed from it.
  *
  * It contains times on the loop's clocks, not conclusions from them. The reader adds the time since `at` from
- * its own clock readings. So the view of a hung loop expires in time. All functions are pure.
+ * its own clock readings. So the view of a hung loop expires in time, and its report
+ * with it. All functions are pure.
  */
 #include <sys/types.h>
 
@@ -12,6 +13,8 @@
 #include "db/report/files_summary.h"
 #include "db/report/freshness.h"
 #include "report/counters.h"
+#include "report/findings.h"
+#include "report/member_status.h"
 #include "sync/status.h"
 #include "util/clocks.h"
 
@@ -80,6 +83,8 @@ struct view_receiver {
 struct view_details {
     int64_t written_s; /* wall time; 0: not collected yet */
     bool starting, name_confirmed;
+    enum rows_reason reason;        /* as it publishes it */
+    struct member_start last_start; /* in this run of the sidecar */
     uint32_t rank;
     uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
@@ -99,6 +104,9 @@ struct view_details {
     struct files_member unstored; /* as the holder or the owner has published it */
     bool missed_flush;            /* a planned stop has left files unstored */
     struct crash_loop crash_loop;
+    bool crash_loop_reported;  /* it stays while the database does not answer */
+    struct open_alarms alarms; /* of the whole lease, as last read */
+    bool alarms_known;         /* that was lately */
     struct client_status database;
     uint64_t loop_stall_max_ns, loop_stall_own_max_ns;
     struct histogram lateness; /* of the loop's timers */
@@ -139,7 +147,14 @@ struct view {
     struct counters counters;
     struct view_constants constants;
     struct view_details details;
+    struct lease_report report; /* made with the details. It is last: see view_size() */
 };
+
+/* The part of @view that is in use. */
+static inline size_t view_size(const struct view *view)
+{
+    return offsetof(struct view, report.list) + view->report.count * sizeof view->report.list[0];
+}
 
 /* What the HTTP process adds for each request. */
 struct view_now {
@@ -179,3 +194,16 @@ uint64_t view_snapshot_age_ns(const struct view *view, const struct view_now *no
 
 /* Does the lease go through the endpoint with this index? */
 bool view_endpoint_in_use(const struct view *view, size_t index);
+
+/* A stale view has no findings. */
+const struct lease_report *view_report(const struct view *view, const struct view_now *now);
+
+/*
+ * Gives this member's row its current state, which is newer than the database's. @members must have room for
+ * one more. Returns the context in which to judge them.
+ */
+struct member_context view_update_members(const struct view *view, const struct view_now *now,
+                                          struct rows_member *members, size_t *count);
+
+/* From the worker's last report, so it costs no statement. False: nothing is known. */
+bool view_summarise_files(const struct view *view, const struct view_now *now, struct files_summary *ret);

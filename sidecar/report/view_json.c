@@ -2,6 +2,8 @@
 
 #include "util/macro.h"
 
+#define STATUS_WARNINGS_MAX 10 /* the verbs of all versions must be able to read the file */
+
 static json_t *u64_json(uint64_t value)
 {
     return json_integer((json_int_t)value);
@@ -23,15 +25,27 @@ json_t *view_json_write_stall(const struct freshness *f, const struct lease_row 
                      f->evidence == EVIDENCE_PULSE, "text", freshness_describe(f, row, text, sizeof text));
 }
 
-json_t *view_json_warnings(const struct lease_warnings *warnings)
+void view_json_add_report(json_t *object, const struct lease_report *report, size_t max)
 {
-    json_t *list = json_array();
+    json_t *warnings = json_array(), *notes = json_array();
+    char line[REPORT_LINE_SIZE];
+    bool more = false;
 
-    for (const struct lease_warning *w = warnings->list; w < warnings->list + warnings->count; w++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "code", w->code, "level",
-                                              lease_warning_level_name(w->level), "text", w->text, "action",
-                                              w->advice));
-    return list;
+    REPORT_FOREACH (finding, report) {
+        const struct report_kind_info *info = report_info(finding);
+        json_t *list = report_is_warning(finding) ? warnings : notes;
+
+        if (json_array_size(list) == max)
+            more = true;
+        else if (info->level != REPORT_OK)
+            json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s?}", "code", info->code, "level",
+                                                  report_level_name(info->level), "text",
+                                                  report_line(finding, line), "action", finding->remedy,
+                                                  "member", finding->member[0] ? finding->member : NULL));
+    }
+    json_object_set_new(object, "warnings", warnings);
+    json_object_set_new(object, "more_warnings", json_boolean(more || report->count == REPORT_FINDINGS_MAX));
+    json_object_set_new(object, "notes", notes);
 }
 
 json_t *view_json_files(const struct files_summary *s, const struct lease_row *row)
@@ -62,17 +76,30 @@ static const char *protection_name(enum lease_stall_cover cover)
     return NULL;
 }
 
+static json_t *last_start_json(const struct member_detail *d)
+{
+    const struct member_start *s = &d->start;
+    bool failed = s->result == START_FAILED;
+
+    if (!d->known)
+        return json_null();
+    return json_pack("{s:s, s:s?, s:s?, s:s?, s:b}", "result", start_result_name(s->result), "at",
+                     s->at[0] ? s->at : NULL, "cause", failed ? s->cause : NULL, "log",
+                     failed ? s->log : NULL, "acknowledged", failed && s->acknowledged);
+}
+
 json_t *view_json_member(const struct member_context *context, const struct rows_member *m)
 {
     char comment[2 * ROWS_TEXT_MAX + 128], state[2] = {member_status_state_char(context, m)};
 
     member_status_comment(context, m, comment, sizeof comment);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o}", "state", state, "name",
-                     m->member.name, "role", m->role, "version", m->version, "address", m->address, "port",
-                     (int)m->port, "epoch", (json_int_t)member_status_epoch(context, m), "seen_ms",
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:i, s:s, s:b, s:o, s:o}", "state", state,
+                     "name", m->member.name, "role", m->role, "version", m->version, "address", m->address,
+                     "port", (int)m->port, "epoch", (json_int_t)member_status_epoch(context, m), "seen_ms",
                      (json_int_t)m->seen_ms, "priority", (int)m->member.priority, "comment", comment,
                      "starting", member_status_starting(context, m), "takeover_ms",
-                     m->has_takeover && state[0] == 'f' ? u64_json(m->takeover_ms) : json_null());
+                     m->has_takeover && state[0] == 'f' ? u64_json(m->takeover_ms) : json_null(),
+                     "last_start", last_start_json(&m->detail));
 }
 
 static json_t *endpoints_json(const struct view *v)
@@ -231,6 +258,7 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "units", json_string(v->constants.units));
     json_object_set_new(o, "write_stall", view_json_write_stall(&v->write_stall, &v->row));
     json_object_set_new(o, "stall_protection", json_pack("s?", protection_name(v->stall_cover)));
+    view_json_add_report(o, &v->report, STATUS_WARNINGS_MAX);
     add_optional_fields(v, o);
     return o;
 }
@@ -248,5 +276,6 @@ json_t *view_json_for_request(const struct view *v, const struct view_now *now)
     json_object_set_new(o, "answers", json_boolean(!view_is_stale(v, now)));
     json_object_set_new(o, "time_left_ms", ms_json(sub_u64(v->deadline_fast_ns, now->clocks.fast_ns)));
     json_object_set_new(o, "write_stall", view_json_write_stall(&stall, &v->row));
+    view_json_add_report(o, view_report(v, now), STATUS_WARNINGS_MAX);
     return o;
 }

@@ -2,7 +2,6 @@
 /* Prints a view as JSON. Pure. Each function returns a new reference. */
 #include <jansson.h>
 
-#include "report/lease_warning.h"
 #include "report/view.h"
 
 /* The content of status.json. */
@@ -14,8 +13,8 @@ json_t *view_json_for_request(const struct view *view, const struct view_now *no
 /* The field write_stall, also of `list` and `status`; null if the rows are current. */
 json_t *view_json_write_stall(const struct freshness *freshness, const struct lease_row *row);
 
-/* The same in `list --json` and in the data of the dashboard. */
-json_t *view_json_warnings(const struct lease_warnings *warnings);
+/* Adds "warnings", with at most @max entries, and "notes". The same in list, status and the dashboard. */
+void view_json_add_report(json_t *object, const struct lease_report *report, size_t max);
 
 /* The fields of a member that `list` and the dashboard share. */
 json_t *view_json_member(const struct member_context *context, const struct rows_member *member);

@@ -106,6 +106,7 @@ static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER
                                              {"epoch_seen", FIELD_U64, MEMBER_OFFSET(epoch_seen)},
                                              {"priority", FIELD_U32, MEMBER_OFFSET(priority)},
                                              {"drifted", FIELD_BOOL, MEMBER_OFFSET(drifted)},
+                                             {"differs", FIELD_BOOL, MEMBER_OFFSET(differs)},
                                              {"reads_pulse", FIELD_BOOL, MEMBER_OFFSET(reads_pulse)},
                                              {NULL}};
 

@@ -71,8 +71,8 @@ static int verb_guardian(struct play *p, char *words[], unsigned count, const ch
 }
 
 /*
- * NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]. Only the named members send a heartbeat. A row with our name
- * is ours if it has :drifted or :matches; otherwise it belongs to another sidecar with that name.
+ * NAME:PRIORITY[:EPOCH_SEEN][:drifted|:differs|:matches]. Only the named members send a heartbeat. A row with
+ * our name is ours if it has one of these three; otherwise it belongs to another sidecar with that name.
  */
 static int verb_members(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
@@ -86,12 +86,13 @@ static int verb_members(struct play *p, char *words[], unsigned count, const cha
 
         m.reads_pulse = !files || strcmp(files, ":old") != 0;
         m.drifted = files && strcmp(files, ":drifted") == 0;
-        bool has_files_state = m.drifted || (files && strcmp(files, ":matches") == 0);
+        m.differs = files && strcmp(files, ":differs") == 0;
+        bool has_files_state = m.drifted || m.differs || (files && strcmp(files, ":matches") == 0);
 
         if (has_files_state)
             *files = '\0';
         if (sscanf(words[i], "%63[^:]:%u:%llu", m.name, &m.priority, &epoch) < 2)
-            return verb_error("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:matches]", ret_error);
+            return verb_error("NAME:PRIORITY[:EPOCH_SEEN][:drifted|:differs|:matches]", ret_error);
         if (has_files_state && strcmp(m.name, p->config.member) == 0)
             m.incarnation = p->config.incarnation;
         while (k < p->member_count && strcmp(p->members[k].name, m.name) != 0)

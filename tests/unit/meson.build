@@ -53,6 +53,7 @@ unit_tests = {
   'plan': {'deps': [cli_dep]},
   'poller': {'deps': [monitor_dep]},
   'reason': {'deps': [db_dep, core_dep]},
+  'report': {'deps': [report_dep]},
   'sandbox': {'deps': [cli_dep]},
   'schema': {'deps': [schema_dep]},
   'service': {'deps': [util_dep]},

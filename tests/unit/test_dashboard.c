@@ -294,26 +294,21 @@ static void test_alarms_and_hold_are_shown(void **state)
     assert_int_equal(json_array_size(json_object_get(rendered, "events")), 0);
 }
 
-static void test_warnings_are_those_of_the_list(void **state)
+static void test_report_is_shown_until_the_view_is_stale(void **state)
 {
-    static const char *const codes[] = {"write-stall", "stopped", "stop-unconfirmed", "crash-loop", "hold"};
-
     (void)state;
+    report_add(&view.report, REPORT_LEADER, NULL, NULL, "m1 leads");
+    report_add(&view.report, REPORT_START_UNPROVEN, NULL, "drill", "never");
+    report_add(&view.report, REPORT_START_FAILED, "m3", "read the log", "it failed");
     render();
-    assert_null(entry("warnings", 0));
-    view.write_stall = (struct freshness){.stale_ms = 60000, .evidence = EVIDENCE_PULSE};
-    view.row.stopped = true;
-    view.details.crash_loop.crashes = CRASH_LOOP_MIN;
-    view.hold_left_ns = 60 * S;
-    render();
-    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
-        assert_string_equal(text_of(entry("warnings", i), "code"), codes[i]);
-    view.db_answered_fast_ns = 0; /* all of that may be outdated */
+    assert_string_equal(text_of(entry("warnings", 0), "text"), "m3: it failed");
+    assert_string_equal(text_of(entry("notes", 0), "code"), "start-unproven");
+    assert_true(!entry("warnings", 1) && !entry("notes", 1));
+    now.clocks.fast_ns += VIEW_STALE_NS + 1;
     render();
     assert_null(entry("warnings", 0));
 }
 
-/* An answer with an unexpected shape is ignored. */
 static void test_table_with_wrong_columns_is_ignored(void **state)
 {
     (void)state;
@@ -371,7 +366,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_reason_of_the_role_is_explained_while_it_applies, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_alarms_and_hold_are_shown, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_warnings_are_those_of_the_list, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_report_is_shown_until_the_view_is_stale, setup, teardown),
         cmocka_unit_test_setup_teardown(test_table_with_wrong_columns_is_ignored, setup, teardown),
     };
 

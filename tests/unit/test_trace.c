@@ -126,6 +126,7 @@ static void random_members(struct trace_event *t, struct lease_event *e)
         m->epoch_seen = random_number();
         m->priority = (uint32_t)random_number();
         m->drifted = random_below(2);
+        m->differs = random_below(2);
         m->reads_pulse = random_below(2);
         m->name[0] = 'm';
         m->name[LEASE_NAME_MAX] = '\0';

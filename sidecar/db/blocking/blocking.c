@@ -18,8 +18,9 @@ struct blocking {
     struct worker *worker;
     uint64_t end_ns; /* clocks_boot_ns() */
     struct sightings sightings;
-    bool waits_for_locks;
-    int failed_read; /* see blocking_failed_read() */
+    bool waits_for_locks, requires_objects;
+    bool has_details; /* see rows_members_have_details() */
+    int failed_read;  /* see blocking_failed_read() */
     struct blocking_error failed_read_error;
 };
 
@@ -249,13 +250,19 @@ void blocking_wait_for_locks(struct blocking *db)
 /* Returns @r, the result of a read. */
 static int remember_failure(struct blocking *db, int r, const struct blocking_error *error)
 {
-    if (r == BLOCKING_OK || db->failed_read != BLOCKING_OK || answer_absent(error->error))
+    if (r == BLOCKING_OK || db->failed_read != BLOCKING_OK ||
+        (answer_absent(error->error) && !db->requires_objects))
         return r;
     db->failed_read = r;
     db->failed_read_error = *error;
     if (r < 0)
         snprintf(db->failed_read_error.text, sizeof error->text, "%s", strerror(-r));
     return r;
+}
+
+void blocking_require_objects(struct blocking *db, bool required)
+{
+    db->requires_objects = required;
 }
 
 int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error)
@@ -352,27 +359,37 @@ int blocking_read_crash_loop(struct blocking *db, const char *lease, struct cras
     return remember_failure(db, r, ret_error);
 }
 
+static int query_members(struct blocking *db, bool causal, const char *lease, struct table **ret_table,
+                         struct blocking_error *ret_error)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX,
+                                   db->has_details ? STATEMENT_HAS_DETAILS : 0);
+
+    return r < 0 ? r : blocking_query(db, causal, sql, ret_table, ret_error);
+}
+
 int blocking_read_members(struct blocking *db, bool causal, const char *lease,
                           struct rows_member **ret_members, size_t *ret_count,
                           struct blocking_error *ret_error)
 {
     _cleanup_(table_freep) struct table *table = NULL;
     struct rows_member *members;
-    size_t count = 0;
-    char sql[2048];
+    int r = query_members(db, causal, lease, &table, ret_error);
 
-    int r = statement_read_members(sql, sizeof(sql), lease, TABLE_ROWS_MAX, false, false);
-    if (r < 0)
-        return r;
-    r = blocking_query(db, causal, sql, &table, ret_error);
+    if (r == BLOCKING_OK && !db->has_details && rows_members_have_details(table)) {
+        db->has_details = true;
+        table_free(table);
+        table = NULL;
+        r = query_members(db, causal, lease, &table, ret_error);
+    }
     if (r != BLOCKING_OK)
         return remember_failure(db, r, ret_error);
     members = calloc(table->rows + 1, sizeof(*members));
     if (!members)
         return -ENOMEM;
-    for (size_t i = 0; i < table->rows; i++)
-        if (rows_member_decode(table, i, &members[count]))
-            count++;
+    size_t count = rows_members_decode(table, members, table->rows);
+
     sightings_record_members(&db->sightings, members, count, clocks_boot_ns() / LEASE_NS_PER_MS);
     for (size_t i = 0; i < count; i++)
         sightings_correct_member(&db->sightings, &members[i]);

@@ -99,6 +99,8 @@ void blocking_wait_for_locks(struct blocking *db);
 int blocking_failed_read(const struct blocking *db, struct blocking_error *ret_error);
 /* The same for a caller that reports the failure: the connection then forgets it. */
 int blocking_take_failed_read(struct blocking *db, struct blocking_error *ret_error);
+/* For reads that fit every revision: while this is on, a missing or denied object is a failure, too. */
+void blocking_require_objects(struct blocking *db, bool required);
 
 /* A plain read. NULL: it is absent, or see blocking_failed_read(). The caller frees the table. */
 struct table *blocking_query_or_null(struct blocking *db, const char *format, ...)

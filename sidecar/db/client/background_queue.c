@@ -50,15 +50,17 @@ static void insert(struct background_queue *queue, const struct background_queue
 static bool is_read(enum client_kind kind)
 {
     return kind == CLIENT_MEMBERS || kind == CLIENT_REQUESTS || kind == CLIENT_UNFINISHED_REQUESTS ||
-           kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP || kind == CLIENT_FAILBACK_FACTS;
+           kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS ||
+           kind == CLIENT_FAILBACK_FACTS;
 }
 
 static bool is_queued_only_once(enum client_kind kind)
 {
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_ABANDON_REQUESTS ||
+           is_read(kind);
 }
 
-/* Updates an unsent heartbeat. The last heartbeat of a sidecar must say that it has ended. */
+/* Updates an unsent heartbeat or detail. The last heartbeat of a sidecar must say that it has ended. */
 static int replace_sql(struct background_queue_entry *entry, const char *sql)
 {
     char *copy = strdup(sql);
@@ -78,12 +80,12 @@ int background_queue_push(struct background_queue *queue, enum client_kind kind,
         .request = request,
         .causal = causal,
         .low_priority = kind == CLIENT_EVENT || kind == CLIENT_PRUNE || kind == CLIENT_ABANDON_REQUESTS ||
-                        kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP};
+                        kind == CLIENT_HISTORY || kind == CLIENT_CRASH_LOOP || kind == CLIENT_ALARMS};
 
     for (size_t i = 0; is_queued_only_once(kind) && i < queue->count; i++) {
         if (queue->entries[i].kind != kind)
             continue;
-        if (kind != CLIENT_HEARTBEAT)
+        if (kind != CLIENT_HEARTBEAT && kind != CLIENT_DETAIL)
             return -EALREADY;
         if (i > 0 || !queue->first_sent)
             return replace_sql(&queue->entries[i], sql);
@@ -125,13 +127,13 @@ static void decode_members(struct background_queue *queue, const struct table *t
                            struct client_answer *answer)
 {
     uint64_t now_ms = clocks_boot_ns() / LEASE_NS_PER_MS;
-    size_t count = 0;
+    size_t count = rows_members_decode(table, queue->member_rows, LEASE_MEMBERS_MAX);
 
-    for (size_t i = 0; i < table->rows && count < LEASE_MEMBERS_MAX; i++) {
-        struct rows_member *row = &queue->member_rows[count];
+    queue->has_details = rows_members_have_details(table);
+    answer->lacks_details = queue->has_details && table->columns <= ROWS_COLUMN_DETAIL;
+    for (size_t i = 0; i < count; i++) {
+        const struct rows_member *row = &queue->member_rows[i];
 
-        if (!rows_member_decode(table, i, row))
-            continue; /* one bad row must not hide the others */
         if (strcmp(row->member.name, queue->config->member) == 0) {
             /* We wrote it, or another sidecar with the same name did. */
             bool ours = memcmp(&row->member.incarnation, &queue->config->incarnation, LEASE_NONCE_SIZE) == 0;
@@ -142,7 +144,7 @@ static void decode_members(struct background_queue *queue, const struct table *t
         }
         queue->has_pulse_column = row->has_pulse_column;
         queue->has_ready_column = row->has_ready_column;
-        queue->members[count++] = row->member;
+        queue->members[i] = row->member;
     }
     shared_time_update(&queue->shared_time, table, ROWS_MEMBER_COLUMNS, now_ms);
     sightings_record_members(&queue->sightings, queue->member_rows, count, now_ms);
@@ -216,7 +218,9 @@ void background_queue_on_result(struct background_queue *queue, struct worker_re
 
     route_record_result(queue->route, endpoint, result);
     if (answer_column_missing(result->error))
-        queue->has_pulse_column = queue->has_ready_column = false;
+        queue->has_pulse_column = queue->has_ready_column = queue->has_details = false;
+    if (answer_absent(result->error) && queue->entries[0].kind == CLIENT_MEMBERS)
+        queue->has_details = false;
     if (worker_result_suspects_node(result) || moves) {
         route_close_role(queue->route, CLIENT_BACKGROUND);
         queue->route->connections[CLIENT_BACKGROUND].endpoint = route_next_endpoint(queue->route, endpoint);

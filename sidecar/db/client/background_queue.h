@@ -39,6 +39,7 @@ struct background_queue {
     struct sightings sightings;
     struct shared_time shared_time;
     bool has_pulse_column, has_ready_column; /* see rows_member; as last read */
+    bool has_details;                        /* see rows_members_have_details() */
     struct rows_request requests[CLIENT_REQUESTS_MAX];
 };
 

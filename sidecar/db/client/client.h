@@ -30,7 +30,7 @@
 
 #include "core/lease.h"
 #include "db/link/endpoint.h"
-#include "db/report/crash_loop.h"
+#include "db/report/lease_summary.h"
 #include "db/sql/pulse.h"
 #include "db/sql/rows.h"
 #include "db/report/sightings.h"
@@ -63,6 +63,7 @@ enum client_kind {
     CLIENT_READ,
     CLIENT_WRITE,
     CLIENT_HEARTBEAT,
+    CLIENT_DETAIL,
     CLIENT_MEMBERS,
     CLIENT_REQUESTS,
     CLIENT_CLAIM_REQUEST,
@@ -73,6 +74,7 @@ enum client_kind {
     CLIENT_PRUNE,
     CLIENT_HISTORY,
     CLIENT_CRASH_LOOP,
+    CLIENT_ALARMS,
     CLIENT_FAILBACK_FACTS,
     CLIENT_FAILBACK_REQUEST,
     CLIENT_PROBE,
@@ -102,7 +104,8 @@ struct client_answer {
     uint64_t request;                   /* of a claim or finish: its id */
     const struct lease_member *members; /* during the callback only */
     size_t member_count;
-    bool causal;              /* of members: the read waited for what was committed before it on any node */
+    bool causal;        /* of members: the read waited for what was committed before it on any node */
+    bool lacks_details; /* ... the first one to find that the schema has details; the next one has them */
     bool foreign_incarnation; /* ... another incarnation wrote the row of our name */
     const char
         *duplicate_address; /* address of another sidecar with our name, or NULL; during the callback only */
@@ -197,6 +200,7 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
+int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
 int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client);
 int client_claim_request(struct client *client, uint64_t request); /* before acting on it */
@@ -211,6 +215,7 @@ int client_send_event(struct client *client, const struct statement_event *event
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
 int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
+int client_read_alarms(struct client *client);         /* for open_alarms_decode() */
 int client_read_failback_facts(struct client *client); /* see db/sql/failback.h */
 int client_request_failback(struct client *client, bool has_procedure);
 
@@ -256,6 +261,7 @@ void client_get_status(const struct client *client, struct client_status *ret_st
 
 /* A member's row as last read; NULL: there is none. Valid until the next answer to client_read_members(). */
 const struct rows_member *client_member_info(const struct client *client, const char *member);
+const struct rows_member *client_members(const struct client *client, size_t *ret_count); /* all of them */
 
 /* The client records the members in them, once the caller has set their timing. */
 struct sightings *client_sightings(struct client *client);

@@ -1,9 +1,11 @@
 /* The calls of client.h that use the background queue. */
+#include <errno.h>
 #include <string.h>
 
 #include "db/client/client_internal.h"
 #include "db/sql/failback.h"
 #include "db/sql/statement.h"
+#include "util/build_version.h"
 #include "util/clocks.h"
 
 /* Sent by the next dispatch: a callback never comes from the call itself. */
@@ -33,17 +35,32 @@ int client_send_heartbeat(struct client *client, const struct statement_heartbea
 
     beat.reads_pulse = client->background.has_pulse_column;
     beat.has_ready_column = client->background.has_ready_column;
+    beat.reason_code = client->background.has_details ? beat.reason_code : NULL;
     beat.shared_ms = shared_now_ms(client);
     int r = statement_write_heartbeat(sql, sizeof(sql), client->config.lease, client->config.member,
                                       &client->config.incarnation, &beat);
     return r < 0 ? r : enqueue(client, CLIENT_HEARTBEAT, 0, false, sql);
 }
 
-int client_read_members(struct client *client, bool causal)
+int client_send_detail(struct client *client, const struct member_detail *detail)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX,
-                                   client->background.has_pulse_column, client->background.has_ready_column);
+
+    if (!client->background.has_details)
+        return -ENOTSUP;
+    int r = member_detail_statement(sql, sizeof(sql), client->config.lease, client->config.member,
+                                    build_version, detail, shared_now_ms(client));
+    return r < 0 ? r : enqueue(client, CLIENT_DETAIL, 0, false, sql);
+}
+
+int client_read_members(struct client *client, bool causal)
+{
+    const struct background_queue *queue = &client->background;
+    unsigned schema = (queue->has_pulse_column ? STATEMENT_HAS_PULSE : 0) |
+                      (queue->has_ready_column ? STATEMENT_HAS_READY : 0) |
+                      (queue->has_details ? STATEMENT_HAS_DETAILS : 0);
+    char sql[WORKER_SQL_MAX];
+    int r = statement_read_members(sql, sizeof(sql), client->config.lease, LEASE_MEMBERS_MAX, schema);
     return r < 0 ? r : enqueue(client, CLIENT_MEMBERS, 0, causal, sql);
 }
 
@@ -119,6 +136,13 @@ int client_read_crash_loop(struct client *client, struct crash_loop_window windo
     return r < 0 ? r : enqueue(client, CLIENT_CRASH_LOOP, 0, false, sql);
 }
 
+int client_read_alarms(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+    int r = statement_format(sql, sizeof(sql), OPEN_ALARM_KINDS_SQL, client->config.lease);
+    return r < 0 ? r : enqueue(client, CLIENT_ALARMS, 0, false, sql);
+}
+
 int client_read_failback_facts(struct client *client)
 {
     char sql[WORKER_SQL_MAX];
@@ -140,6 +164,12 @@ const struct rows_member *client_member_info(const struct client *client, const 
         if (strcmp(client->background.members[i].name, member) == 0)
             return &client->background.member_rows[i];
     return NULL;
+}
+
+const struct rows_member *client_members(const struct client *client, size_t *ret_count)
+{
+    *ret_count = client->background.member_count;
+    return client->background.member_rows;
 }
 
 struct sightings *client_sightings(struct client *client)

@@ -7,12 +7,14 @@
 
 #include "db/sql/shared_time.h"
 #include "db/sql/statement.h"
+#include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define CRASHES_READ_MAX 100
 #define EVENTS_READ_MAX  2000 /* the newest; no time can be the limit, because clocks may differ */
-#define RETRY_TTLS       18   /* the core's longest back-off, and a ttl each to release and to acquire */
+#define CURE_MIN_MS      30000
+#define RETRY_TTLS       18 /* the core's longest back-off, and a ttl each to release and to acquire */
 
 enum { COLUMN_AGE_MS, COLUMN_FAILED_START, COLUMN_EPOCH, COLUMN_MEMBER, COLUMN_REASON };
 
@@ -43,6 +45,27 @@ int crash_loop_statement(char *buffer, size_t size, const char *lease, struct cr
         lease, lease, lease, EVENTS_READ_MAX, window.failed_start_ms, CRASHES_READ_MAX);
 }
 
+/*
+ * One good start disproves failed starts. A controller that crashed later ran at most since the crash before,
+ * so twice that time keeps a slow loop from flapping.
+ */
+static uint64_t find_cure_ms(const struct table *table, size_t crashes)
+{
+    uint64_t cure_ms = 0;
+
+    for (size_t i = 0; i < crashes && i < CRASH_LOOP_MIN; i++) {
+        uint64_t age_ms = 0, before_ms = 0;
+
+        if (table_equals(table, i, COLUMN_FAILED_START, "1"))
+            continue;
+        table_u64(table, i, COLUMN_AGE_MS, &age_ms);
+        if (i + 1 < crashes)
+            table_u64(table, i + 1, COLUMN_AGE_MS, &before_ms);
+        cure_ms = max_u64(cure_ms, max_u64(CURE_MIN_MS, 2 * sub_u64(before_ms, age_ms)));
+    }
+    return cure_ms;
+}
+
 void crash_loop_decode(const struct table *table, struct crash_loop_window window, struct crash_loop *ret)
 {
     *ret = (struct crash_loop){};
@@ -58,6 +81,7 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
     }
     if (ret->crashes == 0)
         return;
+    ret->cure_ms = find_cure_ms(table, ret->crashes);
     table_u64(table, 0, COLUMN_AGE_MS, &ret->last_age_ms);
     table_u64(table, 0, COLUMN_EPOCH, &ret->epoch);
     utf8_copy(ret->member, sizeof ret->member, table_text(table, 0, COLUMN_MEMBER));

@@ -4,7 +4,8 @@
  * no single member can count it.
  *
  * A series is a run of crashes, each within restart_window of the next, and the last one within
- * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop. Pure. Thread: any.
+ * restart_window of now. A series of CRASH_LOOP_MIN crashes is a loop, until a controller has run for
+ * clearly longer than those that crashed. Pure. Thread: any.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,6 +28,7 @@ struct crash_loop_window {
 struct crash_loop {
     unsigned crashes; /* of the current series, as far as it was read; 0: none */
     uint64_t first_age_ms;
+    uint64_t cure_ms; /* a controller that runs this long after the last crash ends the loop */
 
     /* the last crash */
     uint64_t last_age_ms, epoch;

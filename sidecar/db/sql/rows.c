@@ -1,9 +1,11 @@
 #include "db/sql/rows.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 #include "util/utf8.h"
 
 bool rows_name_ok(const char *name)
@@ -118,6 +120,26 @@ bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *
     return true;
 }
 
+const char *rows_reason_code(enum rows_reason reason)
+{
+    static const char *const codes[ROWS_REASONS] = {
+        "",      "other",   "leads",       "unproven",     "starting", "unstopped", "held",
+        "waits", "backoff", "never-leads", "cannot-start", "no-files", "no-sync"};
+
+    return codes[reason];
+}
+
+/* After a downgrade, the column keeps the last code of the later version. */
+static enum rows_reason decode_reason(const char *code, const char *sidecar)
+{
+    if (starts_with(sidecar, "0.1.") || starts_with(sidecar, "0.2.") || starts_with(sidecar, "0.3."))
+        return ROWS_REASON_UNPUBLISHED;
+    for (enum rows_reason reason = 0; reason < ROWS_REASONS; reason++)
+        if (strcmp(code, rows_reason_code(reason)) == 0)
+            return reason;
+    return ROWS_REASON_OTHER;
+}
+
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member)
 {
     struct rows_member out = {};
@@ -146,14 +168,64 @@ bool rows_member_decode(const struct table *table, size_t row, struct rows_membe
     utf8_copy(out.version, sizeof(out.version), table_text(table, row, 12));
     utf8_copy(out.sidecar, sizeof(out.sidecar), table_text(table, row, 13));
     utf8_copy(out.seen_at, sizeof(out.seen_at), table_text(table, row, 14));
+    out.reason = decode_reason(table_text(table, row, ROWS_COLUMN_REASON_CODE), out.sidecar);
+    out.held_last = table_equals(table, row, ROWS_COLUMN_HELD_LAST, "1");
+    member_detail_decode(table, row, ROWS_COLUMN_DETAIL, out.seen_ms, &out.detail);
     *ret_member = out;
     return true;
 }
 
+static void compare_with_holder(struct rows_member *m, const struct rows_member *holder)
+{
+    char names[ROWS_WORD_MAX + 1] = "";
+
+    m->differs = member_detail_differences(&m->detail, &holder->detail);
+    m->member.differs = m->differs != 0;
+    for (enum setting setting = 0; setting < SETTINGS; setting++)
+        if (m->differs & 1U << setting)
+            strbuf_append_item(names, sizeof names, setting_name(setting));
+    if (m->differs)
+        snprintf(m->difference, sizeof m->difference, "It differs from the leader in: %s.", names);
+}
+
+size_t rows_members_decode(const struct table *table, struct rows_member *members, size_t max)
+{
+    const struct rows_member *holder = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < table->rows && count < max; i++) {
+        if (!rows_member_decode(table, i, &members[count]))
+            continue;
+        if (members[count].held_last)
+            holder = &members[count];
+        count++;
+    }
+    for (size_t i = 0; holder && i < count; i++)
+        compare_with_holder(&members[i], holder);
+    return count;
+}
+
+bool rows_members_have_details(const struct table *table)
+{
+    return table_equals(table, 0, ROWS_COLUMN_HAS_DETAILS, "1");
+}
+
+void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret)
+{
+    utf8_copy(ret->until, sizeof ret->until, table_text(table, 0, column));
+    utf8_copy(ret->reason, sizeof ret->reason, table_text(table, 0, column + 1));
+}
+
 enum rows_reason rows_member_reason(const struct rows_member *member)
 {
-    if (strcmp(member->why_not, LEASE_HELD_TEXT) == 0)
-        return ROWS_REASON_HELD;
+    if (member->reason != ROWS_REASON_UNPUBLISHED)
+        return member->reason;
+    if (starts_with(member->why_not, LEASE_HELD_WORDS))
+        return strcmp(member->why_not, LEASE_HELD_TEXT) == 0 ? ROWS_REASON_HELD : ROWS_REASON_WAITS;
+    if (strcmp(member->why_not, LEASE_NEVER_LEADS_TEXT) == 0)
+        return ROWS_REASON_NEVER_LEADS;
+    if (starts_with(member->why_not, LEASE_BACKOFF_TEXT))
+        return ROWS_REASON_BACKOFF;
     if (strcmp(member->why_not, ROWS_STARTING_TEXT) == 0)
         return ROWS_REASON_STARTING;
     if (strcmp(member->why_not, LEASE_NO_SYNC_TEXT) == 0)

@@ -9,6 +9,7 @@
 
 #include "core/lease.h"
 #include "db/sql/action.h"
+#include "db/sql/member_detail.h"
 #include "db/sql/table.h"
 
 #define ROWS_ADDRESS_MAX 255
@@ -35,7 +36,37 @@ enum rows_pace {
     ROWS_PACE_STOPPED, /* it has missed two heartbeats while it was watched */
 };
 
-#define ROWS_MEMBER_COLUMNS 17 /* of statement_read_members(); those of db/sql/shared_time.h follow */
+/* The columns of statement_read_members() that follow those of the member's own row. */
+enum {
+    ROWS_MEMBER_COLUMNS = 17, /* the two of db/sql/shared_time.h come next */
+    ROWS_COLUMN_HOLD = ROWS_MEMBER_COLUMNS + 2,
+    ROWS_COLUMN_HAS_DETAILS = ROWS_COLUMN_HOLD + 2,
+    ROWS_COLUMN_REASON_CODE, /* this and the rest: only with STATEMENT_HAS_DETAILS */
+    ROWS_COLUMN_HELD_LAST,
+    ROWS_COLUMN_DETAIL,
+};
+
+/* The reasons in why_not that readers act on. */
+enum rows_reason {
+    ROWS_REASON_UNPUBLISHED, /* rows_member_reason() never returns this */
+    ROWS_REASON_OTHER,
+    ROWS_REASON_LEADS,
+    ROWS_REASON_UNPROVEN,     /* it leads, and its controller was not checked yet */
+    ROWS_REASON_STARTING,     /* it leads, and its controller has given only bad answers */
+    ROWS_REASON_UNSTOPPED,    /* its stop has failed, or is over its time limit */
+    ROWS_REASON_HELD,         /* a normal follower */
+    ROWS_REASON_WAITS,        /* a follower that waits for a silent holder */
+    ROWS_REASON_BACKOFF,      /* R9, R11 */
+    ROWS_REASON_NEVER_LEADS,  /* its configured priority is 0 */
+    ROWS_REASON_CANNOT_START, /* R11 */
+    ROWS_REASON_NO_FILES,     /* R18: it could not apply them */
+    ROWS_REASON_NO_SYNC,      /* R18: it lacks the option */
+    ROWS_REASONS
+};
+
+struct rows_hold {
+    char until[ROWS_WORD_MAX + 1], reason[ROWS_TEXT_MAX + 1]; /* empty: there is no hold */
+};
 
 /* What a member publishes about itself. Texts are sanitised when decoded and cut when written. */
 struct rows_member {
@@ -55,6 +86,12 @@ struct rows_member {
     bool has_ready_column; /* member.ready_at and clock_offset_ms exist */
     bool has_takeover;     /* false: it could not take over, or its version does not say */
     uint64_t takeover_ms;  /* see lease_takeover_ns() */
+
+    enum rows_reason reason; /* read it with rows_member_reason() */
+    struct member_detail detail;
+    bool held_last;                     /* the lease row names it; known only with details */
+    unsigned differs;                   /* from that member: one bit for each enum setting */
+    char difference[2 * ROWS_WORD_MAX]; /* the same as a sentence; empty: none */
 };
 
 static inline bool rows_member_has_role(const struct rows_member *member, const char *role)
@@ -74,16 +111,9 @@ struct rows_request {
     uint64_t age_ms;  /* by the answering node's wall clock */
 };
 
-/* The reasons in why_not that readers act on. Every release stores them as sentences. */
-enum rows_reason {
-    ROWS_REASON_OTHER,
-    ROWS_REASON_HELD,         /* a normal follower */
-    ROWS_REASON_STARTING,     /* it leads, and its controller has not answered yet */
-    ROWS_REASON_CANNOT_START, /* R11 */
-    ROWS_REASON_NO_SYNC,      /* R18 */
-};
-
+/* Versions up to 0.3.0 publish no code. Then the sentence in why_not decides. */
 enum rows_reason rows_member_reason(const struct rows_member *member);
+const char *rows_reason_code(enum rows_reason reason); /* as in member.reason_code */
 
 /*
  * True if the member has ended or missed a few heartbeats. For displays and refusals, never for the lease.
@@ -96,6 +126,16 @@ uint64_t rows_silence_ms(uint64_t ttl_ms, const struct lease_row *row); /* the a
 bool rows_lease_decode(const struct table *table, size_t row, struct lease_row *ret_row);
 bool rows_member_decode(const struct table *table, size_t row, struct rows_member *ret_member);
 bool rows_request_decode(const struct table *table, size_t row, struct rows_request *ret_request);
+
+/* Decodes up to @max members, and compares them with the last holder. One bad row does not hide the others.
+ */
+size_t rows_members_decode(const struct table *table, struct rows_member *ret_members, size_t max);
+
+/* May the next read of the members use STATEMENT_HAS_DETAILS? */
+bool rows_members_have_details(const struct table *table);
+
+/* @column has hold_until, and the next one hold_reason. */
+void rows_hold_decode(const struct table *table, size_t column, struct rows_hold *ret);
 
 /* Does this read of the lease come from a schema with all the columns that it reads? */
 bool rows_lease_has_all_columns(const struct table *table);

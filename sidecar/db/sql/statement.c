@@ -181,9 +181,10 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
     "m.clock_offset_ms, " STAMP_AGE_MS ")"
 
 /* Rows of former members stay in the table. Above @limit, the most recently seen members are selected. */
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse,
-                           bool has_ready)
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema)
 {
+    bool has_pulse = schema & STATEMENT_HAS_PULSE, has_ready = schema & STATEMENT_HAS_READY;
+    bool has_details = schema & STATEMENT_HAS_DETAILS;
     struct strbuf s;
 
     if (!rows_name_ok(lease))
@@ -201,14 +202,17 @@ int statement_read_members(char *buffer, size_t size, const char *lease, unsigne
         strbuf_add(&s, "IF(" PULSE_READ_SQL " > 0, " READS_PULSE_ANY_REVISION ", NULL) ", lease);
     strbuf_add(&s, ", %s, " SHARED_TIME_MS("UTC_TIMESTAMP(3)") ", " SHARED_TIME_MS("t.latest") " ",
                has_ready ? TAKEOVER_MS("m.") : TAKEOVER_MS_ANY_REVISION);
+    strbuf_add(&s, ", l.hold_until, l.hold_reason, %s ",
+               has_details ? "1, m.reason_code, m.name = l.holder, " MEMBER_DETAIL_COLUMNS_SQL
+                           : MEMBER_DETAIL_EXISTS_SQL);
     strbuf_add(&s,
                "FROM (SELECT * FROM galera_lease.member WHERE lease = '%s' "
                "ORDER BY role = 'ended', seen_at DESC, name LIMIT %u) m "
                "JOIN (SELECT " SHARED_TIME_NEWEST_SQL " AS latest LIMIT 1) t "
                "LEFT JOIN galera_lease.lease l ON l.name = m.lease "
                "LEFT JOIN galera_lease.member h ON h.lease = m.lease AND h.name = l.holder "
-               "ORDER BY m.name",
-               lease, limit);
+               "%sORDER BY m.name",
+               lease, limit, has_details ? MEMBER_DETAIL_JOIN_SQL : "");
     return statement_end(&s);
 }
 
@@ -281,7 +285,7 @@ int statement_abandon_requests(char *buffer, size_t size, const char *lease, con
     return statement_end(&s);
 }
 
-#define HEARTBEAT_COLUMNS_MAX 16
+#define HEARTBEAT_COLUMNS_MAX 17
 
 /* The columns that the schema has, in the order of add_heartbeat_values(). */
 static size_t list_heartbeat_columns(const struct statement_heartbeat *h,
@@ -293,6 +297,8 @@ static size_t list_heartbeat_columns(const struct statement_heartbeat *h,
                                           "digest",    "seen_at",    "incarnation"};
     size_t count = 0;
 
+    if (h->reason_code)
+        ret[count++] = "reason_code";
     if (h->reads_pulse)
         ret[count++] = "pulses_at";
     if (h->shared_ms != 0)
@@ -313,6 +319,8 @@ static void add_heartbeat_values(struct strbuf *s, const struct lease_nonce *inc
     } texts[] = {{h->role, ROWS_WORD_MAX},    {h->why_not, ROWS_TEXT_MAX}, {h->address, ROWS_ADDRESS_MAX},
                  {h->version, ROWS_WORD_MAX}, {h->sidecar, ROWS_WORD_MAX}, {h->digest, ROWS_DIGEST_MAX}};
 
+    if (h->reason_code)
+        strbuf_add(s, "'%s', ", h->reason_code);
     if (h->reads_pulse)
         strbuf_add(s, "UTC_TIMESTAMP(3), ");
     if (h->shared_ms != 0)

@@ -33,6 +33,7 @@ struct statement_heartbeat {
     const char *address;   /* NULL in any text: "" */
     const char *role;
     const char *why_not;
+    const char *reason_code; /* NULL: the schema lacks the column */
     const char *version;
     const char *sidecar;
     const char *digest;
@@ -80,8 +81,10 @@ int statement_write_lease(char *buffer, size_t size, const char *lease, enum lea
                           const struct lease_version *expected, const struct lease_row *wanted,
                           const char *hold_reason, unsigned flags);
 
-int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, bool has_pulse,
-                           bool has_ready);
+/* What the schema is known to have. Without any, the statement fits every revision, and finds that out. */
+enum statement_schema { STATEMENT_HAS_PULSE = 1, STATEMENT_HAS_READY = 2, STATEMENT_HAS_DETAILS = 4 };
+
+int statement_read_members(char *buffer, size_t size, const char *lease, unsigned limit, unsigned schema);
 /* Selects the requests without an outcome that @member has claimed; "": the unclaimed requests. */
 int statement_read_requests(char *buffer, size_t size, const char *lease, const char *member, unsigned limit);
 /* A condition for a SELECT: is there a request that no member has claimed? */

@@ -8,9 +8,6 @@
 
 /* ---- list, history and check ---- */
 
-#define HOLD_SQL                                                                                             \
-    "SELECT hold_until, hold_reason FROM galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL"
-
 #define OPEN_ALARMS_SQL                                                                                      \
     "SELECT at, member, what, reason, epoch FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND "   \
     "acked_at IS NULL ORDER BY at LIMIT %d"
@@ -43,12 +40,10 @@
     "COALESCE(" SHARED_TIME_QUERY(SHARED_TIME_OF("l.renewed_at"),                                            \
                                   HOLDER_ROW_SQL) ", l.renewed_at, l.created_at)"
 
-/* Open alarms, whether a hold is on, and the seconds since the last renewal. */
-#define LEASE_SUMMARY_SQL                                                                                    \
-    "SELECT (SELECT COUNT(*) FROM galera_lease.event WHERE lease = '%s' AND alarm = 1 AND acked_at IS "      \
-    "NULL), (SELECT COUNT(*) FROM galera_lease.leader WHERE lease = '%s' AND hold_until IS NOT NULL), "      \
-    "(SELECT TIMESTAMPDIFF(SECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                                 \
-    ") FROM galera_lease.lease_and_epoch l WHERE name = '%s')"
+/* The milliseconds since the last renewal, and the hold. */
+#define RENEWAL_SQL                                                                                          \
+    "SELECT GREATEST(0, TIMESTAMPDIFF(MICROSECOND, " RENEWED_AT_SQL ", " SHARED_TIME_NOW_SQL                 \
+    ") DIV 1000), hold_until, hold_reason FROM galera_lease.lease_and_epoch l WHERE name = '%s'"
 
 #define PULSE_SQL "SELECT " PULSE_READ_SQL
 

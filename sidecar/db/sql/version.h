@@ -29,6 +29,7 @@ enum version_result version_check(const char *text, const char **ret_wanted);
 #define SCHEMA_REVISION_FOR_RESTART  10
 #define SCHEMA_REVISION_FOR_SYNC     10
 #define SCHEMA_REVISION_FOR_SELFTEST 11
+#define SCHEMA_REVISION_FOR_DETAILS  12
 #define SCHEMA_REVISION_FOR_DRILL    12
 
 /* From 12.3 on, SET PATH is a statement. Before this revision, file_drift() set a variable of that name. */

@@ -160,18 +160,39 @@ static void test_free_row_has_no_leader(void **state)
     {                                                                                                        \
         (text), sizeof(text) - 1                                                                             \
     }
-static struct table_cell hold_cells[] = {CELL("2026-01-02 03:04:05"), CELL("op: disks\n")};
 static struct table_cell alarm_cells[5 * (LISTING_ALARMS_MAX + 1)] = {
     CELL("2026-01-02 03:04:05"), CELL("node2"), CELL("rogue"), CELL("rogue"), CELL("41")};
-static const struct table hold = {.rows = 1, .columns = 2, .cells = hold_cells};
 static struct table alarms = {.columns = 5, .cells = alarm_cells};
 static const struct table no_rows = {.rows = 0};
 
+static const struct lease_summary hold = {.hold = {"2026-01-02 03:04:05", "op: disks?"}}, no_hold;
+
+/* The report lasts until the next call. Without members it has no findings about them. */
+static struct listing make_listing(const struct rows_member *members, size_t count,
+                                   const struct lease_summary *summary, const struct table *open_alarms)
+{
+    static struct lease_facts facts;
+    static struct lease_report report;
+
+    facts = (struct lease_facts){.lease = "cmon",
+                                 .context.row = &held_row,
+                                 .members = members,
+                                 .member_count = count,
+                                 .summary = summary,
+                                 .members_unknown = count == 0};
+    lease_report_make(&facts, &report);
+    return (struct listing){.lease = "cmon",
+                            .row = &held_row,
+                            .members = members,
+                            .count = count,
+                            .facts = &facts,
+                            .report = &report,
+                            .alarms = open_alarms};
+}
+
 static void test_notices_show_hold_and_alarms(void **state)
 {
-    const struct listing l = {.lease = "cmon", .row = &held_row, .hold = &hold, .alarms = &alarms};
-    const struct listing without_notices = {
-        .lease = "cmon", .row = &held_row, .hold = &no_rows, .alarms = &no_rows};
+    struct listing l = make_listing(NULL, 0, &hold, &alarms);
     static const char alarm[] = "ALARM 2026-01-02 03:04:05 (UTC) node2: rogue, epoch 41\n";
     static const char first[] =
         "Held until 2026-01-02 03:04:05 (UTC), op: disks?\n"
@@ -184,7 +205,7 @@ static void test_notices_show_hold_and_alarms(void **state)
     for (size_t i = 5; i < ARRAY_SIZE(alarm_cells); i++)
         alarm_cells[i] = alarm_cells[i - 5];
     alarms.rows = LISTING_ALARMS_MAX + 1;
-    listing_print_notices(&l, f);
+    listing_print_notices(&l, false, f);
     fclose(f);
     assert_memory_equal(text, first, sizeof first - 1);
     for (size_t i = 0; i < LISTING_ALARMS_MAX; i++)
@@ -195,7 +216,8 @@ static void test_notices_show_hold_and_alarms(void **state)
                         "After you have investigated: galera-lease alarm ack --lease cmon --reason ...\n");
     free(text);
     f = open_memstream(&text, &size);
-    listing_print_notices(&without_notices, f);
+    l = make_listing(NULL, 0, &no_hold, &no_rows);
+    listing_print_notices(&l, false, f);
     fclose(f);
     assert_string_equal(text, "");
     free(text);
@@ -205,12 +227,7 @@ static void test_notices_show_hold_and_alarms(void **state)
 static void test_starting_leader_keeps_its_json_fields(void **state)
 {
     struct rows_member leader = three_members[0];
-    const struct listing l = {.lease = "cmon",
-                              .row = &held_row,
-                              .members = &leader,
-                              .count = 1,
-                              .hold = &no_rows,
-                              .alarms = &no_rows};
+    const struct listing l = make_listing(&leader, 1, &no_hold, &no_rows);
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);
@@ -232,12 +249,7 @@ static void test_starting_leader_keeps_its_json_fields(void **state)
 
 static void test_json_has_members_hold_and_alarms(void **state)
 {
-    const struct listing l = {.lease = "cmon",
-                              .row = &held_row,
-                              .members = three_members,
-                              .count = 3,
-                              .hold = &hold,
-                              .alarms = &alarms};
+    const struct listing l = make_listing(three_members, 3, &hold, &alarms);
     char *text = NULL;
     size_t size;
     FILE *f = open_memstream(&text, &size);
@@ -273,12 +285,7 @@ static void test_json_has_members_hold_and_alarms(void **state)
 
 static void test_json_fails_on_full_disk(void **state)
 {
-    const struct listing l = {.lease = "cmon",
-                              .row = &held_row,
-                              .members = three_members,
-                              .count = 3,
-                              .hold = &no_rows,
-                              .alarms = &no_rows};
+    const struct listing l = make_listing(three_members, 3, &no_hold, &no_rows);
     FILE *f = fopen("/dev/full", "w");
 
     (void)state;

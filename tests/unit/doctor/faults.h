@@ -190,8 +190,8 @@ FAULT(function_for_older_servers, facts.database.schema.older_revision = true;
       facts.database.schema.revision = 7)
 FAULT(epochs_differ, facts.database.row.epoch_table = 43)
 FAULT(other_ttl, facts.database.row.ttl_ms = 6000)
-FAULT(on_hold, facts.database.row.ttl_ms = 600000; facts.database.on_hold = true)
-FAULT(alarms, facts.database.open_alarms = 2)
+FAULT(on_hold, facts.database.row.ttl_ms = 600000; strcpy(facts.database.summary.hold.until, "2026-01-02"))
+FAULT(alarms, facts.database.summary.alarms.total = 2)
 FAULT(no_default_role, facts.database.role[0] = '\0')
 FAULT(no_role, facts.database.role[0] = '\0'; revoke_grants("galera_lease"))
 FAULT(grant_lacks_columns, revoke_grants("`galera_lease`.`lease` TO `galera_lease_sidecar`");
@@ -220,9 +220,9 @@ FAULT(drift, members[1].member.drifted = true)
 FAULT(same_address, strcpy(members[2].address, "10.0.0.2"))
 FAULT(no_leader, facts.database.row.state = LEASE_ROW_FREE)
 FAULT(stopping, facts.database.row.stopped = true)
-FAULT(stopped, no_leader(); stopping(); facts.database.unrenewed_s = 64)
+FAULT(stopped, no_leader(); stopping(); facts.database.summary.unrenewed_ms = 64000)
 FAULT(retired, no_leader(); facts.database.row.retired = true; strcpy(facts.database.row.retired_by, "node2"))
-FAULT(no_leader_for_long, no_leader(); facts.database.unrenewed_s = 64)
+FAULT(no_leader_for_long, no_leader(); facts.database.summary.unrenewed_ms = 64000)
 FAULT(no_live_member, no_leader(); for (size_t i = 0; i < 3; i++) members[i].seen_ms = 60000)
 FAULT(check_hook_error, no_live_member(); strcpy(facts.host.role, "boot");
       strcpy(facts.host.reason, "It stops its controller: exit code 9");

@@ -1,7 +1,7 @@
 /* The findings and warnings about synced files that depend on time, or on another version. */
 #include <string.h>
 
-#include "report/lease_warning.h"
+#include "report/lease_report.h"
 #include "fixture.h"
 
 static struct files_summary *const files = &facts.database.files;
@@ -73,7 +73,7 @@ static void test_earlier_version_cannot_take_over(void **state)
     members[1].has_takeover = false;
     doctor_check_sync(&facts, &findings);
     assert_int_equal(findings.level_counts[FINDING_WARN], 1);
-    assert_non_null(strstr(findings.list[1].fix, "upgrade"));
+    assert_non_null(strstr(findings.list[0].fix, "upgrade"));
     assert_false(member_status_can_take_over(&context, &members[1], UINT64_MAX));
     member_status_comment(&context, &members[1], comment, sizeof comment);
     assert_non_null(strstr(comment, "version"));

@@ -48,7 +48,8 @@ static void test_status_file_has_all_released_fields(void **state)
         "'retries':0,'waiting':0,'error':''}],"
         "'reload':{'at':0,'mistake':'','waits_for_restart':['ttl','user']},'action':'','starting':false,"
         "'name_confirmed':false,'rank':0,'last_error_at':0,'drift':'','units':'','write_stall':null,"
-        "'stall_protection':'ready','health_url':{'state':'not asked','why':''},"
+        "'stall_protection':'ready','warnings':[],'more_warnings':false,'notes':[],"
+        "'health_url':{'state':'not asked','why':''},"
         "'adoption':{'done':true,'refusal':null,'watch_left_ms':0},"
         "'watchdog':{'device':'','armed':false,'fault':'','advice':''}}");
     free(text);

@@ -1,0 +1,141 @@
+#include "daemon/detail.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "daemon/node.h"
+#include "hook/backup.h"
+#include "util/fsio.h"
+#include "util/hash.h"
+#include "util/macro.h"
+
+#define PROGRAM_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
+
+static void set_text(struct member_setting *setting, const char *text)
+{
+    member_setting_set(setting, &text, 1);
+}
+
+/* Only the program's name: its arguments may differ by host, and may have secrets. */
+static void describe_command(const char *line, struct member_setting *ret)
+{
+    char program[CONFIG_URL_MAX];
+
+    line += strspn(line, " \t");
+    size_t length = strspn(line, PROGRAM_CHARS);
+
+    snprintf(program, sizeof program, "%.*s", (int)length, line);
+    set_text(ret, length > 0 && strchr(" \t", line[length]) ? basename(program) : "a shell command");
+}
+
+/* Without either option, a shipped hook reads its own configuration. Then the controller is unknown here. */
+static void describe_controller(const struct config *c, struct member_setting *ret)
+{
+    const char *units[CONFIG_UNITS_MAX];
+    char list[CONFIG_UNITS_SIZE], *rest = NULL;
+    size_t count = 0;
+
+    strcpy(list, c->controller_unit);
+    for (const char *unit = strtok_r(list, " ", &rest); unit && count < ARRAY_SIZE(units);
+         unit = strtok_r(NULL, " ", &rest))
+        units[count++] = unit;
+    if (count > 0)
+        member_setting_set(ret, units, count);
+    else if (c->controller_command[0])
+        describe_command(c->controller_command, ret);
+    else if (!config_promotes_with(c, "process") && !config_promotes_with(c, "systemd"))
+        set_text(ret, "its own hooks");
+}
+
+/* Without their interfaces, whose names may differ by host. */
+static void describe_addresses(const struct config *c, struct member_setting *ret)
+{
+    const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
+    char texts[FLOATING_IPS_MAX][ADDRESS_TEXT_SIZE + 4];
+    const char *items[FLOATING_IPS_MAX] = {0};
+
+    for (size_t i = 0; i < ips.count; i++) {
+        snprintf(texts[i], sizeof texts[i], "%s/%u", ADDRESS_TEXT(&ips.list[i].address), ips.list[i].bits);
+        items[i] = texts[i];
+    }
+    member_setting_set(ret, items, ips.count);
+}
+
+static void describe_sync(const struct config *c, struct member_setting *ret)
+{
+    const char *items[CONFIG_LIST_MAX] = {0};
+
+    for (size_t i = 0; i < c->sync.count; i++)
+        items[i] = c->sync.text[i];
+    member_setting_set(ret, items, c->sync.count);
+}
+
+void detail_list_extra_hooks(const char *path, struct member_setting *ret)
+{
+    const char *names[HOOK_PARTS_MAX] = {0};
+    char original[NAME_MAX + 1];
+    glob_t parts = {0};
+    size_t count = 0;
+    struct stat st;
+
+    *ret = (struct member_setting){0};
+    if (!path[0] || stat(path, &st) < 0) {
+        ret->known = !path[0] || errno == ENOENT;
+        return;
+    }
+    if (!S_ISDIR(st.st_mode)) {
+        set_text(ret, basename(path));
+        return;
+    }
+    int r = fsio_glob(path, "/*", GLOB_ERR, &parts);
+
+    for (size_t i = 0; r == 0 && i < parts.gl_pathc && count < ARRAY_SIZE(names); i++)
+        if (!backup_parse_name(basename(parts.gl_pathv[i]), original))
+            names[count++] = basename(parts.gl_pathv[i]);
+    if (r == 0 || r == GLOB_NOMATCH)
+        member_setting_set(ret, names, count);
+    globfree(&parts);
+}
+
+static uint64_t add_text(uint64_t hash, const char *text)
+{
+    return hash_bytes(hash, text, strlen(text) + 1);
+}
+
+static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
+{
+    const uint64_t numbers[] = {d->failover_ms, d->start.epoch, d->start.result,
+                                down_since_ns / LEASE_NS_PER_S};
+    uint64_t hash = hash_bytes(HASH_INIT, numbers, sizeof numbers);
+
+    for (size_t i = 0; i < SETTINGS; i++)
+        hash = add_text(hash + d->settings[i].known, d->settings[i].text);
+    return add_text(add_text(hash, d->start.cause), d->start.log);
+}
+
+void detail_publish(struct node *n)
+{
+    const struct config *c = n->config;
+    const struct rows_member *stored = client_member_info(n->client, c->member);
+    uint64_t now_ns = clocks_boot_ns(), down_since_ns = n->starts.down_since_ns;
+    struct member_detail d = {.failover_ms = lease_timing_failover_ns(&c->timing) / LEASE_NS_PER_MS,
+                              .settings[SETTING_EXTRA_HOOKS] = n->fitness.extra_hooks,
+                              .start = n->starts.last,
+                              .down_ms = down_since_ns ? 1 + (now_ns - down_since_ns) / LEASE_NS_PER_MS : 0};
+
+    if (n->lease.name.state != LEASE_NAME_OURS) /* R10 */
+        return;
+    describe_controller(c, &d.settings[SETTING_CONTROLLER]);
+    describe_addresses(c, &d.settings[SETTING_ADDRESSES]);
+    describe_sync(c, &d.settings[SETTING_SYNC]);
+    d.digest = digest_of(&d, down_since_ns);
+    bool is_stored = stored && stored->detail.digest == d.digest;
+    bool is_under_way = now_ns - n->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);
+
+    if (d.digest == n->detail.sent_digest && (is_stored || is_under_way))
+        return;
+    if (client_send_detail(n->client, &d) == 0)
+        n->detail = (struct detail){.sent_digest = d.digest, .sent_ns = now_ns};
+}

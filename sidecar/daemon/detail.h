@@ -1,0 +1,16 @@
+#pragma once
+/* Publishes this member's settings and its last start (db/sql/member_detail.h). */
+#include "config/config.h"
+#include "db/sql/member_detail.h"
+
+struct node;
+
+struct detail {
+    uint64_t sent_digest, sent_ns;
+};
+
+/* Writes the row if the last read of the members has shown another one. At rest it sends nothing. */
+void detail_publish(struct node *node);
+
+/* The names of the hooks in @path, which may be empty. It can block, so a poller calls it. */
+void detail_list_extra_hooks(const char *path, struct member_setting *ret);

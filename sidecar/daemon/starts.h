@@ -1,0 +1,34 @@
+#pragma once
+/*
+ * Judges each start on this host, and names the cause of a start or stop that has failed (R22). A start is
+ * good once its controller has passed its first check. One that is stopped on request before has no result.
+ */
+#include "core/lease.h"
+#include "db/sql/member_detail.h"
+#include "hook/hook.h"
+
+struct node;
+
+struct starts {
+    struct member_start last; /* START_NEVER: none since this sidecar began */
+    uint64_t down_since_ns;   /* up_ns at the last failure; 0: there was none */
+    uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
+    bool resumed;             /* ... an earlier sidecar has made that start */
+    bool awaits_exit_status;  /* of the last start; it is known once the stop is confirmed */
+
+    /* How the promote and the demote hook have failed, until the stop is confirmed. Empty: they have not. */
+    char start_failure[DETAIL_TEXT_SIZE], stop_failure[DETAIL_TEXT_SIZE];
+
+    uint64_t up_epoch, up_ns; /* the last sign of a working controller on any host; CLOCK_BOOTTIME */
+};
+
+void starts_apply_note(struct node *node, const struct lease_command *note);
+void starts_update(struct node *node);          /* after the steps of the core */
+void starts_observe_members(struct node *node); /* after each read of them */
+
+/* For a promote or demote hook that has ended, or could not begin (@run is NULL). @detail may be empty. */
+void starts_record_hook(struct node *node, const struct hook_run *run, enum hook_outcome outcome,
+                        const char *detail);
+
+/* This member leads, and its start has no result yet. */
+bool starts_is_unproven(const struct node *node);

@@ -1,0 +1,78 @@
+#pragma once
+/*
+ * The table member_detail: what must agree between members, and each one's last start (R22). A heartbeat
+ * replicates its whole row. So these texts have a row of their own, which is written only when it changes.
+ *
+ * Pure. Thread: any.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "db/sql/table.h"
+
+#define DETAIL_TEXT_SIZE 256
+
+enum setting { SETTING_CONTROLLER, SETTING_ADDRESSES, SETTING_SYNC, SETTING_EXTRA_HOOKS, SETTINGS };
+
+struct member_setting {
+    bool known;
+    char text[DETAIL_TEXT_SIZE]; /* a sorted list; empty: none */
+};
+
+enum start_result { START_NEVER, START_GOOD, START_FAILED };
+
+struct member_start {
+    enum start_result result;
+    uint64_t epoch;
+    char at[32];                  /* UTC, on the member's wall clock */
+    char cause[DETAIL_TEXT_SIZE]; /* of a failure: the hook or unit, and its exit status */
+    char log[DETAIL_TEXT_SIZE];   /* a file or a command on that host */
+    bool repeated;                /* the start before it, on any host, had no success either */
+    bool acknowledged;            /* only an operator sets it */
+};
+
+struct member_detail {
+    bool known;      /* false: the schema or the member's sidecar is too old, or it has only begun */
+    uint64_t digest; /* tells the writer whether the row is current */
+    uint64_t failover_ms;
+    struct member_setting settings[SETTINGS];
+    struct member_start start;
+    uint64_t down_ms; /* if its start or stop has failed: the time without a controller. Else 0 */
+};
+
+/*
+ * With the aliases m for member and d for member_detail. After a downgrade the row does not count. HEX():
+ * tables of different age may have different collations.
+ */
+#define MEMBER_DETAIL_JOIN_SQL                                                                               \
+    "LEFT JOIN galera_lease.member_detail d ON d.lease = m.lease AND d.member = m.name AND "                 \
+    "HEX(d.sidecar) = HEX(m.sidecar) "
+#define MEMBER_DETAIL_COLUMNS_SQL                                                                            \
+    "d.digest, d.controller, d.addresses, d.sync_paths, d.extra_hooks, d.start_result, d.start_epoch, "      \
+    "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
+    "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms "
+
+/* Also false until the account has a privilege on the table. */
+#define MEMBER_DETAIL_EXISTS_SQL                                                                             \
+    "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND "               \
+    "table_name = 'member_detail')"
+
+/* @first: where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age of the member's heartbeat. */
+void member_detail_decode(const struct table *table, size_t row, size_t first, uint64_t seen_ms,
+                          struct member_detail *ret);
+
+/*
+ * With START_NEVER the stored start stays: it may be that of an earlier run of the sidecar. @shared_ms: see
+ * db/sql/shared_time.h. Returns the length, or -E2BIG / -EINVAL.
+ */
+int member_detail_statement(char *buffer, size_t size, const char *lease, const char *member,
+                            const char *sidecar, const struct member_detail *detail, uint64_t shared_ms);
+
+/* Sorts and joins @items. A list that does not fit ends with a hash of the whole. */
+void member_setting_set(struct member_setting *setting, const char *items[], size_t count);
+
+/* One bit for each setting that both have published, and that differs. */
+unsigned member_detail_differences(const struct member_detail *a, const struct member_detail *b);
+
+const char *setting_name(enum setting setting);          /* its option; "controller" stands for several */
+const char *start_result_name(enum start_result result); /* as in the schema */

@@ -1,0 +1,60 @@
+/* Makes the report of the lease, and turns its findings into those of `check`. It judges nothing. */
+#include "doctor/check.h"
+#include "doctor/lease_facts.h"
+
+static bool all_nodes_current(const struct doctor_facts *facts)
+{
+    DOCTOR_FOREACH_NODE (n, facts)
+        if (n->freshness.stale_ms > 0 || (n->server.galera && !n->server.synced) || n->unknown[0])
+            return false;
+    return true;
+}
+
+static void make_report(const struct doctor_facts *facts, struct lease_report *ret)
+{
+    const struct doctor_database *d = &facts->database;
+    const struct doctor_host *h = &facts->host;
+    bool responds = doctor_sidecar_responds(h);
+    char cause[2 * DOCTOR_TEXT_MAX];
+    struct lease_facts lease = {.context = doctor_member_context(facts),
+                                .members = d->members,
+                                .member_count = d->member_count,
+                                .summary = &d->summary,
+                                .files = &d->files,
+                                .members_unknown = !doctor_knows(facts, DOCTOR_PART_MEMBERS),
+                                .stall_cause = cause,
+                                .all_nodes_current = all_nodes_current(facts)};
+
+    ret->count = 0;
+    if (!d->connected || !d->lease_found) /* doctor_check_schema() says why */
+        return;
+    doctor_describe_stall_cause(facts, cause, sizeof cause);
+    lease_facts_add_host(&lease, facts->config,
+                         (struct local_sidecar){h->sidecar_running, responds ? h->role : "",
+                                                responds ? h->reason : "", responds ? h->action : ""});
+    lease_report_make(&lease, ret);
+}
+
+const struct lease_report *doctor_add_report(const struct doctor_facts *facts, const char *topic,
+                                             const char *except, struct findings *f)
+{
+    static struct lease_report report;
+    static const enum finding_level levels[] = {
+        [REPORT_OK] = FINDING_OK,     [REPORT_UNKNOWN] = FINDING_SKIP, [REPORT_INFO] = FINDING_NOTE,
+        [REPORT_NOTE] = FINDING_NOTE, [REPORT_WARN] = FINDING_WARN,    [REPORT_FAIL] = FINDING_FAIL};
+
+    make_report(facts, &report);
+    REPORT_FOREACH (finding, &report) {
+        const struct report_kind_info *info = report_info(finding);
+
+        if (strcmp(info->topic, topic) != 0 || (except && strcmp(finding->member, except) == 0))
+            continue;
+        struct finding *added =
+            findings_add(f, levels[info->check_level], info->topic, finding->member, finding->remedy, "%s",
+                         info->check_text ? info->check_text : finding->text);
+
+        if (added)
+            added->code = info->code;
+    }
+    return &report;
+}

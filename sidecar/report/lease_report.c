@@ -1,0 +1,183 @@
+/* The order of the rules, and those about the lease as a whole. */
+#include "report/lease_report.h"
+
+#include <inttypes.h>
+
+#include "report/rules.h"
+#include "report/stop_text.h"
+#include "util/format.h"
+#include "util/strbuf.h"
+
+/* Without pulses the controller stops when the lease runs out. */
+static void check_stall(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct lease_row *row = f->context.row;
+    struct freshness freshness = f->context.freshness;
+    char text[FRESHNESS_TEXT_SIZE], age[FORMAT_AGE_SIZE];
+
+    if (freshness.stale_ms == 0)
+        return;
+    if (freshness.evidence == EVIDENCE_NONE && f->local.leads && row->state == LEASE_ROW_HELD &&
+        strcmp(row->holder, f->local.member) == 0)
+        freshness.evidence = EVIDENCE_LOCAL;
+    report_add(report, freshness.evidence == EVIDENCE_PULSE ? REPORT_STALL : REPORT_STALL_WITHOUT_PULSES,
+               NULL, FRESHNESS_ADVICE, "%s (last write %s ago)%s",
+               freshness_describe(&freshness, row, text, sizeof text), format_age(freshness.stale_ms, age),
+               f->stall_cause ? f->stall_cause : "");
+}
+
+static void check_stop(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct lease_row *row = f->context.row;
+    const struct lease_summary *s = f->summary;
+
+    if (!row->stopped)
+        return;
+    if (s->stopped_at[0])
+        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_ADVICE, "stopped since %s (UTC) by %s: %s",
+                   s->stopped_at, s->stopped_by, s->stop_reason);
+    else
+        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_ADVICE, "an operator has stopped the lease");
+    if (row->state != LEASE_ROW_FREE)
+        report_add(report, REPORT_STOP_UNCONFIRMED, row->holder, STOP_TEXT_UNCONFIRMED_ADVICE,
+                   "%s has not confirmed the stop: its controller may still run", row->holder);
+}
+
+static void check_retirement(const struct lease_facts *f, struct lease_report *report)
+{
+    char text[STOP_TEXT_SIZE], remedy[STOP_TEXT_SIZE];
+
+    if (!f->context.row->retired)
+        return;
+    stop_text_retired(f->context.row, text, sizeof text);
+    stop_text_retired_advice(f->context.row, remedy, sizeof remedy);
+    if (f->summary->retired_at[0])
+        report_add(report, REPORT_RETIRED, NULL, remedy, "since %s (UTC) %s", f->summary->retired_at, text);
+    else
+        report_add(report, REPORT_RETIRED, NULL, remedy, "%s", text);
+}
+
+/* A stop and a retirement have no leader on purpose. Stale rows do not show who is alive. */
+static void check_leadership(const struct lease_facts *f, struct lease_report *report)
+{
+    if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
+        report_add(report, REPORT_BLOCKED_BY_MARK, NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
+    if (f->unusable_reason)
+        report_add(report, REPORT_OBSTACLE, NULL, "run galera-lease check: it prints the remedy",
+                   "nobody can lead through %s: %s", f->endpoint, f->unusable_reason);
+    if (rows_lease_is_barred(f->context.row) || f->context.freshness.stale_ms > 0)
+        return;
+    rules_leader(f, report);
+    rules_failover(f, report);
+}
+
+/* In a write stall no push can end, and the stall has its own finding. */
+static void check_unstored_files(const struct lease_facts *f, const struct files_member *m,
+                                 struct lease_report *report)
+{
+    char age[FORMAT_AGE_SIZE];
+
+    if (!m->problem[0] && (m->unstored_ms < FILES_SUMMARY_LATE_MS || f->context.freshness.stale_ms > 0))
+        return;
+    report_add(
+        report, REPORT_FILES_UNSTORED, NULL,
+        m->remedy[0]
+            ? m->remedy
+            : FORMAT(192,
+                     "run galera-lease files on %s. A start stores nothing until its controller is healthy",
+                     m->name),
+        "%s has not stored its changed files for %s: a leader on another host would lack them%s%s", m->name,
+        format_age(m->unstored_ms, age), m->problem[0] ? ". Cause: " : "", m->problem);
+}
+
+/* R18: would the next leader get the current files? */
+static void check_files(const struct lease_facts *f, struct lease_report *report)
+{
+    if (!f->files || f->files->mode == FILES_UNKNOWN)
+        return;
+    const struct files_member *unstored = files_summary_unstored(f->files, f->context.row);
+
+    if (unstored)
+        check_unstored_files(f, unstored, report);
+    else if (f->files->mode == FILES_UNSEEDED)
+        report_add(
+            report, REPORT_FILES_UNSEEDED, NULL, FILES_SUMMARY_SEED_ADVICE,
+            "the option sync is set, but no host has stored the files yet: no member with it is elected");
+    else if (f->files->mode == FILES_OFF)
+        report_add(report, REPORT_FILES_OFF, NULL, "remove the option sync, or " FILES_SUMMARY_SEED_ADVICE,
+                   "the option sync is set, but syncing is turned off: each member leads with its own files");
+}
+
+static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.start.result == START_GOOD && m->detail.start.epoch > epoch)
+            return true;
+    return rules_controller_runs(f) && f->context.row->version.epoch > epoch;
+}
+
+/* A restore would only take data away from a controller that runs well on its files. */
+static void check_crash_loop(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct crash_loop *loop = &f->summary->crash_loop;
+    char text[CRASH_LOOP_TEXT_SIZE], remedy[CRASH_LOOP_TEXT_SIZE];
+    bool runs = has_run_since(f, loop->epoch);
+
+    if (!crash_loop_active(loop) || (runs && loop->last_age_ms >= loop->cure_ms))
+        return;
+    crash_loop_describe(loop, text, sizeof text);
+    report_add(report, REPORT_CRASH_LOOP, NULL, crash_loop_advice(runs ? NULL : f->files, remedy), "%s",
+               text);
+}
+
+static void check_alarms(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct open_alarms *alarms = &f->summary->alarms;
+    char kinds[REPORT_TEXT_SIZE / 2] = "";
+
+    for (size_t i = 0; i < alarms->kind_count; i++)
+        strbuf_append_item(kinds, sizeof kinds, alarms->kinds[i].what);
+    if (alarms->total > 0)
+        report_add(report, REPORT_ALARMS, NULL,
+                   FORMAT(192,
+                          "read them with galera-lease list, then run galera-lease alarm ack --lease %s "
+                          "--reason TEXT",
+                          f->lease),
+                   "%" PRIu64 " alarm(s) are not acknowledged: %s", alarms->total, kinds);
+    else if (f->alarms_unknown)
+        report_add(report, REPORT_UNREAD, NULL, NULL, "it is unknown whether alarms are open");
+}
+
+static void check_hold(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct rows_hold *hold = &f->summary->hold;
+
+    if (hold->until[0])
+        report_add(report, REPORT_HOLD, NULL,
+                   "there is no failover during a hold. To end it early: galera-lease unhold",
+                   "held until %s (UTC)%s%s", hold->until, hold->reason[0] ? ", " : "", hold->reason);
+}
+
+void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
+{
+    ret->count = 0;
+    if (f->row_unknown) {
+        report_add(ret, REPORT_UNREAD, NULL, NULL,
+                   "the state of the lease is unknown: its row cannot be read");
+        return;
+    }
+    check_stall(f, ret);
+    check_stop(f, ret);
+    check_retirement(f, ret);
+    if (f->members_unknown)
+        report_add(ret, REPORT_UNREAD, NULL, NULL,
+                   "it is unknown whether a failover would work: the state of the members is not known");
+    else
+        check_leadership(f, ret);
+    check_files(f, ret);
+    check_crash_loop(f, ret);
+    check_alarms(f, ret);
+    check_hold(f, ret);
+    if (!f->members_unknown)
+        rules_members(f, ret);
+}

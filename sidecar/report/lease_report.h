@@ -1,0 +1,40 @@
+#pragma once
+/*
+ * The one report of a lease (R22): facts in, findings out. `list`, `check`, `status`, the dashboard and the
+ * metrics only print it. The verbs take the facts from the database (doctor/lease_facts.h), and a sidecar
+ * from what it has read anyway (daemon/lease_facts.h).
+ *
+ * To add a finding, add its facts here, a row to the table in findings.c, and a rule. Pure. Thread: any.
+ */
+#include "db/report/files_summary.h"
+#include "db/report/lease_summary.h"
+#include "report/findings.h"
+#include "report/member_status.h"
+
+/* A member whose only node gives or gets a state transfer can be silent for long. */
+#define LEASE_REPORT_FORGET_AFTER_MS (UINT64_C(3600) * 1000)
+
+/* Texts are untrusted. NULL: there is none, or the caller cannot know it. */
+struct lease_facts {
+    const char *lease;
+    uint64_t failover_ms; /* see lease_timing_failover_ns() */
+    struct member_context context;
+    const struct rows_member *members;
+    size_t member_count;
+    const struct lease_summary *summary; /* never NULL */
+    const struct files_summary *files;
+
+    bool row_unknown, members_unknown, alarms_unknown; /* not read, or too long ago */
+
+    struct {
+        const char *member;
+        bool runs, leads;            /* its sidecar; that may be unable to write its row */
+        const char *reason, *action; /* why it does not lead, and what to do */
+    } local;
+
+    const char *endpoint, *unusable_reason; /* why no member can lead through that endpoint */
+    const char *stall_cause;                /* a clause that begins with "; " */
+    bool all_nodes_current;                 /* no node is behind, or takes part in a state transfer */
+};
+
+void lease_report_make(const struct lease_facts *facts, struct lease_report *ret);

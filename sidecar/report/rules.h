@@ -1,0 +1,26 @@
+#pragma once
+/* What the rules of the report share. */
+#include "report/lease_report.h"
+
+// NOLINTNEXTLINE(bugprone-macro-parentheses): it declares @m
+#define FACTS_FOREACH_MEMBER(m, facts)                                                                       \
+    for (const struct rows_member *m = (facts)->members;                                                     \
+         (m) && (m) < (facts)->members + (facts)->member_count; (m)++)
+
+static inline bool facts_member_is_alive(const struct lease_facts *f, const struct rows_member *m)
+{
+    return !rows_member_silent(m, f->context.ttl_ms, f->context.row);
+}
+
+static inline bool facts_member_is_local(const struct lease_facts *f, const struct rows_member *m)
+{
+    return f->local.member && strcmp(m->member.name, f->local.member) == 0;
+}
+
+/* rules_leader.c: does a controller run, and if not, why? */
+void rules_leader(const struct lease_facts *facts, struct lease_report *report);
+bool rules_controller_runs(const struct lease_facts *facts); /* and has passed its first check */
+
+/* rules_standby.c: would a failover work? */
+void rules_failover(const struct lease_facts *facts, struct lease_report *report);
+void rules_members(const struct lease_facts *facts, struct lease_report *report);

@@ -1,0 +1,233 @@
+/* Would a failover work (R17, R22)? The verdict on all standbys, and what is wrong with each member. */
+#include "report/rules.h"
+#include "util/format.h"
+#include "util/strbuf.h"
+
+#define STATUS_REMEDY "run galera-lease status on that host: it prints the remedy"
+
+/* ---------------------------------------------------------------- all standbys */
+
+/* The follower that is closest to taking over; NULL: there is none. */
+static const struct rows_member *find_best_follower(const struct lease_facts *f)
+{
+    const struct rows_member *best = NULL;
+
+    FACTS_FOREACH_MEMBER (m, f) {
+        if (member_status_state_char(&f->context, m) == '-' || member_status_is_holder(&f->context, m))
+            continue;
+        if (!best || (m->has_takeover && (!best->has_takeover || m->takeover_ms < best->takeover_ms)))
+            best = m;
+    }
+    return best;
+}
+
+/* One that was not watched for long enough may be ready. */
+static bool has_ready_follower(const struct lease_facts *f, uint64_t limit_ms)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->pace == ROWS_PACE_UNKNOWN || member_status_can_take_over(&f->context, m, limit_ms))
+            return true;
+    return false;
+}
+
+/* A sidecar that has ended in order has no finding of its own. */
+static void add_no_standby(const struct lease_facts *f, struct lease_report *report)
+{
+    char ended[REPORT_TEXT_SIZE / 2] = "";
+
+    FACTS_FOREACH_MEMBER (m, f)
+        if (rows_member_has_role(m, "ended"))
+            strbuf_append_item(ended, sizeof ended, m->member.name);
+    report_add(report, REPORT_NO_FAILOVER, NULL,
+               "start the sidecar of another member, or add one: galera-lease enable",
+               "no other member could lead if %s failed: none is seen%s%s", f->context.row->holder,
+               ended[0] ? ". The sidecar was stopped on " : "", ended);
+}
+
+void rules_failover(const struct lease_facts *f, struct lease_report *report)
+{
+    uint64_t limit_ms = f->summary->hold.until[0] ? UINT64_MAX : f->failover_ms; /* that wait is as asked */
+    const struct rows_member *best = find_best_follower(f);
+    const char *leader = f->context.row->holder, *name = best ? best->member.name : "";
+    const char *remedy = FORMAT(160, "run galera-lease status on %s", name);
+
+    if (!report_has(report, REPORT_LEADER) || has_ready_follower(f, limit_ms))
+        return;
+    if (!best)
+        add_no_standby(f, report);
+    else if (!best->has_takeover)
+        report_add(report, REPORT_NO_FAILOVER, NULL, remedy,
+                   "no other member could lead if %s failed. %s: %s", leader, name,
+                   member_status_why_not(&f->context, best));
+    else if (best->takeover_ms <= limit_ms && (best->differs || member_status_start_failed(best)))
+        report_add(report, REPORT_NO_FAILOVER, NULL, FORMAT(160, "follow the advice for %s", name),
+                   "no other member is sure to provide the service if %s failed: %s %s", leader, name,
+                   best->differs ? "has other settings" : "failed its last start");
+    else
+        report_add(report, REPORT_NO_FAILOVER, NULL,
+                   best->member.priority == 0
+                       ? FORMAT(160, "wait, or end its back-off: galera-lease switchover --to %s", name)
+                       : remedy,
+                   "no other member is sure to take over from %s within %.1f s: %s needs up to %.1f s",
+                   leader, (double)f->failover_ms / 1e3, name, (double)best->takeover_ms / 1e3);
+}
+
+/* The leader's start needs no proof. */
+static void note_unproven_starts(const struct lease_facts *f, struct lease_report *report)
+{
+    char names[REPORT_TEXT_SIZE / 2] = "";
+
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.known && m->detail.start.result != START_GOOD && !member_status_start_failed(m) &&
+            member_status_state_char(&f->context, m) == 'f' &&
+            rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
+            strbuf_append_item(
+                names, sizeof names,
+                FORMAT(128, "%s (%s)", m->member.name,
+                       m->detail.start.result == START_NEVER ? "never started" : "failed, acknowledged"));
+    if (names[0] && report_has(report, REPORT_LEADER))
+        report_add(
+            report, REPORT_START_UNPROVEN, NULL,
+            FORMAT(160, "when short interruptions are acceptable: galera-lease drill --lease %s", f->lease),
+            "no start has proved the controller on %s", names);
+}
+
+/* ---------------------------------------------------------------- one member */
+
+static void check_seen(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+{
+    bool may_be_gone = f->all_nodes_current && m->seen_ms > LEASE_REPORT_FORGET_AFTER_MS &&
+                       !(f->local.runs && facts_member_is_local(f, m));
+
+    if (rows_member_has_role(m, "ended") || member_status_state_char(&f->context, m) != '-')
+        return;
+    report_add(report, REPORT_NOT_SEEN, m->member.name,
+               may_be_gone ? FORMAT(192,
+                                    "start its sidecar, or check that host; if it will not come back: "
+                                    "galera-lease forget --member %s",
+                                    m->member.name)
+                           : "start its sidecar, or check that host. If the sidecar runs, its database node "
+                             "may be a donor or behind: galera-lease status there",
+               "not seen since %s (UTC)", m->seen_at);
+}
+
+static void check_last_start(const struct lease_facts *f, const struct rows_member *m,
+                             struct lease_report *report)
+{
+    const struct member_start *start = &m->detail.start;
+
+    if (!member_status_start_failed(m))
+        return;
+    report_add(report, REPORT_START_FAILED, m->member.name,
+               FORMAT(REPORT_TEXT_SIZE,
+                      "on that host, read the log (%s), and remove the cause. A good start there ends this "
+                      "warning: galera-lease switchover --lease %s --to %s. So does galera-lease alarm ack "
+                      "--lease %s --reason TEXT",
+                      start->log, f->lease, m->member.name, f->lease),
+               "its last start failed at %s (UTC): %s", start->at, start->cause);
+}
+
+/*
+ * True: the member's files explain why it is not elected. A failing push, and a lease without a seed, have
+ * one finding for all members.
+ */
+static bool check_files(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+{
+    const struct files_member *files = f->files ? files_summary_find(f->files, m->member.name) : NULL;
+    bool unseeded = f->files && f->files->mode == FILES_UNSEEDED, unfit = m->member.priority == 0;
+
+    if (member_status_lacks_sync(&f->context, m)) {
+        report_add(
+            report, REPORT_NOT_ELECTED_FOR_FILES, m->member.name,
+            rows_member_reason(m) == ROWS_REASON_NO_SYNC
+                ? "on that host, " FILES_SUMMARY_JOIN_ADVICE ". If it has the option, restart its sidecar"
+                : "on that host, upgrade galera-lease, " FILES_SUMMARY_JOIN_ADVICE,
+            "the lease syncs files, but its sidecar runs without the option sync: it cannot take over");
+        return true;
+    }
+    if (!files || !files->problem[0])
+        return unseeded && rows_member_reason(m) == ROWS_REASON_NO_FILES;
+    if (!unseeded && files != files_summary_unstored(f->files, f->context.row))
+        report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_FILES : REPORT_FILES_PROBLEM, m->member.name,
+                   files->remedy, "%s%s", unfit ? "it is not elected: " : "", files->problem);
+    /* 0.3.0 has no code for that reason. */
+    return rows_member_reason(m) == ROWS_REASON_NO_FILES || strstr(m->why_not, files->problem);
+}
+
+/* Most reasons pass by themselves, or are meant. They matter only while no member leads. */
+static void check_electable(const struct lease_facts *f, const struct rows_member *m,
+                            struct lease_report *report)
+{
+    enum rows_reason reason = rows_member_reason(m);
+    bool local = facts_member_is_local(f, m) && f->local.reason;
+    bool leaderless = report_has(report, REPORT_NO_LEADER) || report_has(report, REPORT_NO_LEADER_FOR_GOOD);
+    bool blocked =
+        m->member.priority == 0 || rows_member_has_role(m, "boot") || rows_member_has_role(m, "fenced");
+
+    if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_NO_FILES)
+        report_add(report, REPORT_NOT_ELECTED, m->member.name,
+                   local && f->local.action ? f->local.action : STATUS_REMEDY, "it is not elected. %s",
+                   m->why_not);
+    else if (reason == ROWS_REASON_UNSTOPPED ||
+             (leaderless && blocked && m->why_not[0] && !report_has(report, REPORT_CHANGING)))
+        report_add(report, REPORT_CANNOT_LEAD, m->member.name,
+                   "run galera-lease status on that host for details", "it cannot lead now: %s", m->why_not);
+}
+
+static const char *setting_text(const struct rows_member *m, enum setting setting)
+{
+    return m->detail.settings[setting].text[0] ? m->detail.settings[setting].text : "none";
+}
+
+/* Which of the two is right is unknown: a change may have reached either of them first. */
+static void compare_settings(const struct rows_member *m, const struct rows_member *holder,
+                             struct lease_report *report)
+{
+    for (enum setting setting = 0; setting < SETTINGS; setting++)
+        if (m->differs & 1U << setting)
+            report_add(
+                report, REPORT_DIFFERS, m->member.name,
+                setting == SETTING_EXTRA_HOOKS
+                    ? "give both hosts the option extra_hooks, and the same files in its directory"
+                    : "make that part of the configuration the same on both hosts, and run galera-lease "
+                      "enable where you have changed it",
+                "it differs from the leader in %s, and is elected last: it has %s; %s has %s",
+                setting_name(setting), setting_text(m, setting), holder->member.name,
+                setting_text(holder, setting));
+}
+
+static void compare_with_others(const struct lease_facts *f, const struct rows_member *m,
+                                struct lease_report *report)
+{
+    bool has_twin = false;
+
+    FACTS_FOREACH_MEMBER (other, f) {
+        if (other->held_last && rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
+            compare_settings(m, other, report);
+        if (has_twin || other >= m || !m->address[0] || strcmp(m->address, other->address) != 0 ||
+            !facts_member_is_alive(f, other))
+            continue;
+        has_twin = true;
+        report_add(report, REPORT_SAME_ADDRESS, m->member.name,
+                   "on each host, set address to the address of its own controller",
+                   "it has the same address as %s: %s", other->member.name, m->address);
+    }
+}
+
+void rules_members(const struct lease_facts *f, struct lease_report *report)
+{
+    FACTS_FOREACH_MEMBER (m, f) {
+        check_seen(f, m, report);
+        check_last_start(f, m, report);
+        if (m->member.drifted)
+            report_add(report, REPORT_DRIFT, m->member.name,
+                       "make the controller's files the same on every host",
+                       "its controller's files differ from the leader's");
+        if (!facts_member_is_alive(f, m))
+            continue;
+        if (!check_files(f, m, report))
+            check_electable(f, m, report);
+        compare_with_others(f, m, report);
+    }
+    note_unproven_starts(f, report);
+}

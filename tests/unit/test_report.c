@@ -1,0 +1,167 @@
+/* The edges of the report's rules (R22). tests/system/test_report.py has the states on a real cluster. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "report/lease_report.h"
+#include "util/strbuf.h"
+
+#define BOUND_MS 13500
+
+static struct lease_row row;
+static struct rows_member members[2], *const holder = &members[0], *const standby = &members[1];
+static struct lease_summary summary;
+static struct lease_facts facts;
+static struct lease_report report;
+
+static int reset(void **state)
+{
+    (void)state;
+    row = (struct lease_row){.version.epoch = 7, .ttl_ms = 10000, .state = LEASE_ROW_HELD, .holder = "m1"};
+    *holder = (struct rows_member){.member = {.name = "m1", .priority = 100},
+                                   .role = "leader",
+                                   .reason = ROWS_REASON_LEADS,
+                                   .held_last = true,
+                                   .detail = {.known = true, .start = {START_GOOD, 4}}};
+    *standby = (struct rows_member){.member = {.name = "m2", .priority = 100},
+                                    .role = "follower",
+                                    .reason = ROWS_REASON_HELD,
+                                    .has_takeover = true,
+                                    .detail = {.known = true, .start = {START_GOOD, 3}}};
+    summary = (struct lease_summary){0};
+    facts = (struct lease_facts){.lease = "app",
+                                 .failover_ms = BOUND_MS,
+                                 .context.row = &row,
+                                 .members = members,
+                                 .member_count = 2,
+                                 .summary = &summary};
+    return 0;
+}
+
+static const char *codes(void)
+{
+    static char text[256];
+
+    text[0] = '\0';
+    lease_report_make(&facts, &report);
+    REPORT_FOREACH (finding, &report) {
+        assert_int_equal(finding->remedy[0] != '\0', report_info(finding)->level >= REPORT_INFO);
+        strbuf_append_item(text, sizeof text, report_info(finding)->code);
+    }
+    return text;
+}
+
+static void set_holder(const char *role, enum rows_reason reason)
+{
+    strcpy(holder->role, role);
+    holder->reason = reason;
+}
+
+static void test_lost_leader_is_an_outage_after_the_bound(void **state)
+{
+    (void)state;
+    assert_string_equal(codes(), "leader");
+    holder->seen_ms = summary.unrenewed_ms = BOUND_MS;
+    assert_string_equal(codes(), "no-leader, not-seen");
+    summary.unrenewed_ms++;
+    assert_string_equal(codes(), "outage, no-leader, not-seen");
+    row.retired = true;
+    assert_string_equal(codes(), "retired, not-seen");
+}
+
+static void test_only_failed_starts_in_a_row_make_a_start_an_outage(void **state)
+{
+    (void)state;
+    set_holder("promoting", ROWS_REASON_OTHER);
+    standby->detail.start = (struct member_start){START_FAILED, 6};
+    standby->detail.down_ms = BOUND_MS + 1;
+    assert_string_equal(codes(), "changing, no-leader, start-failed");
+    standby->detail.start.repeated = standby->detail.start.acknowledged = true;
+    assert_string_equal(codes(), "outage, no-leader");
+    set_holder("leader", ROWS_REASON_UNPROVEN);
+    assert_string_equal(codes(), "outage, leader, start-unproven");
+    set_holder("leader", ROWS_REASON_LEADS);
+    holder->detail.start.epoch = 7;
+    assert_string_equal(codes(), "leader, start-unproven");
+    set_holder("demoting", ROWS_REASON_OTHER);
+    assert_string_equal(codes(), "changing, no-leader");
+    holder->detail = (struct member_detail){0}; /* a sidecar of 0.3.0 may have had a good start */
+    assert_string_equal(codes(), "no-leader");
+}
+
+static void test_failed_stop_is_an_outage_after_the_bound(void **state)
+{
+    (void)state;
+    set_holder("demoting", ROWS_REASON_UNSTOPPED);
+    holder->detail.down_ms = BOUND_MS;
+    assert_string_equal(codes(), "no-leader, cannot-lead");
+    holder->detail.down_ms++;
+    assert_string_equal(codes(), "outage, no-leader, cannot-lead");
+}
+
+static void test_failed_standby_is_not_ready_until_acknowledged(void **state)
+{
+    (void)state;
+    standby->detail.start.result = START_FAILED;
+    assert_string_equal(codes(), "leader, no-failover, start-failed");
+    standby->detail.start.acknowledged = true;
+    assert_string_equal(codes(), "leader, start-unproven");
+    assert_false(report_is_warning(&report.list[1]));
+}
+
+static void test_unread_facts_give_no_verdict(void **state)
+{
+    (void)state;
+    facts.alarms_unknown = true;
+    assert_string_equal(codes(), "leader, unknown");
+    facts.member_count = 0;
+    facts.members_unknown = true;
+    assert_string_equal(codes(), "unknown, unknown");
+}
+
+static void test_cured_crash_loop_stays_away_during_a_switchover(void **state)
+{
+    (void)state;
+    summary.crash_loop =
+        (struct crash_loop){.crashes = 3, .cure_ms = 30000, .last_age_ms = 29999, .epoch = 3};
+    assert_string_equal(codes(), "leader, crash-loop");
+    summary.crash_loop.last_age_ms++;
+    assert_string_equal(codes(), "leader");
+    set_holder("demoting", ROWS_REASON_OTHER);
+    assert_string_equal(codes(), "changing, no-leader");
+}
+
+static void test_settings_differ_only_if_both_are_known(void **state)
+{
+    struct member_detail a = {0}, b = {0};
+    char filler[DETAIL_TEXT_SIZE];
+
+    (void)state;
+    member_setting_set(&a.settings[SETTING_SYNC], (const char *[]){"/b", "/a"}, 2);
+    assert_int_equal(member_detail_differences(&a, &b), 0);
+    member_setting_set(&b.settings[SETTING_SYNC], (const char *[]){"/a", "/b"}, 2);
+    assert_int_equal(member_detail_differences(&a, &b), 0);
+    snprintf(filler, sizeof filler, "/%0250d", 0); /* the difference is beyond what fits */
+    member_setting_set(&a.settings[SETTING_SYNC], (const char *[]){filler, "/a"}, 2);
+    member_setting_set(&b.settings[SETTING_SYNC], (const char *[]){filler, "/b"}, 2);
+    assert_int_equal(member_detail_differences(&a, &b), 1U << SETTING_SYNC);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_lost_leader_is_an_outage_after_the_bound, reset),
+        cmocka_unit_test_setup(test_only_failed_starts_in_a_row_make_a_start_an_outage, reset),
+        cmocka_unit_test_setup(test_failed_stop_is_an_outage_after_the_bound, reset),
+        cmocka_unit_test_setup(test_failed_standby_is_not_ready_until_acknowledged, reset),
+        cmocka_unit_test_setup(test_unread_facts_give_no_verdict, reset),
+        cmocka_unit_test_setup(test_cured_crash_loop_stays_away_during_a_switchover, reset),
+        cmocka_unit_test(test_settings_differ_only_if_both_are_known),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
