@@ -162,6 +162,15 @@ CALL galera_lease.alarm_ack('cmon', 'restored on purpose');
 CALL galera_lease.release_stopped('cmon', 42, 'its host is switched off');
 ```
 
+The column _origin_ of the table _request_ says who has filed a request: *operator*, *stop*, *failback* or
+*drill*. Only sidecars call *failback*. Only *galera-lease drill* calls *drill_switchover* and
+*drill_progress*. A leader refuses the switchover of a failback or a drill during a hold.
+
+Your reason is only text, unless it begins with "force: " (see *FILES*). Version 0.3.0 is the exception. Its
+sidecars and its schema take a reason that begins with "stop: " for a stop, which forces a handover. Its
+sidecars ask for a failback with the reason "failback: _member_ is preferred". So a switchover with exactly
+that reason counts as a failback. Its _origin_ is empty, as in all rows from before schema revision 12.
+
 A wrong call fails with error 1644 (SQLSTATE 45000). The message begins with the procedure's name and says
 what to do. A reason is one line of at most 255 characters.
 

@@ -190,6 +190,37 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	If _MEMBER_ backs off, a switchover ends that wait. This also works while no member leads. The exit
 	code is then 3 if no member leads within the time limit.
 
+*drill* [*--timeout* _TIME_] [*--json*] [*--yes*]
+	Proves the standbys. By ordinary switchovers it moves the controller to each member that may lead,
+	and then back to the first leader. On each host the controller must become healthy, and stay so for
+	some checks. Each move interrupts the service. The drill first states the worst outage and the
+	snapshot to return to, and asks. Without a terminal it needs *--yes* (else exit 2).
+
+	*--timeout* limits each start, and not the whole drill. Without it, *promote_budget* and
+	*start_timeout* apply.
+
+	The drill also returns after a failed host, Ctrl-C, SIGTERM or SIGHUP. Ctrl-C during that return ends
+	it at once. It does not return if an operator moves or stops the controller, or begins a hold. It
+	never forces a switchover.
+
+	The plan and the progress go to stderr. The result has one row for each host, with the downtime and
+	one of these: *passed*, *failed* (with the cause), *skipped* (priority 0) or *untested*. A member that
+	is not seen, is unfit or has other settings than the leader fails without a move.
+
+	With *--json* the fields are _lease_, _result_ (*passed*, *failed* or *interrupted*), _reason_ (why it
+	ended early), _began_on_, _leader_, _returned_, _snapshot_, _worst_outage_ms_ and _hosts_. Each host
+	has _member_, _result_, _moved_, _downtime_ms_ and _reason_. _null_ means none, or not known.
+
+	The exit code is 1 if a host has failed or is untested, and 3 if no member leads at the beginning.
+	The drill is refused (exit 1, with nothing on stdout) in these cases:
+
+	- A hold, a write stall, a request or another drill is under way.
+	- The members differ in *controller_version*.
+	- The leader is not healthy, would not be elected again, or cannot store its files.
+	- A restore of files is pending.
+	- There is no other member with a priority above 0.
+	- The schema is from 0.3.0 or earlier: run *init*. The sidecars may be older.
+
 *restart* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--wait*] [*--no-wait*]
 	Restarts the controller on the same host, with a new epoch. The leader keeps the lease, and the
 	controller has *stop_timeout* to stop. This is no crash, and uses none of the *restarts*. The command
@@ -350,6 +381,9 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 *--force*
 	Hand over although synced files are not stored. The next leader starts with the last snapshot. The
 	history shows "force: " before the reason.
+
+*--yes*
+	Begin a *drill* without the question.
 
 *--tls-ca* _FILE_, *--no-tls*
 	Database nodes on other hosts are used if a CA in this file has signed their certificate. The default

@@ -72,6 +72,7 @@ static const struct flag {
     {FLAG_FOR, "for", "TIME", STORE_TIME, FIELD(hold_ns), "how long, like 10m; at most 24h", &hold_range},
     {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
+    {FLAG_YES, "yes", NULL, STORE_TRUE, FIELD(yes), "do not ask before the first switchover"},
     {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
      "unix socket of the database; else the first endpoint"},
     {FLAG_USER, "user", "NAME", STORE_TEXT, FIELD(user),
@@ -152,8 +153,8 @@ void arguments_print_help(const struct cli_verb *v)
         if (!(v->flags & f->id))
             continue;
         snprintf(synopsis, sizeof synopsis, "--%s %s", f->name, f->argument ? f->argument : "");
-        printf("  %-22s %s", synopsis, f->help);
-        if (f->id == FLAG_TIMEOUT)
+        printf("  %-22s %s", synopsis, f->id == FLAG_TIMEOUT && v->timeout_help ? v->timeout_help : f->help);
+        if (f->id == FLAG_TIMEOUT && !v->timeout_help)
             printf(" (%us if not given%s)", v->timeout_s, v->stops_controller ? ", and stop_timeout" : "");
         putchar('\n');
     }

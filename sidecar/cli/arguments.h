@@ -49,6 +49,7 @@ enum cli_flag {
     FLAG_TLS_FINGERPRINT = 1ULL << 43,
     FLAG_NO_SELFTEST = 1ULL << 44,
     FLAG_DIALECT = 1ULL << 45,
+    FLAG_YES = 1ULL << 46,
 };
 
 struct cli_verb {
@@ -62,6 +63,7 @@ struct cli_verb {
     int usage_exit_code;         /* exit code for a wrong command line; 0: CLI_USAGE */
     bool stops_controller;       /* stops the controller: stop_timeout is added to timeout_s */
     const char *actions_help;    /* its arguments name an action; NULL: it has none */
+    const char *timeout_help;    /* NULL: --timeout limits the whole verb */
     enum action action;          /* for verb_request() */
 };
 

@@ -1,8 +1,8 @@
 #pragma once
 /*
  * The command line: what the verbs share. Verbs never decide who leads. `enable` and `disable` do decide
- * whether a controller keeps running on this host (departure.h). Each verb ends within --timeout (but `run`)
- * with one of the codes of exit_codes.h; results go to stdout, everything else to stderr.
+ * whether a controller keeps running on this host (departure.h). Each verb ends within --timeout (but `run`
+ * and `drill`) with one of the codes of exit_codes.h; results go to stdout, everything else to stderr.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -29,7 +29,7 @@ struct cli_options {
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
         watch;
-    bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all;
+    bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all, yes;
     bool experimental_pxc, no_selftest; /* of enable */
     const char *dialect;                /* of init --print-sql */
     bool bulk;                          /* connect for file sync: see struct blocking_config */
@@ -48,6 +48,7 @@ int verb_check(const struct cli_options *options);
 int verb_selftest(const struct cli_options *options);
 int verb_status(const struct cli_options *options);
 int verb_request(const struct cli_options *options);
+int verb_drill(const struct cli_options *options);
 int verb_stop(const struct cli_options *options);
 int verb_start(const struct cli_options *options);
 int verb_forget(const struct cli_options *options);
@@ -82,6 +83,10 @@ uint64_t session_stop_time_ns(const struct config *config);
  * after a line on stderr. */
 int session_open(const struct cli_options *options, const struct config *config, bool writes,
                  struct blocking **ret);
+
+/* Replaces *@db after the endpoint @used has failed. That one is tried last from now on. */
+int session_reopen(const struct cli_options *options, struct config *config, bool writes, const char *used,
+                   struct blocking **db);
 
 /* Connects to the endpoint @index only. Prints nothing if it is unreachable. */
 int session_open_endpoint(const struct cli_options *options, const struct config *config, size_t index,

@@ -41,20 +41,6 @@ int outcome_print_pending(const struct cli_options *o, uint64_t request)
     return CLI_OK;
 }
 
-/* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */
-static void move_endpoint_last(struct config *c, const char *used)
-{
-    for (size_t i = 0; i + 1 < c->endpoint_count; i++) {
-        if (strcmp(c->endpoints[i], used) == 0) {
-            char next[CONFIG_TEXT_MAX];
-
-            memcpy(next, c->endpoints[i + 1], sizeof(next));
-            memcpy(c->endpoints[i + 1], c->endpoints[i], sizeof(next));
-            memcpy(c->endpoints[i], next, sizeof(next));
-        }
-    }
-}
-
 /* The node is gone or silent. Connects to another node, which has the same data. */
 static bool reconnect(const struct outcome_wait *w, const char *used)
 {
@@ -64,9 +50,7 @@ static bool reconnect(const struct outcome_wait *w, const char *used)
     if (now >= w->until_ns)
         return false;
     options.timeout_ns = min_u64(options.timeout_ns, w->until_ns - now);
-    *w->db = blocking_close(*w->db);
-    move_endpoint_last(w->config, used);
-    if (session_open(&options, w->config, false, w->db) != CLI_OK)
+    if (session_reopen(&options, w->config, false, used, w->db) != CLI_OK)
         return false;
     blocking_set_timeout(*w->db, w->until_ns - now);
     return true;

@@ -126,6 +126,28 @@ int session_open(const struct cli_options *o, const struct config *c, bool write
     return open_database(o, c, writes, NULL, ret);
 }
 
+/* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */
+static void move_endpoint_last(struct config *c, const char *used)
+{
+    for (size_t i = 0; i + 1 < c->endpoint_count; i++) {
+        if (strcmp(c->endpoints[i], used) == 0) {
+            char next[CONFIG_TEXT_MAX];
+
+            memcpy(next, c->endpoints[i + 1], sizeof(next));
+            memcpy(c->endpoints[i + 1], c->endpoints[i], sizeof(next));
+            memcpy(c->endpoints[i], next, sizeof(next));
+        }
+    }
+}
+
+int session_reopen(const struct cli_options *o, struct config *c, bool writes, const char *used,
+                   struct blocking **db)
+{
+    *db = blocking_close(*db);
+    move_endpoint_last(c, used);
+    return session_open(o, c, writes, db);
+}
+
 int session_open_endpoint(const struct cli_options *o, const struct config *c, size_t index,
                           struct blocking **ret)
 {

@@ -53,6 +53,11 @@ static const struct cli_verb verbs[] = {
     {"switchover", QUERY_FLAGS | WAIT_FLAGS | FLAG_TO | FLAG_REASON | FLAG_FORCE, 30, verb_request,
      "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
      .action = ACTION_SWITCHOVER},
+    {"drill", QUERY_FLAGS | FLAG_YES, 0, verb_drill,
+     "prove the standbys: move the controller to each one, and back",
+     .timeout_help = "for each start (the configured limits if not given)",
+     .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"
+                        "      2 usage or configuration, 3 no leader, 4 no database, 5 no answer in time"},
     {"restart", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_request,
      "ask the leader to restart its controller on the same host", .stops_controller = true,
      .action = ACTION_RESTART},
@@ -120,7 +125,6 @@ static void print_help(FILE *f)
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
     for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
-    fprintf(f, "exit: 0 done, 1 failed, 2 usage or configuration; VERB --help has the others\n");
 }
 
 static int print_verb_help(const struct cli_verb *v)

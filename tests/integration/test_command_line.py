@@ -16,6 +16,7 @@ VERBS = {  # verb: its required arguments, except --config
     "selftest": (),
     "step-down": (),
     "switchover": (),
+    "drill": ("--yes",),
     "restart": (),
     "stop": REASON,
     "start": (),

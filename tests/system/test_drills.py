@@ -657,3 +657,11 @@ def test_change_the_ttl(site):
     site.restart(leader)
     assert len(spans(site.group)) == 2
     site.cut_leader_off()
+
+
+@drill("prove-the-standbys.md: Prove the standbys")
+def test_prove_the_standbys(site):
+    leader, second, _ = site.start()
+    done = second.cli("drill --yes", inside=True, timeout=120)
+    assert done.returncode == 0 and f"{leader.name} leads, as before" in done.stdout, done
+    site.cut_leader_off()

@@ -1,13 +1,15 @@
 """The column request.origin, beside the schema and the sidecars of 0.3.0, which lack it."""
 
+import re
 import subprocess
 
 import pytest
 
-from member_steps import start_follower, start_leader
+from member_steps import hook_script, start_follower, start_leader
 from mixed_versions import drop_schema, install_tree, run_init, run_verb
 from released import Release
 from sidecars import wait_for
+from stall_steps import start_members
 
 pytestmark = [pytest.mark.any_server, pytest.mark.deep]
 
@@ -18,6 +20,13 @@ def run_printed_sql(member):
     program = member.group.lab.client if mysql else "mariadb"
     client = [program, "--no-defaults", f"--socket={member.node.socket}", "--user=root"]
     subprocess.run(client, input=sql.replace("<password>", "'secret'"), text=True, check=True)
+
+
+def use_release(member):
+    install_tree(member, Release("d3563bd5").tree())
+    member.options["libexec_dir"] = str(member.dir / "libexec")
+    member.hook = dict.fromkeys(member.hook, str(member.dir / "libexec/hooks/process"))
+    member.write_config()
 
 
 def wait_leads(member):
@@ -38,16 +47,14 @@ def fail_back(leader, preferred):
 def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, released_asks):
     first, best = group.add(1), group.add(2, priority=200, failback_after="1s")
     old, new = (best, first) if released_asks else (first, best)
-    install_tree(old, Release("d3563bd5").tree())
-    old.options["libexec_dir"] = str(old.dir / "libexec")
-    old.hook = dict.fromkeys(old.hook, str(old.dir / "libexec/hooks/process"))
-    old.write_config()
+    use_release(old)
     drop_schema(lab.nodes[0])
     run_init(old)
     start_leader(first)
     start_follower(best)
     wait_leads(best)
     run_verb(new, "restart")
+    assert "Run galera-lease init first" in new.cli("drill --yes").stderr
 
     upgrade(new)
     upgrade(new)
@@ -60,3 +67,15 @@ def test_failback_and_stop_before_and_after_the_upgrade(group, lab, upgrade, rel
     assert [row[0] for row in origins] == ["", "", "" if released_asks else "failback", "operator", "stop"]
     stops = [line for line in run_verb(new, "history").splitlines() if " demoting " in line]
     assert sum("a preferred member asked" in line for line in stops) == 2
+
+
+@pytest.mark.full
+def test_drill_with_released_sidecars(group):
+    for index in (1, 2, 3):
+        use_release(group.add(index))
+    first, _, third = group.members
+    third.command = hook_script(third, "dies", f"timeout 2 {third.command}\nexit 9\n")
+    start_members(group)
+    done = first.cli("drill --yes", timeout=120)
+    assert re.search("m2 +passed.*\nm3 +failed .*unhealthy.* 9.*\nm1 +passed", done.stdout), done
+    assert done.returncode == 1 and group.leader() is first

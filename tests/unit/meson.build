@@ -20,6 +20,7 @@ unit_tests = {
   'db': {'deps': [db_dep]},
   'delivery_queue': {'deps': [notify_dep]},
   'departure': {'deps': [cli_dep]},
+  'drill': {'deps': [cli_dep]},
   'doctor': {'deps': [doctor_dep],
     'sources': ['doctor/main.c', 'doctor/fixture.c', 'doctor/findings.c', 'doctor/provider.c',
       'doctor/stall.c', 'doctor/sync.c', 'doctor/watchdog.c']},

@@ -37,12 +37,24 @@ static void test_other_texts_are_not_explained(void **state)
     assert_string_equal(reason_explain(LEASE_REASONS), "");
 }
 
+static void test_operators_words_are_no_origin(void **state)
+{
+    const char *chosen = reason_explain(LEASE_REASON_SWITCHOVER);
+
+    (void)state;
+    assert_string_equal(reason_explain_row("switchover, asked by a@::1 (drill): drill", ""),
+                        "a drill moved the controller");
+    assert_string_equal(reason_explain_row("switchover, asked by a@x: my (drill): x", ""), chosen);
+    assert_string_equal(reason_explain_row("switchover, asked by a@x: failback: by hand", ""), chosen);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_reason_has_an_explanation),
         cmocka_unit_test(test_details_after_the_name_are_ignored),
         cmocka_unit_test(test_other_texts_are_not_explained),
+        cmocka_unit_test(test_operators_words_are_no_origin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -379,6 +379,9 @@ static void print_next_steps(const struct enable *e)
                "  1. From here: scp -rp /etc/galera-lease HOST:/etc/\n"
                "  2. There: galera-lease enable\n",
                e->edit.added);
+    else if (membership_other_holds(&e->lease, c) && c->priority > 0)
+        printf("Once all hosts have joined, prove that each can take over: galera-lease drill --lease %s\n",
+               c->name);
     if (new_paths && !starts_with(key, SERVICE_CONFIG_DIR))
         printf("Each host also needs the key: scp -p %s HOST:%s\n", key, key);
 }

@@ -41,10 +41,10 @@
     "FROM galera_lease.event WHERE lease = '%s' AND at > " LAST_DAY " AND member = '%s' "                    \
     "AND what = 'released' AND SUBSTRING_INDEX(reason, ',', 1) IN ('shutdown', 'step-down', 'switchover')))"
 
-/* Not the revision of our login: init may have run since. */
+/* Not the revision of our login: init may have run since. MySQL does not list a role's procedures. */
 #define HAS_PROCEDURE_SQL                                                                                    \
-    "EXISTS (SELECT 1 FROM information_schema.routines WHERE routine_schema = 'galera_lease' "               \
-    "AND routine_name = 'failback')"
+    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' "                  \
+    "AND table_name = 'request' AND column_name = 'origin')"
 
 int failback_read_statement(char *buffer, size_t size, const char *lease, const char *member)
 {

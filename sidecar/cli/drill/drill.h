@@ -1,0 +1,113 @@
+#pragma once
+/*
+ * The decisions of `galera-lease drill`. The verb reads the database, calls drill_step(), and files the
+ * switchover that it returns. The sidecars may move the controller at any time, too. So the drill judges each
+ * start that it sees, on whichever host, and then chooses where to go from there.
+ *
+ * Pure: all times are arguments, on CLOCK_BOOTTIME.
+ */
+#include "config/config.h"
+#include "db/report/files_summary.h"
+#include "db/sql/drill.h"
+
+#define DRILL_TEXT_SIZE 640
+
+/* One successful read of the database. The facts are read last, so they explain the rest. */
+struct drill_view {
+    const struct lease_row *row;
+    const struct rows_member *members;
+    size_t count;
+    const struct table *failures; /* see drill_failures_statement() */
+    struct drill_facts facts;
+};
+
+enum drill_result { DRILL_UNTESTED, DRILL_PASSED, DRILL_FAILED, DRILL_SKIPPED };
+
+/* Who says why a host has failed. A later one knows more. */
+enum drill_source { SOURCE_DRILL, SOURCE_HISTORY, SOURCE_MEMBER };
+
+struct drill_host {
+    char name[LEASE_NAME_MAX + 1];
+    enum drill_result result;
+    char reason[DRILL_TEXT_SIZE];
+    enum drill_source source;
+    unsigned lost_elections;
+    bool moved;           /* it has held the lease in the drill */
+    uint64_t downtime_ns; /* caused by the move to it; 0: none, or not known */
+};
+
+struct drill_times {
+    uint64_t ttl_ns;
+    uint64_t silence_ns;        /* without a renewal for this long, the rows prove nothing */
+    uint64_t failover_ns;       /* also the wait for a member that is not ready */
+    uint64_t stop_ns, start_ns; /* the longest that the configuration allows */
+    uint64_t limit_ns;          /* the drill's own limit for a start */
+    uint64_t watch_ns;          /* a controller must stay healthy this long */
+};
+
+/* The start that the lease row shows. */
+struct drill_start {
+    struct drill_host *host; /* NULL: the lease is free */
+    uint64_t epoch, since_ns;
+    uint64_t up_ns;      /* since when it is up; 0: it is not */
+    uint64_t watched_ns; /* ... and was watched without a gap */
+    bool proven;
+    bool serves;      /* its time is no downtime: it is proven, or the drill leaves it while it is up */
+    bool told_to_end; /* by a request that is not the drill's */
+};
+
+/* The switchover that the drill wants. */
+struct drill_move {
+    struct drill_host *to; /* NULL: none */
+    unsigned tries;
+    uint64_t ready_ns;           /* when that host was chosen, or last seen ready */
+    uint64_t asked_ns, epoch;    /* of the last try */
+    uint64_t requests;           /* drill_facts.requests before that try */
+    bool from_proven;            /* that try stops a healthy controller */
+    char error[DRILL_TEXT_SIZE]; /* why a try has failed; the verb sets it, too */
+};
+
+struct drill {
+    struct drill_times times;
+    struct drill_host hosts[LEASE_MEMBERS_MAX]; /* the first is the one on which the drill began */
+    size_t count;
+    uint64_t first_epoch, snapshot; /* snapshot 0: none */
+
+    uint64_t now_ns, until_ns;    /* until_ns: the drill gives up, unless it gets on */
+    uint64_t counter, renewed_ns; /* the last write of the lease that was seen */
+    uint64_t restarts;            /* as last seen in drill_facts */
+    struct drill_start start;
+    struct drill_move move;
+    struct {
+        struct drill_host *host; /* gets the downtime; NULL: none is measured */
+        uint64_t since_ns;
+    } outage;
+
+    bool returning; /* no further host is tested */
+    bool ended;
+    char reason[DRILL_TEXT_SIZE];    /* why it is refused, or has ended early */
+    char leader[LEASE_NAME_MAX + 1]; /* empty: none, or not known */
+};
+
+/* @stop_ns: of a planned stop. @limit_ns: for a start; 0: as long as the configuration allows. */
+struct drill_times drill_times(const struct config *config, uint64_t stop_ns, uint64_t limit_ns);
+
+/* Returns CLI_OK, or the exit code of a refusal, with its text in @ret->reason. */
+int drill_plan(const struct drill_times *times, const struct drill_view *view,
+               const struct files_summary *files, struct drill *ret);
+bool drill_same_plan(const struct drill *a, const struct drill *b);
+
+/* Of a plan: the number of switchovers, and the outage if all starts but the last one fail slowly. */
+size_t drill_moves(const struct drill *drill);
+uint64_t drill_worst_outage_ns(const struct drill *drill);
+
+/* @view NULL: the read has failed. True: file a switchover to @drill->move.to now. */
+bool drill_step(struct drill *drill, const struct drill_view *view, uint64_t now_ns);
+
+/* The first returns to the first host, and the second leaves the controller where it is. */
+void drill_interrupt(struct drill *drill, const char *reason);
+void drill_abandon(struct drill *drill, const char *reason);
+
+size_t drill_count(const struct drill *drill, enum drill_result result);
+bool drill_returned(const struct drill *drill);
+bool drill_passed(const struct drill *drill);

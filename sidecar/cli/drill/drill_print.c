@@ -1,0 +1,180 @@
+#include "cli/drill/drill_print.h"
+
+#include <libsmartcols.h>
+
+#include "cli/listing.h"
+#include "cli/output.h"
+#include "util/format.h"
+#include "util/macro.h"
+
+#define REPEAT_NS (30 * LEASE_NS_PER_S)
+
+static const char *const result_names[] = {[DRILL_UNTESTED] = "untested",
+                                           [DRILL_PASSED] = "passed",
+                                           [DRILL_FAILED] = "failed",
+                                           [DRILL_SKIPPED] = "skipped"};
+
+static uint64_t round_up(uint64_t ns, uint64_t unit_ns)
+{
+    return (ns + unit_ns - 1) / unit_ns;
+}
+
+/* In the order of the drill: the first leader comes last. */
+static const struct drill_host *nth_host(const struct drill *d, size_t index)
+{
+    return &d->hosts[(index + 1) % d->count];
+}
+
+void drill_print_plan(const struct drill *d, const char *lease)
+{
+    fprintf(stderr, "The drill moves the controller of %s: %s", lease, d->hosts[0].name);
+    for (size_t i = 0; i < d->count; i++)
+        if (nth_host(d, i)->result == DRILL_UNTESTED)
+            fprintf(stderr, " -> %s", nth_host(d, i)->name);
+    fputc('\n', stderr);
+    for (const struct drill_host *h = d->hosts; h < d->hosts + d->count; h++)
+        if (h->result != DRILL_UNTESTED)
+            fprintf(stderr, "Not to %s: %s\n", h->name, h->reason);
+    fprintf(stderr,
+            "Each move interrupts the service. Each host must keep it healthy for %" PRIu64 " s.\n"
+            "Worst outage: %" PRIu64 " min, if the standbys fail and each step takes its time limit.\n"
+            "If no host can start the controller again, it stays down.\n",
+            round_up(d->times.watch_ns, LEASE_NS_PER_S),
+            round_up(drill_worst_outage_ns(d), 60 * LEASE_NS_PER_S));
+    if (d->snapshot != 0)
+        fprintf(stderr,
+                "Snapshot to return to: galera-lease files restore %" PRIu64 " --lease %s\n"
+                "Ten newer snapshots can displace it. For a copy: galera-lease files export %" PRIu64
+                " DIR\n",
+                d->snapshot, lease, d->snapshot);
+    else
+        fputs("No files are synced, so there is no snapshot to return to.\n", stderr);
+}
+
+static const char *describe_activity(const struct drill *d, char ret[DRILL_TEXT_SIZE])
+{
+    const struct drill_start *s = &d->start;
+    const struct drill_move *m = &d->move;
+
+    if (m->to && m->to->result != DRILL_FAILED && (m->tries == 0 || m->epoch == s->epoch))
+        return format_text(ret, DRILL_TEXT_SIZE, "%s: %s", m->to->name,
+                           m->tries == 0 ? "waiting until it can take over" : "asked for the switchover");
+    if (!s->host)
+        return "waiting for a leader";
+    if (s->proven)
+        return "";
+    return format_text(ret, DRILL_TEXT_SIZE, "%s: %s, epoch %" PRIu64, s->host->name,
+                       s->up_ns == 0 ? "waiting for its controller" : "watching its controller", s->epoch);
+}
+
+static void print_line(const struct drill *d, struct drill_progress *p, const char *text)
+{
+    fprintf(stderr, "%4" PRIu64 " s  %s\n", (d->now_ns - p->began_ns) / LEASE_NS_PER_S, text);
+    p->printed_ns = d->now_ns;
+}
+
+void drill_print_progress(const struct drill *d, struct drill_progress *p)
+{
+    char buf[DRILL_TEXT_SIZE];
+    const char *activity = describe_activity(d, buf);
+
+    if (p->began_ns == 0)
+        p->began_ns = d->now_ns;
+    for (size_t i = 0; i < d->count; i++) {
+        if (d->hosts[i].result != p->results[i] && d->now_ns != p->began_ns)
+            print_line(d, p, FORMAT(128, "%s: %s", d->hosts[i].name, result_names[d->hosts[i].result]));
+        p->results[i] = d->hosts[i].result;
+    }
+    if (d->ended)
+        return;
+    if (d->returning && !p->returning)
+        print_line(d, p,
+                   FORMAT(1024, "returning to %s, because %s. Ctrl-C now ends at once", d->hosts[0].name,
+                          d->reason));
+    p->returning = d->returning;
+    if (activity[0] && (strcmp(activity, p->activity) != 0 || d->now_ns - p->printed_ns >= REPEAT_NS))
+        print_line(d, p, activity);
+    snprintf(p->activity, sizeof p->activity, "%s", activity);
+}
+
+static const char *verdict(const struct drill *d)
+{
+    return drill_passed(d) ? "passed" : drill_count(d, DRILL_FAILED) > 0 ? "failed" : "interrupted";
+}
+
+static void print_summary(const struct drill *d, const char *lease)
+{
+    const char *first = d->hosts[0].name;
+    bool bad_start = false;
+
+    printf("Drill %s%s%s.\n", verdict(d), d->reason[0] ? ": " : "", d->reason);
+    if (drill_returned(d))
+        printf("%s leads, as before.\n", first);
+    else if (d->leader[0])
+        printf("%s leads, NOT %s. To go back%s: galera-lease switchover --to %s --lease %s\n", d->leader,
+               first, d->hosts[0].result == DRILL_FAILED ? " after a repair" : "", first, lease);
+    else
+        printf("It is NOT known that a controller runs. See: galera-lease check --lease %s\n", lease);
+    for (const struct drill_host *h = d->hosts; h < d->hosts + d->count; h++)
+        bad_start = bad_start || (h->moved && h->result == DRILL_FAILED);
+    if (bad_start && d->snapshot != 0)
+        printf("If a failed host has damaged the files: galera-lease files restore %" PRIu64 " --lease %s\n",
+               d->snapshot, lease);
+}
+
+int drill_print_table(const struct drill *d, const char *lease)
+{
+    static const char *const titles[] = {"HOST", "RESULT", "DOWNTIME", "COMMENT"};
+    static const int flags[] = {0, 0, SCOLS_FL_RIGHT, SCOLS_FL_WRAP};
+    struct libscols_table *table = listing_new_table(stdout);
+    bool ok = table != NULL;
+
+    for (size_t c = 0; ok && c < ARRAY_SIZE(titles); c++)
+        ok = scols_table_new_column(table, titles[c], 0, flags[c]) != NULL;
+    for (size_t i = 0; ok && i < d->count; i++) {
+        const struct drill_host *h = nth_host(d, i);
+        uint64_t tenths = round_up(h->downtime_ns, LEASE_NS_PER_S / 10);
+        const char *downtime = FORMAT(32, "%" PRIu64 ".%" PRIu64 " s", tenths / 10, tenths % 10);
+        const char *cells[] = {h->name, result_names[h->result], tenths > 0 ? downtime : "-", h->reason};
+        struct libscols_line *line = scols_table_new_line(table, NULL);
+
+        for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
+            ok = line && scols_line_set_data(line, c, cells[c]) == 0;
+    }
+    ok = ok && scols_print_table(table) == 0;
+    scols_unref_table(table);
+    print_summary(d, lease);
+    return ok ? CLI_OK : CLI_FAILED;
+}
+
+static json_t *positive_or_null(uint64_t value)
+{
+    return value != 0 ? json_integer((json_int_t)value) : json_null();
+}
+
+static const char *text_or_null(const char *text)
+{
+    return text[0] ? text : NULL;
+}
+
+int drill_print_json(const struct drill *d, const char *lease, uint64_t worst_outage_ns)
+{
+    json_auto_t *hosts = json_array();
+
+    for (size_t i = 0; i < d->count; i++) {
+        const struct drill_host *h = nth_host(d, i);
+        json_t *host = json_pack("{s:s, s:s, s:b, s:o, s:s?}", "member", h->name, "result",
+                                 result_names[h->result], "moved", h->moved, "downtime_ms",
+                                 positive_or_null(round_up(h->downtime_ns, LEASE_NS_PER_MS)), "reason",
+                                 text_or_null(h->reason));
+
+        if (json_array_append_new(hosts, host) != 0)
+            return CLI_FAILED;
+    }
+    return output_json(stdout,
+                       json_pack("{s:s, s:s, s:s?, s:s, s:s?, s:b, s:o, s:I, s:O}", "lease", lease, "result",
+                                 verdict(d), "reason", text_or_null(d->reason), "began_on", d->hosts[0].name,
+                                 "leader", text_or_null(d->leader), "returned", drill_returned(d), "snapshot",
+                                 positive_or_null(d->snapshot), "worst_outage_ms",
+                                 (json_int_t)(worst_outage_ns / LEASE_NS_PER_MS), "hosts", hosts));
+}

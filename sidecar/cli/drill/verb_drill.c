@@ -1,0 +1,307 @@
+/* drill: moves the controller to each standby, and back. This file has the I/O; drill.c decides. */
+#include <signal.h>
+#include <strings.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "cli/cli.h"
+#include "cli/drill/drill_print.h"
+#include "db/blocking/report_read.h"
+#include "db/sql/version.h"
+#include "util/cleanup.h"
+#include "util/clocks.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/utf8.h"
+
+#define QUICK_POLL_NS     (50 * NS_PER_MS) /* to measure a short downtime */
+#define QUICK_FOR_NS      (5 * NS_PER_S)
+#define POLL_NS           (250 * NS_PER_MS)
+#define QUERY_LIMIT_NS    (10 * NS_PER_S)
+#define RECORD_EVERY_NS   (10 * NS_PER_S)
+#define FAILBACK_PAUSE_S  60U /* after the last record of a drill that was killed */
+#define LAST_RECORD_TRIES 3
+#define NOTHING_MOVED     "Nothing was moved"
+
+struct job {
+    struct cli_options options; /* with the time limit of a query */
+    struct config config;
+    struct drill_times times;
+    struct blocking *db; /* NULL: the last connect has failed */
+    struct blocking_error error;
+    uint64_t id;
+    struct drill drill;
+
+    struct drill_view view; /* borrows the next three */
+    struct lease_row row;
+    struct rows_member *members;
+    struct table *failures;
+
+    bool asked; /* a request may be written */
+    uint64_t recorded_epoch, recorded_ns;
+};
+
+static volatile sig_atomic_t last_signal;
+
+static void on_signal(int number)
+{
+    last_signal = number;
+}
+
+/* A drill that dies or is suspended leaves the controller on a standby. Under nohup it goes on. */
+static void catch_signals(void)
+{
+    const struct sigaction action = {.sa_handler = on_signal, .sa_flags = SA_RESTART};
+
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    if (signal(SIGHUP, SIG_IGN) != SIG_IGN)
+        sigaction(SIGHUP, &action, NULL);
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGTSTP, SIG_IGN);
+}
+
+/* Only Ctrl-C ends the return: a closing terminal and a shutdown send several signals. */
+static void apply_signals(struct drill *d)
+{
+    int number = last_signal;
+
+    if (number != 0)
+        last_signal = 0;
+    if (number == SIGINT && d->returning) {
+        drill_abandon(d, "Ctrl-C ended the return");
+        d->leader[0] = '\0'; /* a switchover may be under way */
+    } else if (number == SIGINT || number == SIGTERM) {
+        drill_interrupt(d, "it was told to end");
+    } else if (number == SIGHUP || ferror(stderr)) {
+        drill_interrupt(d, "its terminal or pipe was closed");
+    }
+}
+
+/* Reads all but the row. Returns enum blocking_result, or -errno. */
+static int read_view(struct job *j, uint64_t first_epoch)
+{
+    _cleanup_(table_freep) struct table *facts = NULL;
+    const char *lease = j->config.name;
+    char sql[WORKER_SQL_MAX];
+
+    free(j->members);
+    j->members = NULL;
+    j->failures = table_free(j->failures);
+    int r = blocking_read_members(j->db, false, lease, &j->members, &j->view.count, &j->error);
+
+    if (r == BLOCKING_OK && (r = drill_failures_statement(sql, sizeof sql, lease, first_epoch)) > 0)
+        r = blocking_query(j->db, false, sql, &j->failures, &j->error);
+    if (r == BLOCKING_OK && (r = drill_facts_statement(sql, sizeof sql, lease, j->id, first_epoch)) > 0)
+        r = blocking_query(j->db, false, sql, &facts, &j->error);
+    j->view.row = &j->row;
+    j->view.members = j->members;
+    j->view.failures = j->failures;
+    return r == BLOCKING_OK && !drill_facts_decode(facts, &j->view.facts) ? BLOCKING_MALFORMED : r;
+}
+
+static int plan(struct job *j, struct drill *ret)
+{
+    static struct files_summary files;
+    const char *lease = j->config.name;
+
+    j->db = blocking_close(j->db);
+    int r = session_open(&j->options, &j->config, true, &j->db);
+
+    if (r == CLI_OK)
+        r = session_require_fresh(j->db, &j->config, NOTHING_MOVED);
+    if (r != CLI_OK)
+        return r;
+    if (blocking_facts(j->db)->revision < SCHEMA_REVISION_FOR_DRILL)
+        return output_verb_fail(CLI_FAILED, "drill",
+                                "the schema is too old. Run galera-lease init first. " NOTHING_MOVED);
+    blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
+    freshness_watch(j->db, lease, j->times.ttl_ns);
+    files_summary_read(j->db, lease, &files);
+    r = session_require_reads(j->db, "cannot plan the drill");
+    if (r == CLI_OK)
+        r = session_read_lease(j->db, true, lease, &j->row);
+    if (r != CLI_OK)
+        return r;
+    r = read_view(j, j->row.version.epoch);
+    if (r != BLOCKING_OK)
+        return session_report_error("cannot plan the drill", r, &j->error);
+    r = drill_plan(&j->times, &j->view, &files, ret);
+    return r == CLI_OK ? r : output_verb_fail(r, "drill", "%s. " NOTHING_MOVED, ret->reason);
+}
+
+/* The answer may take hours, so all is checked again. */
+static int confirm(struct job *j)
+{
+    static struct drill again;
+    char answer[16];
+
+    if (!isatty(STDIN_FILENO))
+        return output_verb_fail(CLI_USAGE, "drill",
+                                "there is no terminal to ask: give --yes. " NOTHING_MOVED);
+    fputs("Begin the drill? [y/N] ", stderr);
+    if (!fgets(answer, sizeof answer, stdin) ||
+        (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0))
+        return output_verb_fail(CLI_FAILED, "drill", "not confirmed. " NOTHING_MOVED);
+    int r = plan(j, &again);
+
+    if (r != CLI_OK)
+        return r;
+    if (!drill_same_plan(&j->drill, &again))
+        return output_verb_fail(
+            CLI_FAILED, "drill",
+            "the leader or the members have changed meanwhile. Run it again. " NOTHING_MOVED);
+    if (again.snapshot != j->drill.snapshot)
+        fprintf(stderr, "The snapshot to return to is now %" PRIu64 ".\n", again.snapshot);
+    j->drill.snapshot = again.snapshot;
+    return CLI_OK;
+}
+
+static void disconnect(struct job *j, const char *what, int result)
+{
+    session_report_error(what, result, &j->error);
+    j->db = blocking_close(j->db);
+}
+
+/* Also starts the time limit of the next statements. */
+static bool ensure_connected(struct job *j)
+{
+    if (!j->db && session_reopen(&j->options, &j->config, true, j->error.endpoint, &j->db) != CLI_OK)
+        return false;
+    blocking_set_timeout(j->db, QUERY_LIMIT_NS);
+    return true;
+}
+
+static const struct drill_view *observe(struct job *j)
+{
+    bool found = false;
+
+    if (!ensure_connected(j))
+        return NULL;
+    int r = blocking_read_lease(j->db, false, j->config.name, &j->row, &found, &j->error);
+
+    if (r == BLOCKING_OK)
+        r = found ? read_view(j, j->drill.first_epoch) : BLOCKING_MALFORMED;
+    if (r == BLOCKING_OK)
+        return &j->view;
+    disconnect(j, "cannot read the lease; the drill tries again", r);
+    return NULL;
+}
+
+/* The next reads show whether the request was written, also if its answer is lost. */
+static void ask(struct job *j)
+{
+    struct drill_move *move = &j->drill.move;
+    uint64_t request;
+    int r = blocking_call(j->db, FORMAT(256, DRILL_SWITCHOVER_SQL, j->config.name, move->to->name, j->id),
+                          &request, &j->error);
+
+    j->asked = true;
+    if (r == BLOCKING_OK)
+        return;
+    utf8_copy(move->error, sizeof move->error, j->error.text);
+    disconnect(j, "cannot ask for the switchover", r);
+}
+
+/* R20: tells the members which epochs are the drill's. @pause_s 0: it has ended. */
+static bool record_progress(struct job *j, unsigned pause_s)
+{
+    uint64_t epoch = j->drill.start.epoch, recorded = 0;
+
+    if (!ensure_connected(j))
+        return false;
+    int r = blocking_call(j->db, FORMAT(256, DRILL_PROGRESS_SQL, j->config.name, j->id, epoch, pause_s),
+                          &recorded, &j->error);
+
+    if (r != BLOCKING_OK)
+        disconnect(j, "cannot record the progress of the drill", r);
+    if (r != BLOCKING_OK || recorded != 0) {
+        j->recorded_epoch = epoch;
+        j->recorded_ns = clocks_boot_ns();
+    }
+    return r == BLOCKING_OK;
+}
+
+/* Only right after a write of the lease: in a stall ours would hang. */
+static bool is_record_due(const struct job *j)
+{
+    const struct drill *d = &j->drill;
+
+    return d->start.epoch > d->first_epoch && d->renewed_ns == d->now_ns &&
+           (d->start.epoch != j->recorded_epoch || d->now_ns >= j->recorded_ns + RECORD_EVERY_NS);
+}
+
+static void record_end(struct job *j)
+{
+    for (unsigned i = 0; i < LAST_RECORD_TRIES; i++)
+        if (!j->asked || record_progress(j, 0))
+            return;
+    output_error("warning: the end of the drill is not recorded. Its last switchover, or a failback, may "
+                 "still come: see galera-lease history");
+}
+
+static bool is_moving(const struct drill *d)
+{
+    return d->now_ns - d->move.asked_ns < QUICK_FOR_NS && (d->start.serves || d->start.up_ns == 0);
+}
+
+static void run(struct job *j)
+{
+    struct drill *d = &j->drill;
+    struct drill_progress progress = {0};
+
+    catch_signals();
+    while (!d->ended) {
+        const struct drill_view *view = observe(j);
+
+        apply_signals(d);
+        if (!d->ended && drill_step(d, view, clocks_boot_ns()))
+            ask(j);
+        else if (is_record_due(j))
+            record_progress(j, FAILBACK_PAUSE_S);
+        drill_print_progress(d, &progress);
+        clocks_sleep(!view ? NS_PER_S : is_moving(d) ? QUICK_POLL_NS : POLL_NS);
+    }
+    record_end(j);
+}
+
+static int plan_and_run(struct job *j)
+{
+    struct drill *d = &j->drill;
+    const char *lease = j->config.name;
+    int r = plan(j, d);
+
+    if (r == CLI_OK && drill_moves(d) > 0) {
+        drill_print_plan(d, lease);
+        r = j->options.yes ? CLI_OK : confirm(j);
+    }
+    if (r != CLI_OK)
+        return r;
+    uint64_t worst_outage_ns = drill_worst_outage_ns(d);
+
+    if (drill_moves(d) > 0)
+        run(j);
+    r = j->options.json ? drill_print_json(d, lease, worst_outage_ns) : drill_print_table(d, lease);
+    return drill_passed(d) ? r : CLI_FAILED;
+}
+
+int verb_drill(const struct cli_options *o)
+{
+    static struct job job;
+    int r = session_load_config(o, false, &job.config);
+
+    if (r != CLI_OK)
+        return r;
+    if (getrandom(&job.id, sizeof job.id, 0) != sizeof job.id)
+        return output_verb_fail(CLI_FAILED, "drill", "cannot get random bytes: %m");
+    job.id |= 1; /* other requests have 0 */
+    job.options = *o;
+    job.options.timeout_ns = QUERY_LIMIT_NS;
+    job.times =
+        drill_times(&job.config, session_stop_time_ns(&job.config), o->timeout_given ? o->timeout_ns : 0);
+    r = plan_and_run(&job);
+    blocking_close(job.db);
+    free(job.members);
+    table_free(job.failures);
+    return r;
+}
