@@ -19,8 +19,7 @@
 /* A sidecar from before R15 cannot take a marked row. */
 bool heal_competes(const struct world *w, const struct host *h)
 {
-    return w->options.priority[h->name] != 0 && !files_bar_host(w, h) &&
-           (w->options.downgraded & 1u << h->index) == 0;
+    return w->options.priority[h->name] != 0 && !files_bar_host(w, h) && !h->sidecar.old_version;
 }
 
 /* A host that boots from a copied disk has the original's name. One of the two sidecars exits (R10). */
@@ -91,7 +90,7 @@ static bool holder_can_confirm(const struct world *w)
 {
     for (unsigned i = 0; i < w->options.members; i++)
         if (strcmp(host_name(w->hosts[i].name), database_head(w)->row.holder) == 0)
-            return (w->options.downgraded & 1u << i) == 0;
+            return !w->hosts[i].sidecar.old_version;
     return false;
 }
 

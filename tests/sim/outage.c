@@ -50,6 +50,8 @@ static void see_row(struct world *w, const struct host *h, const struct lease_ro
                                 (row->version.epoch > m->version.epoch && row->state != LEASE_ROW_FREE));
 
     m->hold_ns = later ? hold_ns : max_u64(m->hold_ns, hold_ns);
+    if (m->hold_ns != 0 && row->state == LEASE_ROW_FREE && row->version.counter != m->version.counter)
+        m->watches_from = w->now; /* the release of a row that went back starts the watch again (R4) */
     m->version = row->version;
 }
 
