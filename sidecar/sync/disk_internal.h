@@ -49,8 +49,10 @@ struct need {
 /* The last dry run of a stage. Zero: there is none. */
 struct dry_run {
     uint64_t at_ns;
-    uint64_t inputs; /* a hash of the manifest's root, and of the stamps of its paths */
-    size_t entries;  /* that it has looked at */
+    uint64_t inputs;   /* a hash of the manifest's root, and of the stamps of its paths */
+    size_t entries;    /* that it has looked at */
+    struct need local; /* this host's own files */
+    bool settled;      /* they have not grown since the run before, as they do during a copy */
     struct need backup;
     struct sync_problem problem;
 };

@@ -615,6 +615,7 @@ enum sync_result disk_check_apply(struct disk *disk, const struct manifest *mani
         (struct dry_run){.inputs = hash_inputs(manifest, &s->tree),
                          .entries = max_u64(manifest->entry_count,
                                             s->local.manifest.entry_count + s->local.skipped.entry_count),
+                         .local = {.bytes = s->local.manifest.bytes, .inodes = s->local.manifest.entry_count},
                          .backup = s->backup_need};
     if (r != SYNC_OK)
         disk->dry_run.problem = *ret_problem;
@@ -628,7 +629,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
     _cleanup_(tree_close) struct tree tree = {0};
     struct sync_problem ignored;
 
-    return !disk->dry_run.problem.reason[0] &&
+    return disk->dry_run.settled && !disk->dry_run.problem.reason[0] &&
            tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) == SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
@@ -648,8 +649,10 @@ enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *ma
         return last->problem.reason[0] ? SYNC_FAILED : SYNC_OK;
     }
 
+    struct need before = last->local;
     enum sync_result r = disk_check_apply(disk, manifest, ret_problem);
 
     last->at_ns = now_ns;
+    last->settled = last->local.bytes <= before.bytes && last->local.inodes <= before.inodes;
     return r;
 }

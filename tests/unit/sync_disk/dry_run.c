@@ -151,20 +151,25 @@ static void test_many_files_are_rechecked_rarely(void **state)
     (void)state;
     shell("cd live/d; seq 990 | xargs touch");
     assert_ok(recheck_at(snapshot, 0));
+    assert_ok(recheck_at(snapshot, 10));
     shell("truncate -s 70M live/d/dump");
-    assert_ok(recheck_at(snapshot, 90));
-    assert_fault(recheck_at(snapshot, 100), "d/dump");
-    assert_fault(recheck_at(snapshot, 100), "d/dump");
+    assert_ok(recheck_at(snapshot, 100));
+    assert_fault(recheck_at(snapshot, 110), "d/dump");
+    assert_fault(recheck_at(snapshot, 110), "d/dump");
     shell("rm live/d/dump");
-    assert_ok(recheck_at(snapshot, 102));
+    assert_ok(recheck_at(snapshot, 112));
+    assert_ok(recheck_at(snapshot, 120));
 
     shell("touch state/backups");
-    assert_fault(recheck_at(snapshot, 104), "cannot make a backup");
+    assert_fault(recheck_at(snapshot, 130), "cannot make a backup");
     shell("rm state/backups");
-    assert_ok(recheck_at(snapshot, 106));
+    assert_ok(recheck_at(snapshot, 132));
+
     let_times_age();
+    shell("truncate -s 1M live/dump"); /* a copy begins */
+    assert_ok(recheck_at(snapshot, 140));
     shell("truncate -s 70M live/dump");
-    assert_fault(recheck_at(snapshot, 108), "live/dump");
+    assert_fault(recheck_at(snapshot, 150), "live/dump");
 }
 
 int dry_run_tests(void)
