@@ -210,7 +210,9 @@ BEGIN
         SET leader_at = LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', leaders));
         SET leader_hash = IF(leader_at = 0, 'unlisted',
             SUBSTRING_INDEX(SUBSTRING(leaders, leader_at + CHAR_LENGTH(file_path) + 1), ',', 1));
-        IF own_hash <> leader_hash THEN
+        -- A hash with '~' leaves out synced paths. Sidecars of 0.3.0 publish no such hash.
+        IF own_hash <> leader_hash AND (own_hash LIKE '~%') = (leader_hash LIKE '~%') THEN
+            SET own_hash = REPLACE(own_hash, '~', ''), leader_hash = REPLACE(leader_hash, '~', '');
             SET summary = CONCAT_WS(' ', NULLIF(summary, ''), CONCAT(name, CASE
                 WHEN leader_hash = 'unlisted' THEN ' is not among the leader''s files.'
                 WHEN own_hash = 'missing' THEN ' is missing; the leader has it.'
@@ -226,7 +228,7 @@ BEGIN
         SET entry = SUBSTRING_INDEX(rest, ',', 1);
         SET rest = SUBSTRING(rest, CHAR_LENGTH(entry) + 2);
         SET file_path = SUBSTRING_INDEX(entry, ':', 1);
-        IF LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', mine)) = 0 THEN
+        IF LOCATE(CONCAT(',', file_path, ':'), CONCAT(',', mine)) = 0 AND entry NOT LIKE '%:~%' THEN
             SET summary = CONCAT_WS(' ', NULLIF(summary, ''),
                 CONCAT(SUBSTRING_INDEX(file_path, '/', -1), ' is among the leader''s files only.'));
         END IF;

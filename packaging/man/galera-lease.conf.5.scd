@@ -637,7 +637,7 @@ both.
 	The sidecar hashes them every *check_interval*. It compares them with the leader's files, or with the
 	last leader's if no member leads. A member whose files differ is marked in *galera-lease list*, and
 	ranks after the others. A missing file differs from an existing one. A path that *sync* covers is not
-	compared.
+	compared, but the other files in its directory are.
 
 *require_match* (default false; reload)
 	true: a member is not elected if its *files* differ, or have not been compared yet. A member that

@@ -7,7 +7,6 @@
 #include "daemon/node.h"
 #include "monitor/drift.h"
 #include "monitor/health_probe.h"
-#include "util/format.h"
 #include "util/log.h"
 
 void monitors_start_poller(struct node *n, const char *what, poller_check_fn check, loop_fn on_result,
@@ -151,10 +150,14 @@ static void renew_drift(struct node *n)
         patterns[i] = c->ignore_lines.text[i];
     int r = drift_new(paths, c->files.count, patterns, c->ignore_lines.count, &n->monitors.drift);
 
+    for (size_t i = 0; r == 0 && i < c->sync.count; i++)
+        r = drift_skip_synced(n->monitors.drift, c->sync.text[i]);
     pthread_mutex_unlock(&n->config_lock);
-    if (r < 0)
-        log_error("watch", "The controller's files are not compared", NULL,
-                  "lease=%s what=files error=\"%s\"", c->name, strerror(-r));
+    if (r == 0)
+        return;
+    n->monitors.drift = drift_free(n->monitors.drift);
+    log_error("watch", "The controller's files are not compared", NULL, "lease=%s what=files error=\"%s\"",
+              c->name, strerror(-r));
 }
 
 /* Runs in the poller's thread. The tag is the version of the options. */
@@ -173,18 +176,23 @@ static void hash_files(void *userdata, struct poller_result *ret)
         strcpy(ret->text, DRIFT_UNREAD);
 }
 
-/* R18: followers copy nothing, so a synced path differs by design. A reload may add one. */
-static void drop_synced_paths(const struct config *c, char *digest)
+/* They came in the same revision as the details of a member. */
+static bool schema_knows_partial_hashes(const struct node *n)
+{
+    const struct rows_member *own = client_member_info(n->client, n->config->member);
+
+    return own && own->detail.known;
+}
+
+/* An older file_drift() would take them for a difference from a sidecar of 0.3.0. */
+static void drop_partial_hashes(char *digest)
 {
     char *to = digest, *rest = NULL;
 
     for (char *entry = strtok_r(digest, ",", &rest); entry; entry = strtok_r(NULL, ",", &rest)) {
-        const char *path = FORMAT(CONFIG_TEXT_MAX, "%.*s", (int)strcspn(entry, ":"), entry);
-        size_t i = 0, length = strlen(entry);
+        size_t length = strlen(entry);
 
-        while (i < c->sync.count && !config_paths_overlap(c->sync.text[i], path))
-            i++;
-        if (i < c->sync.count)
+        if (strstr(entry, ":" DRIFT_PARTIAL))
             continue;
         if (to > digest)
             *to++ = ',';
@@ -201,7 +209,8 @@ static void on_files_hashed(void *userdata)
 
     if (!poller_take_result(m->files, &result) || result.tag != atomic_load(&m->files_version))
         return;
-    drop_synced_paths(n->config, result.text);
+    if (!schema_knows_partial_hashes(n))
+        drop_partial_hashes(result.text);
     if (strcmp(result.text, m->digest) == 0)
         return;
     memcpy(m->digest, result.text, sizeof m->digest);

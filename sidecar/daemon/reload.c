@@ -206,7 +206,7 @@ static void tell_parts(struct node *n, const char *applied)
         {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
         {"extra_hooks", hooks_reload},
         {"floating_ip", floating_ips_reload},
-        {"files ignore_lines", monitors_reload_files},
+        {"files ignore_lines sync", monitors_reload_files},
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},
         {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},

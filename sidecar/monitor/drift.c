@@ -25,6 +25,8 @@ struct drift {
     size_t path_count;
     regex_t patterns[DRIFT_IGNORE_PATTERNS_MAX];
     size_t pattern_count;
+    char **synced;
+    size_t synced_count;
 };
 
 int drift_check_ignore_pattern(const char *pattern, char *ret_reason, size_t size)
@@ -79,8 +81,58 @@ struct drift *drift_free(struct drift *d)
         free(d->paths[i]);
     for (size_t i = 0; i < d->pattern_count; i++)
         regfree(&d->patterns[i]);
+    for (size_t i = 0; i < d->synced_count; i++)
+        free(d->synced[i]);
+    free(d->synced);
     free(d);
     return NULL;
+}
+
+/* ---------------------------------------------------------------- synced paths */
+
+int drift_skip_synced(struct drift *d, const char *path)
+{
+    char **synced = reallocarray(d->synced, d->synced_count + 1, sizeof *synced);
+
+    if (!synced)
+        return -ENOMEM;
+    d->synced = synced;
+    synced[d->synced_count] = strdup(path);
+    if (!synced[d->synced_count])
+        return -ENOMEM;
+    d->synced_count++;
+    return 0;
+}
+
+/* Is @path at or below @top? A compared path may have extra slashes. */
+static bool is_within(const char *path, const char *top)
+{
+    while (*(top += strspn(top, "/"))) {
+        size_t length = strcspn(top, "/");
+
+        path += strspn(path, "/");
+        if (strcspn(path, "/") != length || strncmp(path, top, length) != 0)
+            return false;
+        path += length;
+        top += length;
+    }
+    return true;
+}
+
+static bool is_synced(const struct drift *d, const char *path)
+{
+    for (size_t i = 0; i < d->synced_count; i++)
+        if (is_within(path, d->synced[i]))
+            return true;
+    return false;
+}
+
+static bool holds_synced(const struct drift *d, const char *path)
+{
+    for (size_t i = 0; i < d->synced_count; i++)
+        if (is_within(d->synced[i], path))
+            return true;
+    return false;
 }
 
 /* ---------------------------------------------------------------- one file */
@@ -194,7 +246,10 @@ static bool add_matches_to_hash(const struct drift *d, const char *prefix, const
     for (size_t i = 0; ok && i < found.gl_pathc; i++) {
         const char *path = found.gl_pathv[i];
 
-        ok = ++*count <= DRIFT_MATCHES_MAX;
+        if (is_synced(d, path))
+            continue;
+        *count += !holds_synced(d, path); /* a follower lacks that directory until its first start */
+        ok = *count <= DRIFT_MATCHES_MAX;
         if (ok && is_directory(path)) {
             ok = depth < DEPTH_MAX && add_matches_to_hash(d, path, "/*", text, depth + 1, count, hash);
             continue;
@@ -247,10 +302,14 @@ void drift_compute_digest(const struct drift *d, char ret_digest[DRIFT_DIGEST_MA
 
     ret_digest[0] = '\0';
     for (size_t i = 0; i < d->path_count && at < DRIFT_DIGEST_MAX; i++) {
+        const char *mark = holds_synced(d, d->paths[i]) ? DRIFT_PARTIAL : "";
+
+        if (is_synced(d, d->paths[i]))
+            continue;
         if (text)
             hash_path(d, d->paths[i], text, file_hash);
-        int r = snprintf(ret_digest + at, DRIFT_DIGEST_MAX + 1 - at, "%s%s:%s", i > 0 ? "," : "", d->paths[i],
-                         file_hash);
+        int r = snprintf(ret_digest + at, DRIFT_DIGEST_MAX + 1 - at, "%s%s:%s%.*s", at > 0 ? "," : "",
+                         d->paths[i], mark, HASH_TEXT_MAX - (int)strlen(mark), file_hash);
 
         at += r > 0 ? (size_t)r : 0;
     }

@@ -24,12 +24,21 @@
 /* The digest until the files are first read. */
 #define DRIFT_UNREAD "?"
 
+/*
+ * Begins the hash of a directory that holds a synced path. file_drift() compares it only with another such
+ * hash, because sidecars of 0.3.0 publish none for that directory.
+ */
+#define DRIFT_PARTIAL "~"
+
 struct drift;
 
 /* 0, -ENOMEM or -EINVAL (a pattern). Paths and patterns are copied. */
 int drift_new(const char *const *paths, size_t path_count, const char *const *patterns, size_t pattern_count,
               struct drift **ret);
 struct drift *drift_free(struct drift *drift);
+
+/* R18: followers copy nothing, so a synced path differs by design. It is left out. 0 or -ENOMEM. */
+int drift_skip_synced(struct drift *drift, const char *path);
 
 void drift_compute_digest(const struct drift *drift, char ret_digest[DRIFT_DIGEST_MAX + 1]);
 

@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+import synced
 from member_steps import start_follower
 from sidecars import Raw, wait_for
 
@@ -133,3 +134,16 @@ def test_init_replaces_function_that_the_server_cannot_parse(group):
         done = member.cli("init", "--socket", str(member.node.socket))
     assert done.returncode == 0 and "replaced FUNCTION file_drift" in done.stdout, done
     assert group.start().wait_leader(10) is member
+
+
+@pytest.mark.deep
+def test_directory_with_a_synced_file_is_still_compared(group):
+    first, second = (synced.add_member(group, i, paths=("etc/state",)) for i in (1, 2))
+    for m in first, second:
+        m.options["files"] = synced.sync_option(group, ["etc"])
+        synced.write(m, "etc/state", m.name)
+        synced.write(m, "etc/app.conf", m.name)
+    synced.start_synced(first, second)
+    wait_for("the drift", lambda: "etc differs" in list_comment(first, second), 10)
+    synced.write(second, "etc/app.conf", first.name)
+    wait_for("its end", lambda: "differs" not in list_comment(first, second), 10)

@@ -343,6 +343,11 @@ DRIFT_CASES = [
     ("?", "/etc/a:1", "Its files have not been read yet."),
     ("/etc/a:1", "?", ""),
     ("?", "?", ""),
+    ("/etc/a:1,/etc/d:~2", "/etc/a:1", ""),
+    ("/etc/a:1", "/etc/a:1,/etc/d:~2", ""),
+    ("/etc/d:1", "/etc/d:~2", ""),
+    ("/etc/d:~1", "/etc/d:~2", "d differs from the leader's."),
+    ("/etc/d:~missing", "/etc/d:~2", "d is missing; the leader has it."),
     (
         "/etc/a:1,/etc/b:2,/etc/c:3",
         "/etc/a:0,/etc/b:2,/etc/c:4",

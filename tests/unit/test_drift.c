@@ -190,6 +190,44 @@ static void test_one_hash_covers_a_pattern_or_directory(void **state)
     }
 }
 
+/* Returns what follows directory/@compared in the digest, while directory/s/state is synced. */
+static const char *hash_beside_synced(const char *compared)
+{
+    static char digest[DRIFT_DIGEST_MAX + 1];
+    const char *paths[] = {FSIO_PATH(directory, compared)};
+    struct drift *d = NULL;
+
+    assert_int_equal(drift_new(paths, 1, NULL, 0, &d), 0);
+    assert_int_equal(drift_skip_synced(d, FSIO_PATH(directory, "s/state")), 0);
+    drift_compute_digest(d, digest);
+    drift_free(d);
+    return digest[0] ? digest + strlen(paths[0]) : "";
+}
+
+static void test_only_the_synced_file_is_left_out(void **state)
+{
+    static const char *const all[] = {"s", "s/", "s/*"};
+    char before[32];
+
+    (void)state;
+    assert_string_equal(hash_beside_synced("s"), ":~missing");
+    assert_int_equal(fsio_mkdir_p(FSIO_PATH(directory, "s"), 0755), 0);
+    write_named_file("s/state", "0");
+    assert_string_equal(hash_beside_synced("s"), ":~missing");
+    assert_string_equal(hash_beside_synced("s/state"), "");
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        write_named_file("s/state.conf", "1");
+        snprintf(before, sizeof before, "%s", hash_beside_synced(all[i]));
+        assert_int_equal(strlen(before), DRIFT_ENTRY_OVERHEAD - 1);
+        write_named_file("s/state", all[i]);
+        assert_string_equal(hash_beside_synced(all[i]), before);
+        write_named_file("s/state.conf", "2");
+        assert_string_not_equal(hash_beside_synced(all[i]), before);
+    }
+    fsio_empty_dir(FSIO_PATH(directory, "s"));
+    assert_int_equal(rmdir(FSIO_PATH(directory, "s")), 0);
+}
+
 static void test_digest_is_sorted_by_path(void **state)
 {
     const char *paths[] = {"/nowhere/b", "/nowhere/a", "/nowhere/c"};
@@ -241,6 +279,7 @@ int main(void)
         cmocka_unit_test(test_hash_matches_sha256sum),
         cmocka_unit_test(test_nul_bytes_are_hashed),
         cmocka_unit_test(test_unusable_file_gives_reason_instead_of_hash),
+        cmocka_unit_test(test_only_the_synced_file_is_left_out),
         cmocka_unit_test(test_digest_is_sorted_by_path),
         cmocka_unit_test(test_invalid_pattern_is_rejected),
         cmocka_unit_test(test_one_hash_covers_a_pattern_or_directory),
