@@ -14,6 +14,9 @@
 #include "util/utf8.h"
 #include "util/wordlist.h"
 
+/* Without health_url, a program can pass its first check long before it finds that it cannot work here. */
+#define EARLY_CRASH_NS (60 * LEASE_NS_PER_S)
+
 /* ---------------------------------------------------------------- when a controller worked last */
 
 static void mark_up(struct starts *s, uint64_t epoch)
@@ -88,8 +91,8 @@ static const char *find_cause(const struct node *n, enum lease_reason reason)
     if (reason != LEASE_REASON_UNHEALTHY)
         return reason_explain(reason);
     return health->tag == n->starts.last.epoch && !health->ok
-               ? "health_url never reported a healthy controller"
-               : "the controller never passed its check";
+               ? "health_url did not report a healthy controller"
+               : "the controller did not pass its check";
 }
 
 /* The sidecar's log has all that a hook prints. */
@@ -170,8 +173,11 @@ static bool is_failure(const struct node *n, const struct lease_command *c)
     if (c->note.from == LEASE_ACQUIRING)
         return reason == LEASE_REASON_FILES || reason == LEASE_REASON_GUARDIAN ||
                (reason == LEASE_REASON_UNVERIFIED && !n->lease.restart.impossible);
-    if (n->starts.open_epoch == 0 || n->starts.resumed)
+    if (n->starts.resumed)
         return false;
+    if (n->starts.open_epoch == 0)
+        return c->note.from == LEASE_LEADER && reason == LEASE_REASON_UNHEALTHY &&
+               c->note.epoch == n->starts.last.epoch && clocks_boot_ns() - n->starts.good_ns < EARLY_CRASH_NS;
     return reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_UNHEALTHY ||
            (reason == LEASE_REASON_DEADLINE && c->note.from == LEASE_PROMOTING);
 }
@@ -225,6 +231,7 @@ void starts_update(struct node *n)
 
     if (s->open_epoch != 0 && lease_controller_proven(l)) {
         set_result(s, START_GOOD, s->open_epoch);
+        s->good_ns = clocks_boot_ns();
         s->down_since_ns = 0;
         n->heartbeat_due = n->status_due = true;
     }

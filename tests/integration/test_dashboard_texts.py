@@ -74,6 +74,7 @@ def test_banner_is_green_only_without_warnings():
     kind, headline, _, notices = call("banner", LEADER_STATUS | {"warnings": [warning]})
     assert (kind, headline) == ("warn", "m1 leads")
     assert "some text" in json.dumps(notices) and "some advice" in json.dumps(notices)
+    assert call("banner", LEADER_STATUS | {"warnings": [warning | {"level": "FAIL"}]})[0] == "bad"
 
 
 @pytest.mark.parametrize("state", ["silent", "stopping"])

@@ -3,7 +3,9 @@ status, the dashboard and the metrics. The SQL views and the shipped alerts must
 
 import dataclasses
 import json
+import os
 import re
+import signal
 import subprocess
 import time
 import typing
@@ -79,6 +81,12 @@ def fail_standby(first, second):
     wait_for("the end of its back-off", lambda: column(first, "priority") == (100, 100), 30)
 
 
+def crash_standby_after_its_first_check(first, second):
+    assert first.cli("switchover", "--to", "m2").returncode == 0
+    wait_for("its good start", lambda: column(first, "last_start") == ("good", "good"), 10)
+    os.kill(second.starts()[-1][0], signal.SIGKILL)
+
+
 def acknowledge_failed_standby(first, second):
     fail_standby(first, second)
     assert "1 failed start(s)" in first.cli("alarm ack", "--reason", "repaired").stdout
@@ -96,15 +104,15 @@ def prove_failed_standby(first, second):
     assert first.cli("switchover", "--to", "m2").returncode == 0
 
 
-def drop_extra_hook(_, second):
-    (second.dir / "extra/10-mount").unlink()
+def replace_extra_hook(_, second):
+    (second.dir / "extra/10-mount").rename(second.dir / "extra/10-old")
 
 
 def break_extra_hook(_, second):
     (second.dir / "extra/10-mount").chmod(0o644)
 
 
-def raise_alarm_before_start(first, second):
+def add_old_alarm(first, _):
     """No counter of a running sidecar has this alarm."""
     first.node.causal(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, at, alarm) "
@@ -130,7 +138,7 @@ def cure_crash_loop(first, second):
     for member in (first, second):
         (member.dir / "bad-start").unlink()
     for member in (second, first):
-        wait_for("its start", lambda m=member: m.cli("switchover", "--to", m.name) and m.role() == "leader", 20)
+        member.cli("switchover", "--to", member.name)  # it may have begun by itself
         wait_for("the result", lambda m=member: column(m, "last_start")[m is second] == "good", 10)
 
 
@@ -173,19 +181,22 @@ STATES = {
     "standby-lost": State(lose_standby, "not-seen:m2 no-failover", alerts="NoFailover"),
     "standby-failed": State(fail_standby, **FAILED_STANDBY),
     "standby-failed-and-restarted": State(restart_failed_standby, **FAILED_STANDBY),
+    "standby-crashed-early": State(
+        crash_standby_after_its_first_check, **FAILED_STANDBY | {"words": ("killed by signal 9",)}
+    ),
     "standby-acknowledged": State(acknowledge_failed_standby, "", OK, last_start=("good", "acknowledged")),
     "standby-proved": State(prove_failed_standby, "", OK, last_start=("good", "good")),
     "standby-differs": State(
-        drop_extra_hook,
+        replace_extra_hook,
         "differs:m2 no-failover",
-        words=("extra_hooks", "it has none; m1 has 10-mount"),
+        words=("extra_hooks", "it has 10-old; m1 has 10-mount"),
         alerts="StandbyNotReady NoFailover",
         differs=("", "extra_hooks"),
     ),
     "standby-unfit": State(
-        break_extra_hook, "not-elected:m2 no-failover", words=("10-mount",), alerts="StandbyNotReady NoFailover"
+        break_extra_hook, "not-elected:m2 no-failover", WARN, ("10-mount",), "StandbyNotReady NoFailover"
     ),
-    "old-alarm": State(raise_alarm_before_start, "alarms", words=("files-kept",), alerts="Alarm"),
+    "old-alarm": State(add_old_alarm, "alarms", words=("files-kept",), alerts="Alarm"),
     "slow-start": State(restart_with("slow-start"), "no-leader", words=("starting its controller, within",)),
     "slow-stop": State(restart_with("slow-stop"), "no-leader", words=("stopping its controller, within",)),
     "hooks-fail": State(
@@ -218,7 +229,8 @@ def label(code, member):
 
 
 def from_json(data):
-    return {label(w["code"], w["member"]) for w in data["warnings"]}, json.dumps(data["warnings"] + data["notes"])
+    text = json.dumps(data["warnings"] + data["notes"])
+    return {label(w["code"], w["member"]) for w in data["warnings"]}, text
 
 
 def read_outputs(member, check):
@@ -323,7 +335,7 @@ def test_member_that_differs_is_elected_last(pair):
 def test_detail_is_restored_and_ends_with_its_version_or_member(pair):
     first, second = pair
     own = f"WHERE lease = '{first.group.lease}'"
-    drop_extra_hook(*pair)
+    replace_extra_hook(*pair)
     first.node.causal(f"DELETE FROM galera_lease.member_detail {own}")
     wait_for("the rows", lambda: column(first, "differs") == ("", "extra_hooks"), 10)
     assert column(first, "last_start") == ("good", "never") and column(first, "kind", "outages") == ()

@@ -396,7 +396,7 @@ def test_status_gives_reason_for_not_leading(group):
     wait_for(
         "its back-off",
         lambda: (
-            "backs off" in (status_in_role(first, "follower") or {}).get("why_not_leader", "")
+            "has handed" in (status_in_role(first, "follower") or {}).get("why_not_leader", "")
             or (status_in_role(first, "follower") or {}).get("why_not_leader")
             == NOT_LEADER_REASONS["follower"]
         ),
