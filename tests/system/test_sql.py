@@ -238,6 +238,10 @@ def test_views_show_members_and_leader(held_lease, lab):
         "priority",
         "comment",
         "takeover_s",
+        "differs",
+        "last_start",
+        "last_start_at",
+        "last_start_cause",
     ]
     rows = execute(
         reader,
