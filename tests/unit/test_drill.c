@@ -117,6 +117,9 @@ static void test_refusals(void **state)
     expect_refusal(CLI_FAILED, "under way");
     strcpy(view.facts.files_problem, "too large");
     expect_refusal(CLI_FAILED, "too large");
+    row.syncs = true;
+    files.mode = FILES_UNKNOWN;
+    expect_refusal(CLI_FAILED, "cannot be read");
     files.restore_asked = true;
     expect_refusal(CLI_FAILED, "restore");
 }

@@ -163,6 +163,8 @@ static int check_lease(struct drill *d, const struct drill_view *v)
 
 static int check_files(struct drill *d, const struct drill_view *v, const struct files_summary *files)
 {
+    if (v->row->syncs && files->mode == FILES_UNKNOWN)
+        return refuse(d, CLI_FAILED, "the snapshots cannot be read. See galera-lease check");
     if (files->mode != FILES_ON)
         return CLI_OK;
     if (v->facts.files_problem[0])

@@ -112,7 +112,9 @@ static int plan(struct job *j, struct drill *ret)
         r = session_require_fresh(j->db, &j->config, NOTHING_MOVED);
     if (r != CLI_OK)
         return r;
-    if (blocking_facts(j->db)->revision < SCHEMA_REVISION_FOR_DRILL)
+    /* If the revision is unknown, an older schema fails our queries. */
+    if (!blocking_facts(j->db)->revision_unknown &&
+        blocking_facts(j->db)->revision < SCHEMA_REVISION_FOR_DRILL)
         return output_verb_fail(CLI_FAILED, "drill",
                                 "the schema is too old. Run galera-lease init first. " NOTHING_MOVED);
     blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
