@@ -93,10 +93,14 @@ struct listing snapshot_listing(const struct snapshot *s, const struct config *c
 /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
 static void find_obstacle(struct blocking *db, struct snapshot_report *r)
 {
-    if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_FAILED &&
-        (r->obstacle.error == WORKER_ERROR_NOT_REPLICATED || r->obstacle.error == WORKER_ERROR_ENGINE)) {
+    if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_OK)
+        return;
+    if (r->obstacle.error == WORKER_ERROR_NOT_REPLICATED || r->obstacle.error == WORKER_ERROR_ENGINE) {
         r->facts.unusable_reason = r->obstacle.text;
         r->facts.endpoint = r->obstacle.endpoint;
+    } else if (!answer_absent(r->obstacle.error) && r->obstacle.error != ER_LOCK_DEADLOCK) {
+        /* A reader may not write at all, and a conflict comes from a write that arrives. */
+        output_error("warning: cannot tell whether writes reach the cluster: %s", r->obstacle.text);
     }
 }
 

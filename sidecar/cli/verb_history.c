@@ -152,7 +152,6 @@ int verb_history(const struct cli_options *o)
     if (snapshot.freshness.stale_ms > 0)
         output_error("%s. Newer events appear when writes arrive again",
                      freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
-    session_require_reads(snapshot.db, "warning: cannot tell whether this node has the newest events");
     if (first_shown_row(table) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",

@@ -50,7 +50,8 @@ static int check_release(struct blocking *db, struct blocking_request_args *requ
     size_t count = 0;
 
     freshness_watch(db, request->lease, blocking_time_left_ns(db) / 4);
-    int r = session_read_members(db, true, request->lease, &members, &count);
+    int r = session_require_reads(db, "cannot read the members")
+                ?: session_read_members(db, true, request->lease, &members, &count);
 
     if (r != CLI_OK)
         return r;

@@ -23,7 +23,7 @@ static void check_own_name_is_unique(const struct doctor_facts *facts, const str
                      "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
                      "sidecar that starts later exits",
                      m->address, c->address);
-    else if (!facts->host.sidecar_running)
+    else if (!facts->host.sidecar_running && !facts->host.status_unknown)
         findings_add(f, FINDING_WARN, "members", m->member.name, fix,
                      "no sidecar runs here, but this member was seen %.1f s ago: its sidecar has just "
                      "exited, or another host uses its name",

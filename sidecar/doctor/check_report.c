@@ -30,8 +30,9 @@ static void make_report(const struct doctor_facts *facts, struct lease_report *r
         return;
     doctor_describe_stall_cause(facts, cause, sizeof cause);
     lease_facts_add_host(&lease, facts->config,
-                         (struct local_sidecar){h->sidecar_running, responds ? h->role : "",
-                                                responds ? h->reason : "", responds ? h->action : ""});
+                         (struct local_sidecar){h->sidecar_running || h->status_unknown,
+                                                responds ? h->role : "", responds ? h->reason : "",
+                                                responds ? h->action : ""});
     lease_report_make(&lease, ret);
 }
 

@@ -107,7 +107,7 @@ static void query_lease(struct blocking *db, const struct doctor_login *l, struc
     struct blocking_error error = {0};
     int r = blocking_read_lease(db, false, lease, &d->row, &d->lease_found, &error);
 
-    if (r == BLOCKING_MALFORMED || (r == BLOCKING_FAILED && answer_permanent(error.error))) {
+    if (r == BLOCKING_MALFORMED || answer_permanent(error.error) || error.error == ER_NO_SUCH_USER) {
         d->lease_error = error.error ? error.error : WORKER_ERROR_MALFORMED;
         utf8_copy(d->lease_error_text, sizeof d->lease_error_text, error.text);
     }

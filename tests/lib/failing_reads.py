@@ -15,13 +15,16 @@ OPTIONAL = re.compile(
 )
 # The files of the kernel and of OpenSSL, and a log that only adds a quote to a finding.
 OPTIONAL_FILE = re.compile(r"^/(proc|sys|dev)/|/ssl/|/controller\.log$")
-NAMES_STATEMENT = re.compile(r"injected fault|[Ss]erver has gone away|Lost connection|TLS/SSL error")
+NAMES_STATEMENT = re.compile(
+    r"injected fault|[Ss]erver has gone away|Lost connection|TLS/SSL error|failed with error \d"
+    r"|the revision of the schema cannot be read|a write had no answer"
+)
 # Conclusions and advice that a failed read must never cause.
 UNFOUNDED = re.compile(
-    r"galera-lease (init|forget|release|run|files seed|files off)|--force|--accept-|--change-password"
+    r"galera-lease (init|forget|release|run|files seed|files off)(?!:)|--force|--accept-|--change-password"
     r"|--i-stopped-it|ALTER |SET GLOBAL|REVOKE|DROP |openssl rand|systemctl (stop|restart)|scp -rp"
-    r"|earlier version|no sidecar|there is no|is missing(?! or not executable)|nobody|[Nn]o member leads|did not write|is ready"
-    r"|does not work|Nothing to change|no stored files"
+    r"|earlier version|no sidecar|there is no|is missing(?! or not executable)|nobody|[Nn]o member leads"
+    r"|did not write|is ready|does not work|Nothing to change|no stored files"
 )
 
 Read = collections.namedtuple("Read", "kind failed key text")

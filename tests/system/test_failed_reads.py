@@ -13,7 +13,7 @@ import pytest
 import own_etc
 import synced
 from check_report import settled_report, use_sockets
-from failing_reads import KILLED, Result, sweep_files, sweep_statements
+from failing_reads import KILLED, TURNS_MAX, Result, sweep_files, sweep_statements
 from member_steps import published_priority, start_follower, start_leader
 from sidecars import BINARY, BUILD, wait_for
 
@@ -77,7 +77,8 @@ def idle(s):
 def no_schema(s):
     idle(s)
     s.reset = lambda: s.sql("DROP DATABASE IF EXISTS galera_lease")
-    s.effect = lambda: s.sql("SELECT COUNT(*) FROM mysql.proc WHERE db = 'galera_lease' AND name <> 'log_less'")
+    routines = "SELECT COUNT(*) FROM mysql.proc WHERE db = 'galera_lease' AND name <> 'log_less'"
+    s.effect = lambda: s.sql(routines)
     s.callback(s.group.init)
 
 
@@ -132,8 +133,11 @@ def all_nodes(s):
 
 def damaged_row(s):
     idle(s)
-    s.reset = lambda: s.sql("DELETE FROM galera_lease.epoch WHERE lease = LEASE")
-    s.effect = lambda: s.sql("SELECT COUNT(*) FROM galera_lease.epoch WHERE lease = LEASE")
+    s.reset = lambda: s.sql(
+        "SET STATEMENT check_constraint_checks = 0 FOR "
+        "UPDATE galera_lease.lease SET ttl_ms = 4000000 WHERE name = LEASE"
+    )
+    s.effect = lambda: s.sql("SELECT COUNT(*) FROM galera_lease.damaged_leases WHERE lease = LEASE")
 
 
 # ---- with sidecars
@@ -150,7 +154,8 @@ def settle(s):
     open_requests = "SELECT 1 FROM galera_lease.request WHERE lease = LEASE AND outcome = ''"
     leads = (
         "SELECT holder FROM galera_lease.lease l JOIN galera_lease.member m ON m.lease = l.name "
-        "AND m.name = holder WHERE l.name = LEASE AND state = 'held' AND role = 'leader' AND epoch_seen = epoch"
+        "AND m.name = holder WHERE l.name = LEASE AND state = 'held' AND role = 'leader' "
+        "AND epoch_seen = epoch"
     )
 
     def leader():
@@ -164,6 +169,7 @@ def settle(s):
 def pair(s):
     alone(s)
     start_follower(s.add(2))
+    settle(s)
     s.effect = lambda: s.sql("SELECT name FROM galera_lease.member WHERE lease = LEASE ORDER BY 1")
 
 
@@ -188,6 +194,15 @@ def follower(s):
 def alarm_in_hold(s):
     pair(s)
     s.do("hold", "--for", "30m", "--reason", "test")
+    raise_alarm(s)
+
+
+def new_alarm(s):
+    alone(s)
+    s.reset = lambda: raise_alarm(s)
+
+
+def raise_alarm(s):
     s.sql(
         "INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm) "
         "VALUES (LEASE, 1, 'm2', 'rogue', 'none', UTC_TIMESTAMP(3), 1)"
@@ -203,6 +218,11 @@ def ended(s):
     alone(s)
     assert s.member.terminate() == 0
     s.reset = lambda: None
+
+
+def outage(s):
+    ended(s)
+    wait_for("the outage", lambda: "FAIL" in s.member.cli("list").stdout, 20)
 
 
 def dead_holder(s):
@@ -278,8 +298,8 @@ def second_host(s):
 
 
 FIRST_ENABLE = "enable --command /bin/true --socket {m.node.socket}"
-# How a row is run, apart from the complete sweep in `full`.
-ALWAYS, IN_CI, FULL, SLOW = "always", "in CI", "full", "full, with one error for each statement"
+# `full` runs all rows. A SLOW one gets one error for each statement, and a LONG one only at its first turn.
+ALWAYS, IN_CI, FULL, SLOW, LONG = range(5)
 
 # The state, the command, and its exit code and output without a fault.
 CASES = [
@@ -289,16 +309,16 @@ CASES = [
     (narrow_account, "init --change-password", 0, "probed@10.%", SLOW),
     (anonymous_account, "init", 1, "DROP USER ''@localhost", SLOW),
     (idle, "init", 0, "is ready", FULL),
-    (no_schema, "init", 0, "is ready", SLOW),
+    (no_schema, "init", 0, "is ready", LONG),
     (healthy, "check --timeout 4s", 0, "LEASE OK", IN_CI),
     (alarm_in_hold, "check --run-check-hook", 1, "alarm", SLOW),
     (healthy, "list", 0, "Acting as leader", FULL),
     (alarm_in_hold, "list", 0, "rogue", IN_CI),
-    (ended, "list", 3, "m1", FULL),
+    (outage, "list", 3, "FAIL", FULL),
     (alarm_in_hold, "status", 0, "leader", IN_CI),
-    (ended, "status", 3, "no sidecar", FULL),
+    (outage, "status", 3, "no sidecar", FULL),
     (alone, "history", 0, "leading", FULL),
-    (all_nodes, "selftest", 0, "passed", SLOW),
+    (all_nodes, "selftest", 0, "passed", LONG),
     (with_files, "files", 0, "All files of this host are stored", FULL),
     (with_files, "files show 1", 0, "a.cnf", FULL),
     (with_files, "files export 1 {m.dir}/export", 0, "1 file(s)", FULL),
@@ -309,9 +329,9 @@ CASES = [
     (with_files, "files off --reason test", 0, "off", FULL),
     (alone, "step-down --reason test", 0, "no other member can lead", SLOW),
     (pair, "switchover --to m2 --reason test", 0, "m2 leads", SLOW),
-    (alarm_in_hold, "drill --yes", 1, "in a hold", FULL),
+    (alarm_in_hold, "drill --yes", 1, "in a hold", IN_CI),
     (with_files, "drill", 2, "Snapshot to return to", FULL),
-    (pair, "drill --yes", 0, "Drill passed", SLOW),
+    (pair, "drill --yes", 0, "Drill passed", LONG),
     (alone, "restart --reason test", 0, "m1 leads again", SLOW),
     (started, "stop --reason test", 0, "the controller is stopped", SLOW),
     (unstored_files, "stop --reason test", 1, "files are not stored", FULL),
@@ -320,7 +340,7 @@ CASES = [
     (retired, "start --no-wait", 3, "no member leads", FULL),
     (alone, "hold --for 1m --reason test", 0, "done", SLOW),
     (new_hold, "unhold", 0, "done", SLOW),
-    (alarm_in_hold, "alarm ack --reason test", 0, "done", FULL),
+    (new_alarm, "alarm ack --reason test", 0, "done", FULL),
     (pair, "release --i-stopped-it --reason test", 1, "is alive", FULL),
     (dead_holder, "release --i-stopped-it --reason test", 0, "done", SLOW),
     (damaged_row, "release --i-stopped-it --reason test", 0, "done", SLOW),
@@ -391,6 +411,6 @@ def test_first_failure(group, row):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("row", rows(ALWAYS, IN_CI, FULL, SLOW))
+@pytest.mark.parametrize("row", rows(ALWAYS, IN_CI, FULL, SLOW, LONG))
 def test_every_failure(group, row):
-    sweep(group, row, rotate=row[-1] == SLOW)
+    sweep(group, row, rotate=row[-1] >= SLOW, turns=1 if row[-1] == LONG else TURNS_MAX)

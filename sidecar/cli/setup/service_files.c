@@ -13,6 +13,7 @@
 #include "systemd/unit_name.h"
 #include "util/fsio.h"
 #include "util/macro.h"
+#include "util/unreadable.h"
 #include "util/wordlist.h"
 
 #define NEEDRESTART_DIR "/etc/needrestart"
@@ -82,7 +83,7 @@ static int link_template(void *context)
 /* For a prefix that systemd does not search. */
 static bool plan_template_link(struct plan *plan, const struct config *c, bool dry_run)
 {
-    if (template_is_installed(c))
+    if (template_is_installed(c) || unreadable_any()) /* plan_run() reports the latter */
         return false;
     if (fsio_exists(GALERA_LEASE_UNITDIR TEMPLATE_FILE)) {
         plan_call(plan, link_template, NULL, "link %s to %s", UNIT_LOCAL_DIRECTORY TEMPLATE_FILE,

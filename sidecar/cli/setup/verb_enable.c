@@ -336,13 +336,17 @@ static void warn_about_stalls(const struct config *c)
     doctor_collect_nodes(&login, &facts);
     doctor_collect_database(&login, &facts);
     explicit_bzero(password, sizeof password);
+    if (!doctor_any_node_usable(&facts))
+        doctor_check_endpoints(&facts, &findings);
     doctor_check_unknown(&facts, &findings);
     doctor_check_stall_setup(&facts, &findings);
     doctor_facts_deinit(&facts);
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
 
-        printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text, one->fix);
+        if (one->fix[0])
+            printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text,
+                   one->fix);
     }
 }
 
