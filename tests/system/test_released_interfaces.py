@@ -18,8 +18,9 @@ pytestmark = [pytest.mark.deep, released.each([released.LATEST])]
 
 JSON_VERBS = "list", "status", "check", "history", "files", "files show 1", "run --print-config"
 SCHEMA_QUERIES = (
-    # Programs may read the columns of SELECT * by their position.
-    "table_name, column_name, ordinal_position FROM information_schema.columns WHERE table_schema",
+    # Programs may read the columns of SELECT * by their position. member_ages is internal: no role reads it.
+    "table_name, column_name, ordinal_position FROM information_schema.columns"
+    " WHERE table_name <> 'member_ages' AND table_schema",
     "routine_name, routine_type, (SELECT GROUP_CONCAT(parameter_mode, data_type ORDER BY ordinal_position)"
     " FROM information_schema.parameters WHERE specific_schema = routine_schema"
     " AND specific_name = routine_name) FROM information_schema.routines WHERE routine_schema",
