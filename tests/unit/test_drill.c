@@ -250,6 +250,21 @@ static void test_lost_first_host_ends_the_drill(void **state)
     expect_end("fpp", "c", "");
 }
 
+static void test_no_fight_with_a_failback(void **state)
+{
+    (void)state;
+    expect_move(B);
+    run(2);
+    view.facts.restarts++;
+    start_on(C);
+    expect_move(A);
+    run(2);
+    view.facts.restarts++;
+    start_on(C);
+    expect_end("uuu", "",
+               "a restart or a failback came between; then another request is moving the controller");
+}
+
 static void test_hold_ends_the_drill_in_place(void **state)
 {
     (void)state;
@@ -269,6 +284,7 @@ int main(void)
         cmocka_unit_test_setup(test_failed_reads_blame_no_host, set_up),
         cmocka_unit_test_setup(test_unwritten_request_is_repeated_a_few_times, set_up),
         cmocka_unit_test_setup(test_interrupt_waits_for_an_open_request, set_up),
+        cmocka_unit_test_setup(test_no_fight_with_a_failback, set_up),
         cmocka_unit_test_setup(test_interrupted_watch_is_no_downtime, set_up),
         cmocka_unit_test_setup(test_late_request_blames_no_third_host, set_up),
         cmocka_unit_test_setup(test_restart_in_place_is_not_repeated, set_up),

@@ -354,7 +354,7 @@ static void yield_to_others(struct drill *d, const struct drill_view *v)
         drill_abandon(d, v->row->stopped ? "the lease was stopped" : "the lease was retired");
     } else if (v->facts.hold) {
         drill_abandon(d, "an operator began a hold");
-    } else if (v->facts.moves > 0) {
+    } else if (v->facts.moves > 0 || v->facts.restarts > 1) { /* a failback could undo each return */
         drill_abandon(d, "another request is moving the controller");
         d->leader[0] = '\0';
     } else if (v->facts.restarts > d->restarts) {
