@@ -147,9 +147,12 @@ static enum health_state assess_unit(const struct unit_set *set, const struct un
 static void describe_end(const struct unit_info *u, const struct record_entry *e, struct health *h)
 {
     char how[128] = "ended, or was stopped by hand";
+    bool main_failed = u->exec_main_code == CLD_EXITED && u->exec_main_status != 0;
 
     h->stopped_cleanly = false;
-    if (unit_info_has_failed(u) && u->exec_main_status != 0)
+    if (strcmp(u->result, "exit-code") == 0 && u->failed_command[0] && !main_failed)
+        snprintf(how, sizeof how, "%s", u->failed_command);
+    else if (unit_info_has_failed(u) && u->exec_main_status != 0)
         snprintf(how, sizeof how, "%s %" PRIu64,
                  u->exec_main_code == CLD_EXITED ? "exit status" : "killed by signal", u->exec_main_status);
     else if (unit_info_has_failed(u))

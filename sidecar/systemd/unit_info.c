@@ -1,6 +1,7 @@
 #include "systemd/unit_info.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stddef.h>
 #include <string.h>
 #include <systemd/sd-bus.h>
@@ -50,6 +51,7 @@ static const struct property text_properties[] = {
     {"ExecConditionEx", FIELD(condition_program)},
     {"ExecStartPreEx", FIELD(pre_program)},
     {"ExecStartEx", FIELD(start_program)},
+    {"ExecStartPostEx", FIELD(post_program)},
     {"RootDirectory", FIELD(root_directory)},
     {"RootImage", FIELD(root_image)},
     {"BindPaths", FIELD(bind_paths)},
@@ -141,28 +143,47 @@ static int read_flattened(sd_bus_message *m, FILE *out, uint64_t *ret_number)
 
 #define COMMAND_SIGNATURE "sasasttttuii" /* program, arguments, flags, and its last run */
 
-/* Writes the first program of a list of commands. A list of words would lose the blanks in its path. */
-static int read_first_program(sd_bus_message *m, FILE *out)
+struct exec_command {
+    const char *program;
+    bool may_fail;
+    int32_t code, status; /* of its last run, as in siginfo_t */
+};
+
+/* 1, 0 at the end of the list, or a negative errno. */
+static int read_command(sd_bus_message *m, struct exec_command *ret)
 {
-    const char *program, *flag;
+    const char *flag;
+    int r = sd_bus_message_enter_container(m, 'r', COMMAND_SIGNATURE);
+
+    *ret = (struct exec_command){.program = ""};
+    if (r <= 0 || (r = sd_bus_message_read(m, "s", &ret->program)) < 0 ||
+        (r = sd_bus_message_skip(m, "as")) < 0 || (r = sd_bus_message_enter_container(m, 'a', "s")) < 0)
+        return r;
+    while ((r = sd_bus_message_read(m, "s", &flag)) > 0)
+        ret->may_fail = ret->may_fail || strcmp(flag, "ignore-failure") == 0;
+    if (r >= 0 && (r = sd_bus_message_exit_container(m)) >= 0 && (r = sd_bus_message_skip(m, "ttttu")) >= 0 &&
+        (r = sd_bus_message_read(m, "ii", &ret->code, &ret->status)) >= 0)
+        r = sd_bus_message_exit_container(m);
+    return r < 0 ? r : 1;
+}
+
+/* Writes the first program of a list of commands. A list of words would lose the blanks in its path. */
+static int read_commands(sd_bus_message *m, const struct property *p, FILE *out, struct unit_info *u)
+{
+    bool is_pre = p->offset == FIELD(pre_program), is_post = p->offset == FIELD(post_program);
+    struct exec_command c;
     int r = sd_bus_message_enter_container(m, 'v', "a(" COMMAND_SIGNATURE ")");
 
     if (r >= 0)
         r = sd_bus_message_enter_container(m, 'a', "(" COMMAND_SIGNATURE ")");
-    if (r >= 0 && (r = sd_bus_message_enter_container(m, 'r', COMMAND_SIGNATURE)) > 0 &&
-        (r = sd_bus_message_read(m, "s", &program)) >= 0 && (r = sd_bus_message_skip(m, "as")) >= 0 &&
-        (r = sd_bus_message_enter_container(m, 'a', "s")) >= 0) {
-        while ((r = sd_bus_message_read(m, "s", &flag)) > 0)
-            if (strcmp(flag, "ignore-failure") == 0)
-                putc('-', out);
-        fputs(program, out);
-        if (r >= 0 && (r = sd_bus_message_exit_container(m)) >= 0 &&
-            (r = sd_bus_message_skip(m, "ttttuii")) >= 0)
-            r = sd_bus_message_exit_container(m);
+    for (bool first = true; r >= 0 && (r = read_command(m, &c)) > 0; first = false) {
+        if (first)
+            fprintf(out, "%s%s", c.may_fail ? "-" : "", c.program);
+        if ((is_pre || is_post) && !c.may_fail && c.code == CLD_EXITED && c.status != 0)
+            snprintf(u->failed_command, sizeof u->failed_command, "exit status %d of ExecStart%s=%s",
+                     (int)c.status, is_pre ? "Pre" : "Post", c.program);
     }
     putc('\0', out);
-    while (r >= 0 && (r = sd_bus_message_at_end(m, false)) == 0)
-        r = sd_bus_message_skip(m, NULL);
     for (int depth = 2; r >= 0 && depth > 0; depth--)
         r = sd_bus_message_exit_container(m);
     return r;
@@ -171,7 +192,7 @@ static int read_first_program(sd_bus_message *m, FILE *out)
 static bool is_program_property(const struct property *p)
 {
     return p->offset == FIELD(condition_program) || p->offset == FIELD(pre_program) ||
-           p->offset == FIELD(start_program);
+           p->offset == FIELD(start_program) || p->offset == FIELD(post_program);
 }
 
 #define MOUNT_SANDBOX_PROPERTIES                                                                             \
@@ -205,7 +226,7 @@ static int read_property(sd_bus_message *m, FILE *out, long offsets[], struct un
     for (size_t i = 0; i < ARRAY_SIZE(text_properties); i++)
         if (strcmp(name, text_properties[i].name) == 0) {
             offsets[i] = ftell(out);
-            return is_program_property(&text_properties[i]) ? read_first_program(m, out)
+            return is_program_property(&text_properties[i]) ? read_commands(m, &text_properties[i], out, u)
                                                             : read_flattened(m, out, &number);
         }
     for (size_t i = 0; i < ARRAY_SIZE(number_properties); i++)

@@ -17,8 +17,8 @@ struct unit_info {
     const char *triggers, *triggered_by, *consists_of, *bound_by, *part_of, *binds_to;
     const char *wants, *upholds, *on_success, *requires_, *required_by, *after, *before;
     const char *exec_start, *exec_start_post, *exec_stop;
-    /* The first program of ExecCondition=, ExecStartPre= and ExecStart=; after a "-" if it may fail. */
-    const char *condition_program, *pre_program, *start_program;
+    /* The first program of each list of commands, such as ExecStartPre=; after a "-" if it may fail. */
+    const char *condition_program, *pre_program, *start_program, *post_program;
     const char *root_directory, *root_image, *bind_paths, *bind_read_only_paths, *mount_images;
     const char *extension_images, *extension_directories, *exec_search_path;
     const char *conditions, *load_credential, *drop_in_paths, *timers_calendar, *timers_monotonic;
@@ -28,7 +28,8 @@ struct unit_info {
     uint64_t active_exit_us, exec_main_exit_us; /* CLOCK_MONOTONIC; 0: never */
     uint64_t runtime_max_us, remain_after_elapse;
     char job_type[MANAGER_STATE_SIZE]; /* empty: no job */
-    bool mount_sandbox; /* one of the settings that give it a mount namespace, such as PrivateTmp= */
+    char failed_command[128]; /* of the last start: "exit status 1 of ExecStartPre=/bin/a"; or empty */
+    bool mount_sandbox;       /* one of the settings that give it a mount namespace, such as PrivateTmp= */
 
     char *text_storage; /* the memory of the texts */
 };
