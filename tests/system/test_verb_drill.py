@@ -269,7 +269,8 @@ def test_unstored_files_are_never_forced(synced_pair, begin):
 
 @pytest.mark.deep
 @pytest.mark.parametrize(
-    "how", ["SIGINT", *(pytest.param(how, marks=pytest.mark.full) for how in ("SIGTERM", "SIGHUP", "restart"))]
+    "how",
+    ["SIGINT", *(pytest.param(how, marks=pytest.mark.full) for how in ("SIGTERM", "SIGHUP", "restart"))],
 )
 def test_interrupted_drill_returns(group, begin, how):
     add(group, 3)

@@ -6,7 +6,8 @@
 #include "util/utf8.h"
 
 /* The age only selects an index. */
-#define REQUESTS       "FROM galera_lease.request r WHERE lease = l.name AND asked_at > UTC_DATE() - INTERVAL 2 DAY"
+#define REQUESTS "FROM galera_lease.request r WHERE lease = l.name AND asked_at > UTC_DATE() - INTERVAL 2 DAY"
+
 #define OWN_REQUESTS   REQUESTS " AND drill_id = d.id"
 #define OTHER_REQUESTS REQUESTS " AND drill_id <> d.id"
 #define OTHER_STOPS                                                                                          \
