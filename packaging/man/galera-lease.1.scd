@@ -85,14 +85,10 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	The line "Total: 3 controller(s)" counts the members in the table, also those that are not seen. It
 	does not count running controllers. The table has at most 1,024 members.
 
-	Below the table it shows:
-
-	- a hold, and open alarms.
-	- who has stopped the lease and why, or which member has retired it.
-	- a crash loop (*restart_window* in *galera-lease.conf*(5)). This warning does not change the exit
-	  code. With synced files, it names the last snapshot that ran well.
-	- with synced files, the newest snapshot and its age. An old snapshot is healthy. A warning names
-	  changes that are not stored, as soon as a push fails, or after 10 s.
+	Below the table come the newest snapshot of the synced files, the findings of the lease's report, and
+	the open alarms. An old snapshot is healthy. Findings do not change the exit code. *status* and
+	*check* print the same ones, and docs/findings.md explains each. *--long* adds each member's last
+	start, and the findings that are no warnings.
 
 	The exit code is 3 if no leader is seen. If the cause is that writes do not reach the cluster, *list*
 	says so. A node that has no quorum, or has old rows, cannot tell who leads: a controller may run on
@@ -106,7 +102,7 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 
 *status* [*--timeout* _10s_] [*--json*]
 	Shows the state of this host's sidecar: its role, the epoch, the time left, why it does not lead, and
-	what to do first. *STATUS FIELDS* describes the JSON.
+	what to do first. The findings about the lease follow. *STATUS FIELDS* describes the JSON.
 
 	If no sidecar runs here, it shows what the database knows about this member, and exits with 3. If the
 	sidecar has stopped writing its status, it says so, and exits with 1.
@@ -117,14 +113,18 @@ Every verb takes *--help*. All except *replay* and *version* take *--lease* or *
 	*EXIT STATUS*.
 
 	Each item is good (OK), needs attention (WARN), does not work (FAIL), or could not be checked (SKIP).
-	A NOTE names a limit of an ordinary setup, such as a single endpoint. It is no warning: in JSON its
-	level is OK, and it has a _fix_.
+	A NOTE names a hold, or a limit of an ordinary setup, such as a single endpoint. It is no warning: in
+	JSON its level is OK, and it has a _fix_. A finding of the lease's report also has its _code_ there.
 
 	*check* changes nothing. To test replication, it inserts and removes a row in one transaction. The
 	shipped hooks check their own configuration files. Among its findings are:
 
-	- No leader. That is a warning for as long as a takeover may take, and a failure after that. It shows
-	  the local sidecar's reason, and the last line printed by a controller of the _process_ hook.
+	- No leader. That is a warning during a takeover, and during a start or stop within its time limit. It
+	  shows the local sidecar's reason, and the last line printed by a controller of the _process_ hook.
+	- An outage: no working controller for longer than the promised time. That is a failure on every host.
+	- A standby that cannot start, whose last start has failed, or whose settings are not the leader's.
+	- A query or a local file that could not be read (topic _unknown_). That is a warning. A file that
+	  only root may read is a SKIP for other users, except status.json.
 	- A stopped or retired lease. That is a warning.
 	- A write stall. That is a warning while the leader keeps leading, and a failure otherwise. It names
 	  the node that holds the others up, if it reaches that node.
@@ -277,7 +277,7 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	FILES*.
 
 *alarm ack* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
-	Acknowledges the open alarms.
+	Acknowledges the open alarms, and the members' failed starts.
 
 *release* *--i-stopped-it* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
 	Frees the lease by force, after _you_ have stopped its controller. Use it only when the sidecar is
@@ -414,8 +414,9 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 *--account-host* _HOST_
 	The hosts that sidecars may log in from over TCP, like 10.0.0.%. Only for accounts with a password.
 	The default is the host of the sidecars' existing account for TCP. Without such an account, it is any
-	host. *init* cannot see that account with *--print-sql*, or if *--user* may not read the database
-	_mysql_. Give the value again then.
+	host. *init* cannot see that account with *--print-sql*: give the value again then. If *--user* may
+	not read the database _mysql_, a later *init* logs in as the sidecar to find it. If that fails, it
+	needs this option.
 
 *--change-password*
 	Set the password of all of the sidecars' accounts from *password_file*. Without that file, use
@@ -535,6 +536,8 @@ _default_password_lifetime_ says.
   sidecars' role.
 - A new value of *--account-host* creates one more account. So does the first TCP endpoint in a configuration
   that had only sockets.
+- If the anonymous account ''@localhost hides it on a unix socket, *init* installs everything, and exits
+  with 1.
 - If the account logs in with another plugin, *init* warns, and leaves that login unchanged.
 - If the account has its own privileges for another use, *init* refuses to give it a password. Without a
   *password_file*, *init* leaves the login of such an account unchanged.
@@ -561,6 +564,7 @@ leads at that time.
 # WHAT ENABLE DOES
 
 *enable* changes nothing while the lease cannot be read, or if a live sidecar has this member's name (exit 6).
+Like *disable*, it also changes nothing if a local file cannot be read, or if systemd does not answer.
 If it fails while the controller runs here, it warns that two may run. An interrupted setup of the first host
 starts again from the beginning.
 
@@ -738,10 +742,14 @@ these meanings:
 :  only with synced files. _state_: "on", "off" or "unseeded". The _snapshot_ with _age_ms_, _files_, _bytes_
    and _torn_; the _proven_ one. _unstored_on_ (a member) and _unstored_ms_ are null unless changes are known
    to be unstored; _problem_ and _remedy_ say why.
+|  *last_start*
+:  of each member: _result_ (never, good or failed), _at_, and for a failure _cause_, _log_ and
+   _acknowledged_. null: its sidecar or the schema is older than 0.4.0
 |  *warnings*
-:  each message below the table, except alarms: its _code_, _level_ (NOTE, WARN or FAIL), _text_ and _action_.
-   The codes are write-stall, stopped, stop-unconfirmed, retired, blocked-by-mark, obstacle, no-leader,
-   no-failover, files-unstored, files-unseeded, files-off, crash-loop and hold.
+:  the findings, each with _code_, _level_ (NOTE, WARN or FAIL), _text_, _action_ and _member_ (or null).
+   docs/findings.md lists the codes. *more_warnings* is true if the list was cut.
+|  *notes*
+:  the findings that are no warnings, in the same form. Their level is NOTE, or SKIP for an unknown fact
 
 # STATUS FIELDS
 
@@ -756,8 +764,8 @@ rows, from the database.
 :  the lease, this member and its role; the epoch that it holds, or else the highest that it has seen
 |  *holder*, *why_not_leader*
 :  the member that holds the lease (empty: none); why this member does not lead
-|  *write_stall*
-:  as in *LIST FIELDS*
+|  *write_stall*, *warnings*, *notes*
+:  as in *LIST FIELDS*; a sidecar lists at most 10 warnings
 |  *holder_known*
 :  false if the database does not answer; *holder* is then the last one that this member has read
 |  *action*
