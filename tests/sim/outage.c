@@ -138,6 +138,18 @@ static bool holds_row(const struct world *w, const struct host *h)
     return row->state != LEASE_ROW_FREE && strcmp(row->holder, host_name(h->name)) == 0;
 }
 
+/* R11.8: after its time-out, all but the first three candidates also pause their polls. */
+static uint64_t lost_statement_ns(const struct world *w, const struct host *h)
+{
+    const struct options *o = &w->options;
+    unsigned rank = 0;
+
+    for (unsigned i = 0; i < o->members; i++)
+        rank +=
+            o->priority[i] > o->priority[h->name] || (o->priority[i] == o->priority[h->name] && i < h->name);
+    return lease_timing_endpoint_timeout_ns(&o->timing) + (rank >= 3 ? o->timing.ttl_ns * 2 / 5 : 0);
+}
+
 /* What keeps this host from doing anything with the row. */
 static enum delay host_delay(const struct world *w, const struct host *h)
 {
@@ -146,13 +158,15 @@ static enum delay host_delay(const struct world *w, const struct host *h)
     if (h->hooks[SLOT_SIDECAR].active && w->now < m->hook_until)
         return DELAY_HOOK;
     if (h->sidecar.alive && faults_lasted(w, m->sent_at) &&
-        w->now < end_of(w, m->sent_at, lease_timing_endpoint_timeout_ns(&w->options.timing)))
+        w->now < end_of(w, m->sent_at, lost_statement_ns(w, h)))
         return DELAY_STATEMENT;
     return DELAY_NONE;
 }
 
 static enum delay watch_delay(const struct world *w, const struct host *h)
 {
+    if (!database_head(w)->exists) /* it was deleted by hand */
+        return DELAY_OPERATOR;
     if (!h->sidecar.alive && w->outage.members[h->index].told_to_end)
         return DELAY_SIDECAR;
     for (const struct host *other = w->hosts; other < w->hosts + w->options.members; other++)
