@@ -80,6 +80,8 @@ static void add_node(struct run *run, struct test_node node, struct selftest_rep
     strcpy(shown->provider, node.first_status.provider);
     if (step_query(run, node.watcher, false, SELFTEST_APPLIERS_SQL, &appliers))
         table_u64(appliers, 0, 1, &shown->appliers);
+    else
+        step_stop(run, "a read failed with error %u", run->error);
 }
 
 /* An endpoint that does not answer may be a second way to a node, so only the number of nodes decides. */

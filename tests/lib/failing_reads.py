@@ -58,7 +58,9 @@ def find_fault(normal, got, named):
     if (normal.code != 0 or got.code == 0) and got.effect != normal.effect:
         return f"it leaves {got.effect}, not {normal.effect}"
     if named:
-        return "it says OK" if got.output.startswith("LEASE OK") else None
+        # A backup's lock makes a pulse time out. That is the answer to this probe.
+        is_answer = re.search(rf"refuses pulses: .*error {LOCK_TIMEOUT}", got.output)
+        return "it says OK" if got.output.startswith("LEASE OK") and not is_answer else None
     if got.code != normal.code or normal.warnings() - got.warnings():
         return "the result differs, and the error is not named"
     return None
