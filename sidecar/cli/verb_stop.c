@@ -26,7 +26,8 @@ struct bar_job {
     bool bar_changed;  /* by this call */
     bool latest_valid; /* @latest was read after the call */
     struct snapshot latest;
-    unsigned read_failures; /* of reads: each moves us to the next endpoint */
+    struct blocking_error read_error; /* of the last read */
+    unsigned read_failures;           /* of reads: each moves us to the next endpoint */
 };
 
 static void job_deinit(struct bar_job *job)
@@ -67,7 +68,7 @@ static void read_state(struct bar_job *job)
 {
     struct snapshot *s = &job->latest;
     struct cli_options opts = *job->options;
-    struct blocking_error error = {0};
+    struct blocking_error *error = &job->read_error;
     uint64_t left_ns = max_u64(sub_u64(job->until_ns, clocks_boot_ns()), LEASE_NS_PER_S);
     bool found = false;
 
@@ -81,8 +82,8 @@ static void read_state(struct bar_job *job)
     if (s->db)
         blocking_set_timeout(s->db, opts.timeout_ns);
     job->latest_valid =
-        s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, &error) == 0 && found &&
-        blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, &error) == 0;
+        s->db && blocking_read_lease(s->db, true, job->config->name, &s->row, &found, error) == 0 && found &&
+        blocking_read_members(s->db, false, job->config->name, &s->members, &s->count, error) == 0;
     if (!job->latest_valid) {
         s->db = blocking_close(s->db);
         job->read_failures++;
@@ -130,6 +131,8 @@ static int print_json(const struct bar_job *job, bool done, int code)
 
 static int report_unreadable(const struct bar_job *job)
 {
+    if (job->read_error.text[0])
+        output_error("%s: %s", job->read_error.endpoint, job->read_error.text);
     return output_verb_fail(CLI_UNREACHABLE, job->verb,
                             "the lease cannot be read now, so it is unknown whether the controller runs. "
                             "Repeat this, or run galera-lease check");

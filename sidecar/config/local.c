@@ -7,6 +7,7 @@
 #include "net/owned.h"
 #include "util/address.h"
 #include "util/cleanup.h"
+#include "util/fsio.h"
 
 /* Tests the directory of the socket, which exists even while the server is down. */
 static bool socket_directory_exists(const char *socket)
@@ -14,7 +15,7 @@ static bool socket_directory_exists(const char *socket)
     char directory[sizeof((struct endpoint *)0)->socket];
 
     snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(socket, '/') - socket), socket);
-    return access(directory[0] ? directory : "/", F_OK) == 0;
+    return fsio_exists(directory[0] ? directory : "/");
 }
 
 /* Spreads the hosts without a local server over the nodes. */

@@ -92,7 +92,7 @@ void doctor_collect_units(struct doctor_facts *facts)
 
             if (!unit_name_complete(name.word, d->name))
                 strcpy(d->file_state, "not-found");
-            else if (r == -EHOSTDOWN)
+            else if (r == -EHOSTDOWN && !unreadable_any()) /* else systemd may run */
                 read_file_state(d->name, d->file_state, sizeof d->file_state);
         }
         return;

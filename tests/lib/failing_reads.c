@@ -2,7 +2,7 @@
  * Preloaded into a verb. It lists each statement and each file that the verb reads in $READS_LOG, and makes
  * one of them fail. Unlike a proxy, it needs no other configuration, and works with TLS.
  *
- *     FAILING_STATEMENT="KEY N ERROR"   the Nth statement with that key gets ERROR from the server
+ *     FAILING_STATEMENT="KEY N ERROR"   the Nth statement with that key gets ERROR from the server; 0: each
  *     FAILING_FILE=PATH                 each attempt to open or find that file gets EIO
  */
 #undef _FORTIFY_SOURCE
@@ -56,7 +56,7 @@ static unsigned key_of(const char *sql)
 int mysql_real_query(MYSQL *mysql, const char *q, unsigned long length)
 {
     static atomic_ulong turns;
-    bool fails = key_of(q) == failing_key && ++turns == failing_turn;
+    bool fails = key_of(q) == failing_key && (++turns == failing_turn || failing_turn == 0);
     char refusal[128];
 
     dprintf(log_fd, "statement %d %u %.200s%c", fails, key_of(q), q, 0);

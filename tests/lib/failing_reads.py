@@ -70,21 +70,21 @@ def judge_statement(normal, got):
     reads = got.reads("statement")
     at = next(i for i, read in enumerate(reads) if read.failed)
     named = NAMES_STATEMENT.search(got.output)
-    repeated = any(later.key == reads[at].key for later in reads[at + 1 :])
+    repeated = any(later.key == reads[at].key and not later.failed for later in reads[at + 1 :])
     silent = not (named or repeated or OPTIONAL.search(reads[at].text))
     return find_fault(normal, got, named) or ("the error is dropped" if silent else None)
 
 
-def sweep_statements(run, normal, errors=ERRORS, turns=TURNS_MAX, rotate=False):
+def sweep_statements(run, normal, errors=ERRORS, turns=TURNS_MAX, rotate=False, lasting=False):
     """RUN takes environment variables, and returns a Result. ROTATE: each statement gets only one of the
-    ERRORS. Returns the faults."""
+    ERRORS. LASTING: it fails each time that it is sent. Returns the faults."""
     seen, faults, injected = collections.Counter(), [], 0
     for index, read in enumerate(normal.reads("statement")):
         seen[read.key] += 1
         if seen[read.key] > turns:
             continue
         for error in [errors[index % len(errors)]] if rotate else errors:
-            got = run(FAILING_STATEMENT=f"{read.key} {seen[read.key]} {error}")
+            got = run(FAILING_STATEMENT=f"{read.key} {0 if lasting else seen[read.key]} {error}")
             if not any(r.failed for r in got.reads("statement")):
                 continue  # this run needed fewer polls
             injected += 1

@@ -406,8 +406,9 @@ def test_init_waits_for_a_locked_table(group):
 
 
 @pytest.mark.parametrize("row", rows(ALWAYS) + rows(IN_CI, marks=pytest.mark.deep))
-def test_first_failure(group, row):
-    sweep(group, row, errors=[KILLED], turns=1)
+def test_lasting_failure(group, row):
+    """A verb that reads twice may get over one failure by chance."""
+    sweep(group, row, errors=[KILLED], turns=1, lasting=True)
 
 
 @pytest.mark.full
