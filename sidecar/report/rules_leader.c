@@ -10,7 +10,7 @@
 #include "util/format.h"
 #include "util/macro.h"
 
-#define LIST_REMEDY "galera-lease list says why each member does not lead"
+#define LIST_REMEDY "see each member's reason, in the table of galera-lease list"
 /* A holder that is not seen may still run its controller. So may one that the database has lost (R4). */
 #define OUTAGE_TEXT "no working controller has been seen for %s: "
 
@@ -85,15 +85,16 @@ static void add_outage_of_stop(const struct lease_facts *f, const struct rows_me
                holder->member.name, holder->why_not);
 }
 
-static void add_outage_of_start(const struct rows_member *m, uint64_t down_ms, struct lease_report *report)
+static void add_outage_of_start(const struct lease_facts *f, const struct rows_member *m, uint64_t down_ms,
+                                struct lease_report *report)
 {
     const struct member_start *start = &m->detail.start;
 
     report_add(report, REPORT_OUTAGE, NULL,
                FORMAT(REPORT_TEXT_SIZE,
                       "on %s, read the log (%s), and remove the cause. The members keep trying. To try at "
-                      "once: galera-lease switchover --to %s",
-                      m->member.name, start->log, m->member.name),
+                      "once: galera-lease switchover --lease %s --to %s",
+                      m->member.name, start->log, f->lease, m->member.name),
                OUTAGE_TEXT "%s on %s: %s", AGE(down_ms),
                start->repeated ? "starts fail in a row, the last one" : "the last start failed",
                m->member.name, start->cause);
@@ -124,7 +125,7 @@ static void find_outage(const struct lease_facts *f, struct lease_report *report
     if (stop_has_failed(f, holder) && holder->detail.down_ms > f->failover_ms)
         add_outage_of_stop(f, holder, report);
     else if (in_a_row || (idle && failed && failed->detail.start.epoch == f->context.row->version.epoch))
-        add_outage_of_start(failed, max_u64(failed->detail.down_ms, f->summary->unrenewed_ms), report);
+        add_outage_of_start(f, failed, max_u64(failed->detail.down_ms, f->summary->unrenewed_ms), report);
     else if (idle)
         add_outage_without_start(f, report);
 }

@@ -72,15 +72,14 @@ void rules_failover(const struct lease_facts *f, struct lease_report *report)
                    leader, (double)f->failover_ms / 1e3, name, (double)best->takeover_ms / 1e3);
 }
 
-/* The leader's start needs no proof. */
+/* The leader's start needs no proof, and a member that is not ready has a finding of its own. */
 static void note_unproven_starts(const struct lease_facts *f, struct lease_report *report)
 {
     char names[REPORT_TEXT_SIZE / 2] = "";
 
     FACTS_FOREACH_MEMBER (m, f)
-        if (m->detail.known && m->detail.start.result != START_GOOD && !member_status_start_failed(m) &&
-            member_status_state_char(&f->context, m) == 'f' &&
-            rows_member_reason(m) != ROWS_REASON_NEVER_LEADS)
+        if (m->detail.known && m->detail.start.result != START_GOOD &&
+            member_status_can_take_over(&f->context, m, UINT64_MAX))
             strbuf_append_item(
                 names, sizeof names,
                 FORMAT(128, "%s (%s)", m->member.name,
@@ -118,12 +117,14 @@ static void check_last_start(const struct lease_facts *f, const struct rows_memb
 
     if (!member_status_start_failed(m))
         return;
+    const char *switchover =
+        FORMAT(192, ": galera-lease switchover --lease %s --to %s", f->lease, m->member.name);
+
     report_add(report, REPORT_START_FAILED, m->member.name,
                FORMAT(REPORT_TEXT_SIZE,
                       "on that host, read the log (%s), and remove the cause. A good start there ends this "
-                      "warning: galera-lease switchover --lease %s --to %s. So does galera-lease alarm ack "
-                      "--lease %s --reason TEXT",
-                      start->log, f->lease, m->member.name, f->lease),
+                      "warning%s. So does galera-lease alarm ack --lease %s --reason TEXT",
+                      start->log, member_status_is_holder(&f->context, m) ? "" : switchover, f->lease),
                "its last start failed at %s (UTC): %s", start->at, start->cause);
 }
 
@@ -164,6 +165,9 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
     bool blocked =
         m->member.priority == 0 || rows_member_has_role(m, "boot") || rows_member_has_role(m, "fenced");
 
+    if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
+        member_status_is_holder(&f->context, m))
+        return; /* the outage has this reason */
     if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_NO_FILES)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.action ? f->local.action : STATUS_REMEDY, "it is not elected. %s",

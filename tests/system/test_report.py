@@ -208,7 +208,7 @@ STATES = {
     "crash-loop-cured": State(cure_crash_loop, "", OK, last_start=("good", "good")),
     "stop-fails": State(
         restart_with("bad-stop"),
-        "outage no-leader cannot-lead:m1",
+        "outage no-leader",
         FAIL,
         ("m1 keeps the lease", "10-mount failed with exit status 7", "journalctl -u galera-lease@"),
         "NoLeader ControllerNotStopped",

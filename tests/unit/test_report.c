@@ -100,7 +100,7 @@ static void test_failed_stop_is_an_outage_after_the_bound(void **state)
     holder->detail.down_ms = BOUND_MS;
     assert_string_equal(codes(), "no-leader, cannot-lead");
     holder->detail.down_ms++;
-    assert_string_equal(codes(), "outage, no-leader, cannot-lead");
+    assert_string_equal(codes(), "outage, no-leader");
 }
 
 static void test_failed_standby_is_not_ready_until_acknowledged(void **state)
