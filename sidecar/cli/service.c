@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cli/sandbox.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "systemd/unit_info.h"
 #include "systemd/unit_name.h"
 #include "util/cleanup.h"
@@ -67,33 +67,13 @@ struct service service_read(const struct config *c)
     return s;
 }
 
-static json_t *read_status(const struct config *c, bool only_fresh)
-{
-    long long age_s;
-    bool fresh = false;
-    json_auto_t *status = status_file_read(c, &age_s, &fresh);
-
-    return fresh || !only_fresh ? steal_ptr(status) : NULL;
-}
-
-json_t *service_read_fresh_status(const struct config *c)
-{
-    return read_status(c, true);
-}
-
-json_t *service_read_last_status(const struct config *c)
-{
-    return read_status(c, false);
-}
-
 /* It may run in a shell, or in a custom unit from before the package. */
 int service_refuse_other_sidecar(const struct config *c, const struct service *service)
 {
     char path[64], cgroup[CGROUP_MAX] = "";
-    json_auto_t *status = service_read_fresh_status(c);
-    long long pid = json_integer_value(json_object_get(status, "pid"));
+    long long pid = local_status_fresh(c).pid;
 
-    if (!status)
+    if (pid == 0)
         return CLI_OK;
     snprintf(path, sizeof path, "/proc/%lld/cgroup", pid);
     int r = fsio_read(path, cgroup, sizeof cgroup, NULL);
@@ -110,9 +90,9 @@ int service_refuse_other_sidecar(const struct config *c, const struct service *s
 
 const char *service_read_role(const struct config *c, char ret[ROWS_WORD_MAX + 1])
 {
-    json_auto_t *status = service_read_fresh_status(c);
+    const struct local_status status = local_status_fresh(c);
 
-    snprintf(ret, ROWS_WORD_MAX + 1, "%s", status_file_text(status, "role"));
+    snprintf(ret, ROWS_WORD_MAX + 1, "%s", status.role);
     return ret;
 }
 
@@ -123,9 +103,9 @@ int service_await_start(const struct config *c)
     uint64_t name_until = boot_until + lease_timing_peer_timeout_ns(&c->timing);
 
     for (;; poll(NULL, 0, POLL_MS)) {
-        json_auto_t *status = service_read_last_status(c);
-        bool booting = !status || strcmp(status_file_text(status, "role"), "boot") == 0;
-        bool name_pending = json_is_false(json_object_get(status, "name_confirmed"));
+        const struct local_status status = local_status_running(c);
+        bool booting = !status.exists || strcmp(status.role, "boot") == 0;
+        bool name_pending = status.name_pending;
 
         if ((!booting && !name_pending) || clocks_boot_ns() > (name_pending ? name_until : boot_until))
             break;
@@ -144,12 +124,11 @@ int service_await_start(const struct config *c)
 
 bool service_lacks_network_rights(const struct config *c)
 {
-    json_auto_t *status = c->floating_ip.count > 0 ? service_read_fresh_status(c) : NULL;
-    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3,
-                                              (int)json_integer_value(json_object_get(status, "pid"))};
+    long long pid = c->floating_ip.count > 0 ? local_status_fresh(c).pid : 0;
+    struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, (int)pid};
     struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {0};
 
-    return status && syscall(SYS_capget, &header, rights) == 0 &&
+    return pid != 0 && syscall(SYS_capget, &header, rights) == 0 &&
            !(rights[0].effective & CAP_TO_MASK(CAP_NET_ADMIN)) && interfaces_may_change();
 }
 

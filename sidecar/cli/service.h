@@ -1,7 +1,5 @@
 #pragma once
 /* The sidecar's service. */
-#include <jansson.h>
-
 #include "config/config.h"
 #include "cli/cli.h"
 
@@ -30,10 +28,6 @@ int service_refuse_other_sidecar(const struct config *config, const struct servi
 
 /* Waits until the sidecar has checked its name and this host. CLI_FAILED: it has exited. */
 int service_await_start(const struct config *config);
-
-/* The status of the local sidecar, or NULL if none runs. The first also returns NULL if it is stale. */
-json_t *service_read_fresh_status(const struct config *config);
-json_t *service_read_last_status(const struct config *config);
 
 /* Did the running sidecar start in a sandbox that is too old for its floating IPs? */
 bool service_lacks_network_rights(const struct config *config);

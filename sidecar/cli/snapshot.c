@@ -6,11 +6,10 @@
 #include "cli/service.h"
 #include "db/blocking/report_read.h"
 #include "doctor/lease_facts.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/macro.h"
-#include "util/utf8.h"
 
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
 static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
@@ -107,7 +106,6 @@ static void find_obstacle(struct blocking *db, struct snapshot_report *r)
 int snapshot_make_report(const struct snapshot *s, const struct config *c, struct snapshot_report *r)
 {
     const struct listing listing = snapshot_listing(s, c);
-    json_auto_t *status = service_read_fresh_status(c);
 
     r->facts =
         (struct lease_facts){.context = {.row = &s->row, .ttl_ms = listing.ttl_ms, .freshness = s->freshness},
@@ -121,11 +119,10 @@ int snapshot_make_report(const struct snapshot *s, const struct config *c, struc
 
     if (code != CLI_OK)
         return code;
-    utf8_copy(r->reason, sizeof r->reason, status_file_text(status, "why_not_leader"));
-    utf8_copy(r->action, sizeof r->action, status_file_text(status, "action"));
+    r->local = local_status_fresh(c);
     lease_facts_add_host(
         &r->facts, c,
-        (struct local_sidecar){status != NULL, status_file_text(status, "role"), r->reason, r->action});
+        (struct local_sidecar){r->local.exists, r->local.role, r->local.why_not, r->local.action});
     if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);

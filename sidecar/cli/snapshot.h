@@ -2,6 +2,7 @@
 /* The lease and its members, read from the most current endpoint. No read waits for a stalled node. */
 #include "cli/cli.h"
 #include "cli/listing.h"
+#include "doctor/local_status.h"
 
 struct snapshot {
     struct blocking *db; /* open, for further reads on the same node */
@@ -24,7 +25,7 @@ struct snapshot_report {
     struct lease_summary summary;
     struct files_summary files;
     struct blocking_error obstacle;
-    char reason[ROWS_TEXT_MAX + 1], action[2 * ROWS_TEXT_MAX];
+    struct local_status local;
     struct lease_report report;
 };
 

@@ -14,7 +14,7 @@
 #include "cli/service.h"
 #include "doctor/check.h"
 #include "doctor/collect.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "hook/hook.h"
 #include "util/strbuf.h"
 
@@ -173,26 +173,20 @@ static void check_files(const struct cli_options *o, const struct config *c, str
 /* Only the sidecar knows of its rights, and of another machine that answers. */
 static void check_floating_ips(const struct config *c, struct findings *f)
 {
-    json_auto_t *status = c->floating_ip.count > 0 ? service_read_fresh_status(c) : NULL;
-    const json_t *reported = json_object_get(status, "floating_ip"),
-                 *list = json_object_get(reported, "addresses");
+    struct view_floating_ips reported = {0};
     struct start_problem problem;
 
+    if (c->floating_ip.count > 0)
+        reported = local_status_fresh(c).floating_ips;
     if (!config_find_floating_ip_problem(c, &problem))
-        start_problem_set(&problem, "%s\n%s", status_file_text(reported, "problem"),
-                          status_file_text(reported, "remedy"));
+        start_problem_set(&problem, "%s\n%s", reported.problem, reported.remedy);
     if (problem.reason[0]) {
         findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.reason);
         return;
     }
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *ip = json_array_get(list, i);
-
-        findings_add(f, FINDING_OK, "address", status_file_text(ip, "address"), NULL,
-                     json_is_true(json_object_get(ip, "present")) ? "is on %s"
-                                                                  : "goes to %s when this member leads",
-                     status_file_text(ip, "interface"));
-    }
+    for (const struct view_floating_ip *ip = reported.list; ip < reported.list + reported.count; ip++)
+        findings_add(f, FINDING_OK, "address", ip->address, NULL,
+                     ip->present ? "is on %s" : "goes to %s when this member leads", ip->interface);
 }
 
 static void collect_facts(const struct cli_options *o, const struct config *c, const char *password,

@@ -7,7 +7,7 @@
 #include "cli/membership.h"
 #include "cli/service.h"
 #include "db/sql/files_sql.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -131,10 +131,9 @@ static int print_stored(const struct files *f)
 
 static bool sidecar_may_store(const struct config *c)
 {
-    json_auto_t *status = service_read_last_status(c);
+    const struct local_status status = local_status_running(c);
 
-    return json_is_true(json_object_get(json_object_get(status, "sync"), "owner")) ||
-           strcmp(status_file_text(status, "holder"), c->member) == 0;
+    return status.sync.owner || strcmp(status.holder, c->member) == 0;
 }
 
 static int push(struct files_job *job)
@@ -225,13 +224,13 @@ static int seed(struct files_job *job)
 {
     struct files *f = &job->files;
     const struct config *c = f->config;
-    json_auto_t *status = service_read_last_status(c);
+    const struct local_status status = local_status_running(c);
     struct membership lease;
 
     if (c->sync.count == 0)
         return output_fail(CLI_USAGE, "%s has no option sync: galera-lease enable --sync PATH adds it",
                            c->file);
-    int r = check_seed(f, &lease, status != NULL);
+    int r = check_seed(f, &lease, status.exists);
     bool new_key = f->store.stored.state == SYNC_HEAD_WRONG_KEY || !f->has_key;
 
     if (r == CLI_OK && !f->has_key)
@@ -243,7 +242,7 @@ static int seed(struct files_job *job)
     if (new_key)
         output_error("the key is new. No other member can take over until it has it: scp -p %s HOST:%s",
                      f->settings.key_file, f->settings.key_file);
-    if (status && files_seed_is_due(f, &lease) && !(lease.retired && !lease.held)) {
+    if (status.exists && files_seed_is_due(f, &lease) && !(lease.retired && !lease.held)) {
         r = files_await_seed(f);
         return r == CLI_OK ? print_stored(f) : r;
     }

@@ -8,6 +8,7 @@
 
 #include "config/running.h"
 #include "doctor/collect.h"
+#include "doctor/local_status.h"
 #include "doctor/status_file.h"
 #include "hook/hook.h"
 #include "util/clocks.h"
@@ -16,50 +17,30 @@
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
-static void copy_status_text(const json_t *s, const char *key, char *buf, size_t size)
-{
-    snprintf(buf, size, "%s", status_file_text(s, key));
-    utf8_sanitise(buf);
-}
-
-/* Without the digests, only a reload shows what has changed. */
-static void find_changed_options(const json_t *s, const struct config *c, struct config_changes *ret)
-{
-    const json_t *names = json_object_get(json_object_get(s, "reload"), "waits_for_restart");
-
-    if (!s || config_running_compare(c, ret))
-        return;
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (json_is_string(json_array_get(names, i)))
-            strbuf_append_item(ret->need_restart, sizeof ret->need_restart,
-                               json_string_value(json_array_get(names, i)));
-}
-
 static void read_status(struct doctor_facts *facts)
 {
+    const struct config *c = facts->config;
+    const struct local_status s = local_status_running(c);
     struct doctor_host *h = &facts->host;
-    json_t *s = status_file_read(facts->config, &h->status_age_s, &h->status_fresh);
 
-    h->sidecar_running = s != NULL;
-    h->status_unknown = !s && status_file_is_unreadable(facts->config);
-    h->run_dir_full = status_file_disk_full(facts->config->run_dir);
-    h->pid = json_integer_value(json_object_get(s, "pid"));
-    h->guardian_up = json_is_true(json_object_get(s, "guardian"));
-    h->regression = json_is_true(json_object_get(s, "regression"));
-    h->units_changed = json_object_get(s, "units") &&
-                       strcmp(status_file_text(s, "units"), facts->config->controller_unit) != 0;
-    copy_status_text(s, "role", h->role, sizeof h->role);
-    copy_status_text(s, "why_not_leader", h->reason, sizeof h->reason);
-    copy_status_text(s, "action", h->action, sizeof h->action);
-    copy_status_text(json_object_get(s, "watchdog"), "fault", h->watchdog.fault, sizeof h->watchdog.fault);
-    copy_status_text(json_object_get(s, "watchdog"), "advice", h->watchdog.advice, sizeof h->watchdog.advice);
-    const json_t *health = json_object_get(s, "health_url");
-
-    if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
-        copy_status_text(health, "why", h->health_error, sizeof h->health_error);
-    h->controller_starting = json_is_true(json_object_get(s, "starting"));
-    find_changed_options(s, facts->config, &h->changes);
-    json_decref(s);
+    h->sidecar_running = s.exists;
+    h->status_fresh = s.fresh;
+    h->status_age_s = s.age_s;
+    h->status_unknown = !s.exists && status_file_is_unreadable(c);
+    h->run_dir_full = status_file_disk_full(c->run_dir);
+    h->pid = s.pid;
+    h->guardian_up = s.guardian_up;
+    h->regression = s.regression;
+    h->controller_starting = s.starting;
+    h->units_changed = s.names_units && strcmp(s.units, c->controller_unit) != 0;
+    utf8_copy(h->role, sizeof h->role, s.role);
+    utf8_copy(h->reason, sizeof h->reason, s.why_not);
+    utf8_copy(h->action, sizeof h->action, s.action);
+    utf8_copy(h->watchdog.fault, sizeof h->watchdog.fault, s.watchdog_fault);
+    utf8_copy(h->watchdog.advice, sizeof h->watchdog.advice, s.watchdog_advice);
+    utf8_copy(h->health_error, sizeof h->health_error, s.health_error);
+    if (s.exists && !config_running_compare(c, &h->changes)) /* then only a reload shows what has changed */
+        utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);
 }
 
 /* The process hook records the path of its controller's log. */

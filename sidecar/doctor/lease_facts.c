@@ -2,7 +2,7 @@
 
 #include "db/blocking/report_read.h"
 #include "db/sql/verb_sql.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
@@ -27,6 +27,21 @@ static void read_bar(struct blocking *db, const char *lease, struct lease_summar
     utf8_copy(s->retired_at, sizeof s->retired_at, table_text(t, 0, RETIRED_AT));
 }
 
+/* What a fresh status says replaces this member's row: a worker that hangs or fails cannot update that. */
+static void update_own_files(const struct config *c, struct files_summary *summary)
+{
+    const struct local_sync sync = local_status_fresh(c).sync;
+    struct files_member own = {.unstored = sync.changes_wait, .unstored_ms = sync.unstored_ms};
+
+    if (!sync.runs)
+        return;
+    utf8_copy(own.name, sizeof own.name, c->member);
+    utf8_copy(own.remedy, sizeof own.remedy, sync.problem.remedy);
+    if (own.remedy[0]) /* else it passes by itself */
+        utf8_copy(own.problem, sizeof own.problem, sync.problem.reason);
+    files_summary_set_member(summary, &own);
+}
+
 /* The history comes last: a lock on it must not use up the time of the other reads. */
 void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
                       struct lease_summary *summary, struct files_summary *files)
@@ -37,7 +52,7 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
     memset(files, 0, sizeof *files);
     if (row->syncs || c->sync.count > 0) {
         files_summary_read(db, c->name, files);
-        status_file_update_files(c, files);
+        update_own_files(c, files);
     }
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);

@@ -9,7 +9,6 @@
 
 #include "util/fsio.h"
 #include "util/unreadable.h"
-#include "util/utf8.h"
 
 #define STATUS_FILE_MAX 32768
 
@@ -73,24 +72,6 @@ const char *status_file_text(const json_t *status, const char *key)
     const char *text = json_string_value(json_object_get(status, key));
 
     return text ? text : "";
-}
-
-void status_file_update_files(const struct config *c, struct files_summary *summary)
-{
-    long long age_s;
-    bool fresh = false;
-    json_auto_t *status = status_file_read(c, &age_s, &fresh);
-    const json_t *sync = json_object_get(status, "sync");
-    struct files_member own = {.unstored = json_is_integer(json_object_get(sync, "unstored_ms")),
-                               .unstored_ms = (uint64_t)status_integer(sync, "unstored_ms")};
-
-    if (!sync || !fresh)
-        return;
-    utf8_copy(own.name, sizeof own.name, c->member);
-    utf8_copy(own.remedy, sizeof own.remedy, status_file_text(sync, "remedy"));
-    if (own.remedy[0]) /* else it passes by itself */
-        utf8_copy(own.problem, sizeof own.problem, status_file_text(sync, "problem"));
-    files_summary_set_member(summary, &own);
 }
 
 bool status_file_disk_full(const char *directory)

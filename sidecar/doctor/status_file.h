@@ -4,7 +4,6 @@
 #include <stdbool.h>
 
 #include "config/config.h"
-#include "db/report/files_summary.h"
 
 /*
  * Returns the status if its pid is alive, else NULL. The caller must json_decref() it. @ret_age_s: by the
@@ -14,9 +13,6 @@ json_t *status_file_read(const struct config *config, long long *ret_age_s, bool
 
 /* A string of the status; "" if it is missing. Not sanitised. */
 const char *status_file_text(const json_t *status, const char *key);
-
-/* What a fresh status says replaces this member's row: a worker that hangs or fails cannot update that. */
-void status_file_update_files(const struct config *config, struct files_summary *summary);
 
 /* Is @directory full? Then even a healthy sidecar cannot write there. */
 bool status_file_disk_full(const char *directory);

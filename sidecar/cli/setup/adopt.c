@@ -6,6 +6,7 @@
 
 #include "cli/setup/plan.h"
 #include "cli/service.h"
+#include "doctor/local_status.h"
 #include "state/adoption.h"
 #include "state/state.h"
 #include "util/cleanup.h"
@@ -20,31 +21,27 @@ static bool sidecar_runs(const struct config *c)
 }
 
 /* False: the sidecar has not decided yet. */
-static bool print_outcome(const json_t *status, const char *name)
+static bool print_outcome(const struct local_status *status, const char *name)
 {
-    const json_t *adoption = json_object_get(status, "adoption");
-    const char *refusal = json_string_value(json_object_get(adoption, "refusal"));
-
-    if (!adoption)
+    if (!status->adoption.asked)
         printf("%s is not taken over: an earlier sidecar has crashed. It is stopped, unless this host still "
                "has the lease: galera-lease status shows that\n",
                name);
-    else if (refusal)
+    else if (status->adoption.refusal[0])
         printf("the controller is not taken over while it runs: %s. It is stopped now, and the leader will "
                "start it\n",
-               refusal);
-    else if (json_is_true(json_object_get(adoption, "done")))
-        printf("%s keeps running, and the lease controls it now, with epoch %lld\n", name,
-               json_integer_value(json_object_get(status, "epoch")));
+               status->adoption.refusal);
+    else if (status->adoption.done)
+        printf("%s keeps running, and the lease controls it now, with epoch %lld\n", name, status->epoch);
     else
         return false;
     return true;
 }
 
 /* False: the sidecar does not wait for R4. */
-static bool print_watch_notice(const json_t *status)
+static bool print_watch_notice(const struct local_status *status)
 {
-    long long ms = json_integer_value(json_object_get(json_object_get(status, "adoption"), "watch_left_ms"));
+    long long ms = status->adoption.watch_left_ms;
 
     if (ms <= 0)
         return false;
@@ -63,12 +60,12 @@ static void await_outcome(const struct config *c, const char *name)
 
     while (clocks_boot_ns() < until) {
         poll(NULL, 0, POLL_MS);
-        json_auto_t *status = service_read_fresh_status(c);
+        const struct local_status status = local_status_fresh(c);
 
-        if (status) {
-            if (print_outcome(status, name))
+        if (status.exists) {
+            if (print_outcome(&status, name))
                 return;
-            watch_printed = watch_printed || print_watch_notice(status);
+            watch_printed = watch_printed || print_watch_notice(&status);
         } else if (!service_read(c).running) {
             break;
         }

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "config/running.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "net/neighbour.h"
 #include "net/owned.h"
 #include "util/cleanup.h"
@@ -206,13 +206,12 @@ void floating_ip_setup_plan_takeover(struct plan *plan, struct floating_ip_setup
 
 static bool leader_lacks_address(const struct config *c)
 {
-    json_auto_t *status = service_read_fresh_status(c);
-    const json_t *list = json_object_get(json_object_get(status, "floating_ip"), "addresses");
+    const struct local_status status = local_status_fresh(c);
     size_t present = 0;
 
-    for (size_t i = 0; i < json_array_size(list); i++)
-        present += json_is_true(json_object_get(json_array_get(list, i), "present"));
-    return strcmp(status_file_text(status, "role"), "leader") == 0 && present < c->floating_ip.count;
+    for (size_t i = 0; i < status.floating_ips.count; i++)
+        present += status.floating_ips.list[i].present;
+    return strcmp(status.role, "leader") == 0 && present < c->floating_ip.count;
 }
 
 static int await_addresses(void *context)

@@ -4,6 +4,7 @@
 #include "cli/service.h"
 #include "cli/setup/units.h"
 #include "controller/unit.h"
+#include "doctor/local_status.h"
 #include "state/state.h"
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
@@ -145,9 +146,9 @@ static bool keeps_legacy_drop_in(const struct config *c, const struct units *uni
 
 void units_plan_gate(struct plan *plan, const struct config *c, struct units *units, bool reload)
 {
-    json_auto_t *status = service_read_last_status(c);
-    const char *sidecar_units = json_string_value(json_object_get(status, "units"));
-    bool write_gates = !keeps_legacy_drop_in(c, units, status && !sidecar_units);
+    const struct local_status status = local_status_running(c);
+    const char *sidecar_units = status.names_units ? status.units : NULL;
+    bool write_gates = !keeps_legacy_drop_in(c, units, status.exists && !sidecar_units);
 
     units->config = c;
     if (write_gates && any_runs_ungated(units))
@@ -159,7 +160,7 @@ void units_plan_gate(struct plan *plan, const struct config *c, struct units *un
     if (sidecar_units)
         plan_call_with_path(plan, unit_gate_resume, c->run_dir);
     report_former_units(c, &units->set);
-    if (status && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
+    if (status.exists && (!sidecar_units || strcmp(sidecar_units, c->controller_unit) != 0))
         printf(
             "the running sidecar does not control these units yet. Type: systemctl restart galera-lease@%s\n",
             c->name);

@@ -14,7 +14,7 @@
 #include "cli/setup/service_files.h"
 #include "cli/setup/units.h"
 #include "controller/unit.h"
-#include "doctor/status_file.h"
+#include "doctor/local_status.h"
 #include "net/owned.h"
 #include "schema/schema.h"
 #include "util/cleanup.h"
@@ -43,7 +43,7 @@ static int read_host(struct disable *d)
 {
     const struct config *c = &d->config;
     char role[ROWS_WORD_MAX + 1];
-    json_auto_t *status = service_read_last_status(c);
+    const struct local_status status = local_status_running(c);
 
     units_deinit(&d->units);
     int r = c->controller_unit[0] ? units_read(d->options, c->controller_unit, &d->units) : CLI_OK;
@@ -51,7 +51,7 @@ static int read_host(struct disable *d)
     if (r != CLI_OK)
         return r;
     d->service = service_read(c);
-    d->sidecar_can_detach = !status || json_object_get(status, "units");
+    d->sidecar_can_detach = !status.exists || status.names_units;
     d->facts = (struct departure_facts){
         .member = c->member,
         .has_units = d->units.set.count > 0,
@@ -192,15 +192,11 @@ static int push_files(void *context)
 /* The problem may be a limit on the rate, or may be over. So a push decides. */
 static void plan_push_if_failing(struct plan *plan, struct disable *d)
 {
-    json_auto_t *status = service_read_fresh_status(&d->config);
-    const json_t *sync = json_object_get(status, "sync");
-    char problem[SYNC_TEXT_SIZE];
+    const struct local_sync sync = local_status_fresh(&d->config).sync;
 
-    d->had_files = d->had_files || (sync && d->facts.leads);
-    if (utf8_copy(problem, sizeof problem, status_file_text(sync, "problem")) > 0 &&
-        strcmp(status_file_text(sync, "state"), "unstored") == 0 &&
-        (d->facts.leads || json_is_true(json_object_get(sync, "owner"))))
-        plan_call(plan, push_files, d, "store the files first: %s", problem);
+    d->had_files = d->had_files || (sync.runs && d->facts.leads);
+    if (sync.problem.reason[0] && sync.unstored && (d->facts.leads || sync.owner))
+        plan_call(plan, push_files, d, "store the files first: %s", sync.problem.reason);
 }
 
 /* The controller is going to run on this host's files. */

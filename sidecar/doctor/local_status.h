@@ -1,0 +1,42 @@
+#pragma once
+/*
+ * status.json, decoded for the verbs that act on it. report/view_json.c writes it. The sidecar may have any
+ * released version: a field that it lacks is zero. Texts are sanitised.
+ */
+#include "config/config.h"
+#include "report/view.h"
+
+struct local_status {
+    bool exists; /* false: there is no such status, and all fields are zero */
+    bool fresh;
+    long long pid, age_s, epoch;
+    char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1];
+    char why_not[VIEW_TEXT_MAX], action[VIEW_LONG_TEXT_MAX];
+    bool guardian_up, regression, starting, name_pending;
+    char health_error[VIEW_TEXT_MAX]; /* empty: healthy, or not asked */
+
+    bool names_units; /* 0.1.0 does not */
+    char units[VIEW_UNITS_MAX];
+
+    char reload_error[VIEW_LONG_TEXT_MAX], waits_for_restart[VIEW_LONG_TEXT_MAX]; /* "a, b" */
+    char watchdog_fault[VIEW_TEXT_MAX], watchdog_advice[VIEW_LONG_TEXT_MAX];
+    struct view_floating_ips floating_ips;
+
+    struct {
+        bool asked, done;
+        char refusal[VIEW_TEXT_MAX];
+        long long watch_left_ms;
+    } adoption;
+
+    struct local_sync {
+        bool runs, owner, missed_flush, push_ok;
+        bool stored, unstored; /* its state */
+        bool changes_wait;     /* for unstored_ms */
+        uint64_t unstored_ms, snapshot, done_bytes, total_bytes, push_ns;
+        struct sync_problem problem;
+    } sync;
+};
+
+struct local_status local_status_fresh(const struct config *config);   /* of a sidecar that answers */
+struct local_status local_status_running(const struct config *config); /* ... or at least runs */
+struct local_status local_status_last(const struct config *config);    /* ... or has ended */
