@@ -38,7 +38,8 @@ def pair(group):
         m.command = hook_script(
             m, "controller", f"[ ! -e {m.dir}/bad-program ] || exit 9\nexec {m.command}\n"
         )
-        use_sockets(m)
+        if not group.lab.standalone:
+            use_sockets(m)
     first, second = group.init().members
     start_leader(first)
     start_follower(second)
