@@ -64,6 +64,8 @@ const char *unreadable_remedy(const struct unreadable *file)
 {
     if (file->forbidden)
         return "run this as root";
+    if (file->error == EISDIR)
+        return "a file is expected there: correct the path";
     if (file->error == EBADMSG)
         return "a running sidecar writes it again. If none runs, remove it";
     return "remove the cause, and repeat this. The system's log may show it: journalctl -e";

@@ -144,7 +144,7 @@ def broken_standbys(site, damage, repair):
         yield leader, standbys
 
 
-def drill(site, leader):
+def run_drill(site, leader):
     """Returns the exit status, and the row of each host."""
     done = site.run(leader, "drill --yes --json", check=False, timeout=300)
     print(done.stderr, done.stdout)
@@ -164,9 +164,8 @@ def test_check_warns_beforehand(site, way):
 
 @pytest.mark.full
 def test_check_warns_of_stopped_sidecars(site):
-    """They have left the list of members, so the warning names no standby."""
-    with broken_standbys(site, "systemctl stop galera-lease@site", RESTART) as (leader, _):
-        site.wait_warning(leader, [leader], "no other member could lead")
+    with broken_standbys(site, "systemctl stop galera-lease@site", RESTART) as (leader, standbys):
+        site.wait_warning(leader, standbys, "The sidecar was stopped")
     site.wait_members()
     site.wait_no_warning(leader)
 
@@ -177,7 +176,7 @@ def test_drill_finds_what_only_a_start_can(site, way):
     try:
         # The restart ends the back-off, which would double from test to test.
         with broken_standbys(site, damage, f"{repair} && {RESTART}") as (leader, standbys):
-            status, rows = drill(site, leader)
+            status, rows = run_drill(site, leader)
             assert status == 1 and rows[leader.name]["result"] == "passed"
             for row in (rows[machine.name] for machine in standbys):
                 assert row["result"] == "failed" and row["moved"] and cause in row["reason"]
@@ -195,7 +194,7 @@ def test_drill_finds_damaged_contents(site):
         damage = "DELETE FROM galera_lease.file_chunk WHERE lease = 'site' AND size > 30000"
         leader.run(f'mariadb -e "{damage}"')
         try:
-            status, rows = drill(site, leader)
+            status, rows = run_drill(site, leader)
             assert status == 1 and [rows[machine.name]["result"] for machine in standbys] == ["failed"] * 2
             site.wait_warning(leader, standbys, "logo is missing or damaged")
         finally:
@@ -209,10 +208,10 @@ def test_good_drill_ends_the_warning(site):
     """The repair does not end it, and neither does a restart of the sidecar."""
     cause, damage, repair = FOUND_BY_A_START["failing_hook"]
     with broken_standbys(site, damage, f"{repair} && {RESTART}") as (leader, standbys):
-        assert drill(site, leader)[0] == 1
+        assert run_drill(site, leader)[0] == 1
     site.wait_members()
     site.wait_warning(leader, standbys, cause)
-    status, rows = drill(site, leader)
+    status, rows = run_drill(site, leader)
     assert status == 0 and [row["result"] for row in rows.values()] == ["passed"] * 3
     site.wait_no_warning(leader)
 

@@ -289,5 +289,7 @@ def test_valid_name_is_accepted(directory, value):
 
 
 def test_unreadable_configuration_is_reported(directory):
-    for path in (directory / "none", directory):
-        assert run("run", "--check-config", "--config", str(path)) == (2, "", f"{path}: cannot be read\n")
+    missing = directory / "none"
+    assert run("run", "--check-config", "--config", str(missing)) == (2, "", f"{missing}: cannot be read\n")
+    code, _, error = run("run", "--check-config", "--config", str(directory))
+    assert code == 2 and error.startswith(f"{directory}: cannot be read\n") and "Is a directory" in error

@@ -19,6 +19,9 @@ static int open_with_marked_row(void **state)
     *state = open_as("root", NULL, true, &error);
     assert_non_null(*state);
     assert_int_equal(schema_apply(*state, &plan, step, &error), SCHEMA_OK);
+    blocking_close(*state); /* the connection of an installation repeats a query after a lock timeout */
+    *state = open_as("root", NULL, true, &error);
+    assert_non_null(*state);
     exec_expect(*state, SET_ROW("state = 'held', nonce = 'a', mark = 'a'"), 0);
     return 0;
 }
