@@ -2,11 +2,13 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "daemon/node.h"
 #include "hook/backup.h"
+#include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
@@ -106,9 +108,9 @@ static uint64_t add_text(uint64_t hash, const char *text)
 
 static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
 {
-    const uint64_t numbers[] = {d->failover_ms, d->start.epoch, d->start.result,
-                                down_since_ns / LEASE_NS_PER_S};
-    uint64_t hash = hash_bytes(HASH_INIT, numbers, sizeof numbers);
+    uint64_t hash =
+        hash_text(FORMAT(80, "%" PRIu64 " %" PRIu64 " %s %" PRIu64, d->failover_ms, d->start.epoch,
+                         start_result_name(d->start.result), down_since_ns / LEASE_NS_PER_S));
 
     for (size_t i = 0; i < SETTINGS; i++)
         hash = add_text(hash + d->settings[i].known, d->settings[i].text);

@@ -221,9 +221,8 @@ static int apply_missing(struct schema_work *w, struct schema_lock *lock)
     bool proven = false;
 
     for (;;) {
-        int r = check_preconditions(w);
-
-        r = sink_require_reads(w->sink) ?: r;
+        int verdict = check_preconditions(w);
+        int r = sink_require_reads(w->sink) ?: verdict;
 
         if (r == 0 && !proven)
             r = schema_proof_test_replication(w->sink, w->plan);
@@ -272,6 +271,9 @@ int schema_apply(struct blocking *db, const struct schema_plan *plan, char *ret_
         schema_password_others_report(&sink, plan);
     schema_survey_deinit(&work.survey);
     schema_lock_release(&lock);
-    r = sink_require_reads(&sink) ?: r;
+    int read_failure = sink_require_reads(&sink);
+
+    if (read_failure != 0)
+        return read_failure;
     return r == 0 ? schema_proof_test_guard(&sink) : r;
 }

@@ -108,7 +108,10 @@ FOUND_BY_A_START = {
 HARMLESS = {
     "files_deleted": (f"rm -rf {SETTINGS}", "true"),
     "file_edited": (f"echo nonsense >{PAGE} && chmod 0 {PAGE}", "true"),
-    "directory_for_file": (f"rm -rf {SETTINGS} && mkdir -p {SETTINGS}/haproxy.cfg", "true"),
+    "directory_for_file": (
+        f"rm -rf {SETTINGS} && mkdir -p {SETTINGS}/haproxy.cfg",
+        f"[ -f {SETTINGS}/haproxy.cfg ] || rmdir {SETTINGS}/haproxy.cfg",
+    ),
     "copy_of_hook": (f"echo nonsense >{HOOK}.bak", f"rm {HOOK}.bak"),
 }
 IN_CI = ("old_dump", "hook_not_executable", "config_lacks_address", "no_certificate")

@@ -35,6 +35,7 @@ VERBS = {
     "selftest": [],
     "step-down": ["--reason", "test"],
     "switchover": [],
+    "drill": [],
     "restart": [],
     "stop": ["--reason", "test"],
     "start": [],

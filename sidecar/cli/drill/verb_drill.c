@@ -298,7 +298,7 @@ int verb_drill(const struct cli_options *o)
         return output_verb_fail(CLI_FAILED, "drill", "cannot get random bytes: %m");
     job.id |= 1; /* other requests have 0 */
     job.options = *o;
-    job.options.timeout_ns = QUERY_LIMIT_NS;
+    job.options.timeout_ns = o->timeout_given ? min_u64(o->timeout_ns, QUERY_LIMIT_NS) : QUERY_LIMIT_NS;
     job.times =
         drill_times(&job.config, session_stop_time_ns(&job.config), o->timeout_given ? o->timeout_ns : 0);
     r = plan_and_run(&job);
