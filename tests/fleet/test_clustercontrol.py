@@ -77,7 +77,8 @@ def test_documented_setup_fails_over(site):
     write(first, "etc/cmon/templates/my.cnf.galera", "[mysqld]\n")
     assert [active_unit_count(m) for m in site.machines] == [UNIT_COUNT, 0, 0]
     shown = re.search(r"(?ms)^```\n(.*?)^```", DOC_TEXT)[1].replace("10.0.0.", ADDRESS).replace("node", "h")
-    assert without_figures(run_block(first, "list")) == without_figures(shown)
+    # A member publishes its last start after its first heartbeat.
+    wait_for("that list", lambda: without_figures(run_block(first, "list")) == without_figures(shown), 10)
     first.run("galera-lease check")
     site.wait_web_interface(others[1], first)
     redirect = others[0].run("curl -s -o /dev/null -w '%{redirect_url}' http://localhost:8008/redirect")
