@@ -96,7 +96,7 @@ static bool read_identity(struct link *link, struct worker_result *result)
     return true;
 }
 
-/* Without the lease rules, a missing schema is an answer. A lock timeout is none. */
+/* Without the lease rules, a missing schema is an answer. A lock timeout is a failure. */
 static bool read_schema_version(struct link *link, struct worker_result *result)
 {
     _cleanup_(table_freep) struct table *table = NULL;
