@@ -3,21 +3,9 @@
 #include "util/macro.h"
 
 #define READ_EVERY_NS     SYNC_S
-#define SETTLE_NS         (100 * SYNC_MS) /* between the two scans of a snapshot */
-#define TORN_AFTER_NS     SYNC_S
 #define RECHECK_NS        (10 * SYNC_S)
 #define RECHECK_SOON_NS   (2 * SYNC_S) /* after a new head, or a failed check */
 #define UNSTORED_ALARM_NS (30 * SYNC_S)
-
-/* No step for now. */
-#define NOTHING ((struct sync_step){.kind = SYNC_WAIT})
-
-static const struct sync_problem foreign_files = {
-    "The controller runs here on files that differ from the stored ones, so nothing is stored",
-    "To keep this host's files: galera-lease files seed. To get the stored ones: galera-lease restart"};
-static const struct sync_problem too_fast = {
-    "The synced files change faster than 128 KB/s, so pushes are delayed",
-    "Exclude logs and caches with sync_exclude. galera-lease files shows what changes"};
 
 enum sync_plan protocol_plan(const struct sync_record *r, const struct sync_seed *seed,
                              const struct sync_stored *s)
@@ -50,18 +38,6 @@ void protocol_amend_saved_state(const struct sync_record *r, struct lease_saved_
     saved->mid_promote = saved->mid_promote || r->applying;
 }
 
-/* Another member may have the same number: after lost commits, or if our record is a copy of its own. */
-static bool is_our_epoch(const struct sync_protocol *p, uint64_t epoch)
-{
-    return epoch != 0 && epoch == p->stored.epoch && !p->stored.other_holder;
-}
-
-static struct sync_step save_record(struct sync_protocol *p)
-{
-    p->record_dirty = true;
-    return (struct sync_step){.kind = SYNC_SAVE};
-}
-
 static struct sync_step read_causally(struct sync_protocol *p)
 {
     p->needs_causal_read = true;
@@ -71,7 +47,7 @@ static struct sync_step read_causally(struct sync_protocol *p)
 /* ------------------------------------------------------------------ moving the head */
 
 /* Makes this host the owner in the current epoch. */
-static struct sync_step make_commit(const struct sync_protocol *p, enum sync_plan plan, bool snapshot)
+struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_plan plan, bool snapshot)
 {
     const struct sync_record *r = &p->record;
     struct sync_position position = {p->stored.epoch, head_position(p).number, sync_writer_of(r->host)};
@@ -98,7 +74,7 @@ static struct sync_step make_commit(const struct sync_protocol *p, enum sync_pla
 }
 
 /* The answer may be lost. So the record must first say that this position can be ours. */
-static struct sync_step send_commit(struct sync_protocol *p, struct sync_step step)
+struct sync_step protocol_send_commit(struct sync_protocol *p, struct sync_step step)
 {
     struct sync_record *r = &p->record;
     struct sync_position position = sync_lineage_end(&step.head.lineage);
@@ -170,10 +146,10 @@ static struct sync_step finish_start(struct sync_protocol *p)
                                   .seeds = t->plan == SYNC_PLAN_SEED || t->restoring,
                                   .verify = own_files || t->head_damaged,
                                   .final = true};
-    struct sync_step step = make_commit(p, t->plan, own_files || t->restoring);
+    struct sync_step step = protocol_make_commit(p, t->plan, own_files || t->restoring);
 
     step.ends_restore = step.ends_restore || t->restoring || t->restore_failed;
-    return send_commit(p, step);
+    return protocol_send_commit(p, step);
 }
 
 /*
@@ -201,114 +177,6 @@ static struct sync_step next_for_start(struct sync_protocol *p)
     return save_record(p);
 }
 
-/* ------------------------------------------------------------------ pushing */
-
-static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_plan plan)
-{
-    bool all = plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED || p->seed.present;
-
-    if (p->now_ns < p->scan.due_ns)
-        return NOTHING;
-    return (struct sync_step){.kind = SYNC_SCAN,
-                              .paths = all ? SYNC_PATHS_CONFIGURED : SYNC_PATHS_OF_HEAD,
-                              .seeds = plan == SYNC_PLAN_SEED,
-                              .verify = p->verify || (plan != SYNC_PLAN_KEEP && p->scan.first_ns == 0),
-                              .final = p->flush_ns != 0};
-}
-
-static struct sync_step scan_again(struct sync_protocol *p, uint64_t at_ns)
-{
-    p->scan.fresh = false;
-    p->scan.due_ns = min_u64(p->scan.due_ns, at_ns);
-    return NOTHING;
-}
-
-static struct sync_step push(struct sync_protocol *p, enum sync_plan plan, bool allowed)
-{
-    struct sync_scan *c = &p->scan;
-    bool same = plan == SYNC_PLAN_KEEP && sync_id_equal(&c->root, &p->stored.head.root) && c->new_bytes == 0;
-    bool urgent = p->flush_ns != 0 || plan == SYNC_PLAN_SEED;
-
-    if (!c->fresh)
-        return scan_if_due(p, plan);
-    if (same && !(p->stored.head.torn && c->steady && allowed)) {
-        protocol_mark_stored(p);
-        return NOTHING;
-    }
-    if (!same && p->unstored_since_ns == 0)
-        p->unstored_since_ns = c->began_ns;
-    if (!allowed)
-        return scan_again(p, LEASE_NEVER);
-    if (c->first_ns == 0)
-        c->first_ns = c->began_ns;
-    if (!c->steady && p->now_ns - c->first_ns < TORN_AFTER_NS)
-        return scan_again(p, p->flush_ns != 0 ? p->now_ns : p->now_ns + SETTLE_NS);
-    /* A snapshot that is larger than a whole burst waits only until the earlier ones are paid for. */
-    uint64_t allowed_ns = min_u64(p->paid_until_ns, sub_u64(paid_until_after_commit_ns(p), BURST_NS));
-
-    if (!urgent && allowed_ns > p->now_ns) {
-        protocol_mark_blocked(p, &too_fast);
-        p->rate_limited = true;
-        c->due_ns = c->rested_ns = allowed_ns;
-        return scan_again(p, c->rested_ns);
-    }
-    return send_commit(p, make_commit(p, plan, true));
-}
-
-static struct sync_step prove_snapshot(struct sync_protocol *p)
-{
-    const struct sync_head *h = &p->stored.head;
-
-    if (p->candidate == 0 && !h->torn && h->proven != head_position(p).number) {
-        p->candidate = head_position(p).number;
-        p->candidate_since_ns = p->now_ns;
-    }
-    if (p->candidate == 0 || p->now_ns - p->candidate_since_ns < p->proof_ns)
-        return NOTHING;
-    struct sync_step step = make_commit(p, SYNC_PLAN_KEEP, false);
-
-    step.head.proven = p->candidate;
-    return send_commit(p, step);
-}
-
-/* A start that has never been healthy may have damaged the files. They must not become the head. */
-static struct sync_step next_for_owner(struct sync_protocol *p, bool our_epoch)
-{
-    uint64_t epoch = p->stored.epoch;
-    bool trusted =
-        (our_epoch && (p->order.healthy || p->order.task == LEASE_FILES_FLUSH)) || p->request_ns != 0;
-
-    if (our_epoch && head_position(p).epoch != epoch && !p->order.stalled) /* an adoption */
-        return send_commit(p, make_commit(p, SYNC_PLAN_KEEP, false));
-    if (head_position(p).epoch == epoch && trusted && p->record.push_epoch != epoch) {
-        p->record.push_epoch = epoch;
-        p->scan.due_ns = 0;
-        return save_record(p);
-    }
-    if (!is_our_epoch(p, p->record.push_epoch))
-        protocol_end_flush(p, false);
-    bool allowed = is_our_epoch(p, p->record.push_epoch) && !p->order.stalled;
-    struct sync_step step = push(p, SYNC_PLAN_KEEP, allowed);
-
-    if (step.kind != SYNC_WAIT || !allowed || p->flush_ns != 0)
-        return step;
-    if (p->prune_due)
-        return (struct sync_step){.kind = SYNC_PRUNE, .epoch = epoch, .keep = p->candidate};
-    return our_epoch && p->order.healthy ? prove_snapshot(p) : NOTHING;
-}
-
-/* An adoption or a resume has not waited for the files. We own them only if they equal the head. */
-static struct sync_step take_over_if_equal(struct sync_protocol *p)
-{
-    if (!p->scan.fresh)
-        return scan_if_due(p, SYNC_PLAN_KEEP);
-    if (sync_id_equal(&p->scan.root, &p->stored.head.root))
-        return send_commit(p, make_commit(p, SYNC_PLAN_APPLY, false));
-    protocol_mark_blocked(p, &foreign_files);
-    protocol_end_flush(p, false);
-    return scan_again(p, LEASE_NEVER);
-}
-
 /* ------------------------------------------------------------------ choosing */
 
 static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan plan)
@@ -318,11 +186,11 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
     bool our_start = our_epoch || is_our_epoch(p, sync_lineage_end(&r->stored).epoch);
 
     if (plan == SYNC_PLAN_KEEP)
-        return next_for_owner(p, our_epoch);
+        return protocol_next_for_owner(p, our_epoch);
     if ((plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED) && our_start)
-        return push(p, plan, !p->order.stalled);
+        return protocol_push(p, plan, !p->order.stalled);
     if (plan == SYNC_PLAN_APPLY && our_epoch && !r->applying)
-        return take_over_if_equal(p);
+        return protocol_take_over_if_equal(p);
 
     protocol_end_flush(p, p->request_ns == 0 && (plan == SYNC_PLAN_OFF || plan == SYNC_PLAN_UNSEEDED));
     p->scan.fresh = false;
@@ -403,7 +271,7 @@ static void alarm_if_blocked(struct sync_protocol *p)
 {
     if (p->order.stalled && p->blocked_since_ns != 0) /* a schema change is routine */
         p->blocked_since_ns = p->now_ns;
-    p->rate_noted = p->rate_noted && (p->rate_limited || p->now_ns < p->paid_until_ns);
+    p->rate_noted = p->rate_noted && (p->rate_limited || p->now_ns < p->pace.paid_until_ns);
     if (p->blocked_since_ns == 0 || p->now_ns - p->blocked_since_ns < UNSTORED_ALARM_NS ||
         (p->rate_limited ? p->rate_noted : p->unstored_noted))
         return;

@@ -15,6 +15,7 @@
 
 #include "core/message.h"
 #include "sync/head.h"
+#include "sync/pace.h"
 #include "sync/status.h"
 
 enum sync_step_kind {
@@ -138,7 +139,7 @@ struct sync_protocol {
     uint64_t unstored_since_ns, blocked_since_ns;
     bool unstored_noted, regression_noted;
     uint64_t candidate, candidate_since_ns; /* the snapshot that may become the proven one */
-    uint64_t paid_until_ns;                 /* for the limit on the rate */
+    struct sync_pace pace;                  /* the limit on the rate */
     bool rate_limited;                      /* that limit is the problem */
     bool rate_noted;                        /* it has raised an alarm since the rate was last unused */
 

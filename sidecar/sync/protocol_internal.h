@@ -1,15 +1,15 @@
 #pragma once
-/* What protocol.c, which chooses the steps, shares with protocol_outcome.c. */
+/* What the files of the protocol share. */
 
 #include "sync/protocol.h"
 
 #define SYNC_MS LEASE_NS_PER_MS
 #define SYNC_S  LEASE_NS_PER_S
 
-/* A full burst and ten minutes at this rate are less than ten minutes at 256 KB/s. */
-#define RATE_BYTES_PER_S (128 * UINT64_C(1024))
-#define BURST_NS         (580 * SYNC_S)
-#define COMMIT_BYTES     2048 /* besides the chunks */
+#define SETTLE_NS (100 * SYNC_MS) /* between the two scans of a snapshot */
+
+/* No step for now. */
+#define NOTHING ((struct sync_step){.kind = SYNC_WAIT})
 
 static inline enum sync_plan current_plan(const struct sync_protocol *p)
 {
@@ -50,14 +50,28 @@ static inline bool needs_set_aside(const struct sync_protocol *p, enum sync_plan
     return plan == SYNC_PLAN_APPLY && !p->record.applying && (p->record.ran || newly_forked(p));
 }
 
-/* Until when the rate would be used up, after a commit of the last scan. */
-static inline uint64_t paid_until_after_commit_ns(const struct sync_protocol *p)
+/* Another member may have the same number: after lost commits, or if our record is a copy of its own. */
+static inline bool is_our_epoch(const struct sync_protocol *p, uint64_t epoch)
 {
-    uint64_t from_ns = p->paid_until_ns > p->now_ns ? p->paid_until_ns : p->now_ns;
-
-    return from_ns + (p->scan.new_bytes + COMMIT_BYTES) * SYNC_S / RATE_BYTES_PER_S;
+    return epoch != 0 && epoch == p->stored.epoch && !p->stored.other_holder;
 }
 
+static inline struct sync_step save_record(struct sync_protocol *p)
+{
+    p->record_dirty = true;
+    return (struct sync_step){.kind = SYNC_SAVE};
+}
+
+/* protocol.c */
+struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_plan plan, bool snapshot);
+struct sync_step protocol_send_commit(struct sync_protocol *p, struct sync_step step);
+
+/* protocol_push.c */
+struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, bool allowed);
+struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch);
+struct sync_step protocol_take_over_if_equal(struct sync_protocol *p);
+
+/* protocol_outcome.c */
 void protocol_end_flush(struct sync_protocol *p, bool ok);
 void protocol_mark_stored(struct sync_protocol *p);
 void protocol_mark_blocked(struct sync_protocol *p, const struct sync_problem *problem);

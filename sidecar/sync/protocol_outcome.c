@@ -252,7 +252,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     record_own_head(p);
     if (step->snapshot) {
         p->pushes++;
-        p->paid_until_ns = paid_until_after_commit_ns(p);
+        pace_note_commit(&p->pace, p->scan.new_bytes, p->now_ns);
         protocol_mark_stored(p);
     }
 }
