@@ -231,6 +231,13 @@ int files_create_key(struct files *f)
     return r;
 }
 
+int files_load_seed(const struct config *c, struct sync_seed *ret, const char *effect)
+{
+    struct sync_problem problem;
+
+    return files_report(local_load_seed(c->state_dir, ret, &problem), &problem, effect);
+}
+
 /* The epoch is read first. So a member that takes the lease after our check makes the seed void. */
 int files_write_seed(struct files *f, bool replace)
 {

@@ -65,6 +65,9 @@ bool files_is_forbidden(const char *path, int mode);
 bool files_key_is_missing(const struct files *files);
 int files_create_key(struct files *files);
 
+/* Refuses a seed that is damaged or unreadable. */
+int files_load_seed(const struct config *config, struct sync_seed *ret, const char *effect);
+
 /* Names this host as the source of the files, unless another member holds the lease. */
 int files_write_seed(struct files *files, bool replace);
 

@@ -19,6 +19,7 @@ struct restore {
     uint64_t epoch;      /* of the lease when we asked */
     uint64_t last_event; /* before that */
     uint64_t request;    /* the restart; 0: none */
+    struct sync_selection only;
     bool restored;
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
@@ -82,7 +83,7 @@ static int ask(struct restore *t)
         if (r != CLI_OK)
             return r;
         t->epoch = f->store.stored.epoch;
-        result = store_ask_restore(&f->store, &snapshot, &problem);
+        result = store_ask_restore(&f->store, &snapshot, &t->only, &problem);
     }
     return files_report(result, &problem, "galera-lease files shows whether the restore is requested");
 }

@@ -92,14 +92,17 @@ int files_await_seed(struct files *f)
 
     local_tell_worker(c->run_dir, SYNC_FIFO_SEED); /* a new worker reads the seed anyway */
     for (;;) {
-        bool spent = !local_load_seed(c->state_dir).present;
+        struct sync_seed seed;
+
+        if (files_load_seed(c, &seed, "It is unknown whether the files are stored") != CLI_OK)
+            return CLI_FAILED;
         const struct local_status status = local_status_running(c);
         const struct local_sync v = status.sync;
         bool other_holds = status.holder[0] && strcmp(status.holder, c->member) != 0;
 
         if (session_require_readable_files("it is unknown whether the files are stored") != CLI_OK)
             return CLI_FAILED;
-        if (spent && v.owner && (v.stored || v.snapshot != before))
+        if (!seed.present && v.owner && (v.stored || v.snapshot != before))
             break;
         if (v.runs && !other_holds && !v.problem.remedy[0])
             well_ns = clocks_boot_ns();

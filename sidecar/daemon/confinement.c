@@ -42,9 +42,9 @@ void confinement_restart_if_due(struct node *n)
 {
     const struct sync_status *files = &n->sync.report.status;
     struct lease_event e = {.type = LEASE_EVENT_SHUTDOWN};
+    bool idle = n->lease.role == LEASE_FOLLOWER && !files->owner && files->state != SYNC_STATE_UNSTORED;
 
-    if (!n->wants_restart || n->exiting || n->lease.role != LEASE_FOLLOWER || files->owner ||
-        files->state == SYNC_STATE_UNSTORED)
+    if (n->exiting || !(files->needs_new_sandbox || (n->wants_restart && idle)))
         return;
     log_info("sandbox", "The sidecar ends, so that systemd starts it in its new sandbox", NULL, "lease=%s",
              n->config->name);

@@ -9,5 +9,8 @@ bool confinement_allows_config(const struct config *config);
 
 struct node;
 
-/* Once a second. Only a new start of the unit gets its new sandbox, and a follower can end at no cost. */
+/*
+ * Once a second. Only a new start of the unit gets its new sandbox. A follower can end at no cost. A holder
+ * ends only if its start cannot write the synced files.
+ */
 void confinement_restart_if_due(struct node *node);

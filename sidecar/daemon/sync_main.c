@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
+#include "config/running.h"
 #include "config/sync.h"
 #include "daemon/sync_messages.h"
 #include "proc/priority.h"
@@ -45,7 +46,7 @@ struct sync_worker {
     size_t first_endpoint;
     struct sync_report sent;
     uint64_t sent_ns, setup_ns, published_ns;
-    bool resting;
+    bool resting, needs_new_sandbox;
 };
 
 static _Noreturn void end_process(struct sync_worker *w)
@@ -69,6 +70,7 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
         ret->status.preference = SYNC_PREFER_NONE;
         ret->status.problem = w->setup_problem;
     }
+    ret->status.needs_new_sandbox = w->needs_new_sandbox;
     ret->status.files = store->files;
     ret->status.bytes = store->bytes;
     ret->status.sent_bytes = store->sent_bytes;
@@ -138,7 +140,7 @@ static void report_backup(struct sync_worker *w)
         send_note(w, SYNC_NOTE_KEPT, w->protocol.record.stored.count > 0, &text);
 }
 
-static void report_notes(struct sync_worker *w, uint64_t restored)
+static void report_notes(struct sync_worker *w, const struct sync_restore *restored)
 {
     struct sync_protocol *p = &w->protocol;
     uint64_t number = sync_lineage_end(&p->stored.head.lineage).number;
@@ -148,7 +150,8 @@ static void report_notes(struct sync_worker *w, uint64_t restored)
         if (!(p->notes >> note & 1))
             continue;
         if (note == SYNC_NOTE_RESTORED)
-            sync_fail(&text, "", "snapshot %" PRIu64 ", stored again as %" PRIu64, restored, number);
+            sync_fail(&text, "", "%ssnapshot %" PRIu64 ", stored again as %" PRIu64,
+                      restored->only.count > 0 ? "a part of " : "", restored->number, number);
         else
             sync_fail(&text, "", "snapshot %" PRIu64 "%s", number,
                       p->stored.head.torn ? ", which is torn" : "");
@@ -273,8 +276,12 @@ static void enter_process(struct sync_worker *w)
 
 static void load_seed(struct sync_worker *w)
 {
-    const struct sync_seed seed = local_load_seed(w->config.state_dir);
+    struct sync_seed seed;
+    struct sync_problem problem;
 
+    if (local_load_seed(w->config.state_dir, &seed, &problem) != SYNC_OK)
+        send_note(w, SYNC_NOTE_FAILED, true, &problem);
+    w->steps.seed_id = seed.id;
     protocol_set_seed(&w->protocol, &seed);
 }
 
@@ -341,10 +348,23 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
         protocol_note_change(&w->protocol, clocks_boot_ns());
 }
 
+/*
+ * After `enable --sync`, a leader keeps a sandbox that may forbid writing the files. That must not end a
+ * restore. The controller is stopped now, so the sidecar can restart.
+ */
+static void retry_in_new_sandbox(struct sync_worker *w, const struct sync_step *step, struct sync_outcome *o)
+{
+    if (step->kind != SYNC_STAGE || o->result != SYNC_FAILED ||
+        !fsio_exists(FSIO_PATH(w->config.run_dir, CONFIG_RESTART_FILE)))
+        return;
+    w->needs_new_sandbox = true;
+    o->result = SYNC_RETRY;
+}
+
 static void perform(struct sync_worker *w, struct sync_step *step)
 {
     struct sync_outcome outcome = {0};
-    uint64_t restored = w->protocol.stored.restore.number;
+    const struct sync_restore restored = w->protocol.stored.restore;
 
     w->steps.kept = (struct disk_kept){0};
     if (w->setup_problem.reason[0] && step->kind != SYNC_READ)
@@ -354,9 +374,10 @@ static void perform(struct sync_worker *w, struct sync_step *step)
     if (outcome.result == SYNC_OK)
         steps_perform(&w->steps, step, &w->protocol.record, &outcome);
     close_if_broken(w);
+    retry_in_new_sandbox(w, step, &outcome);
     protocol_done(&w->protocol, step, &outcome, clocks_boot_ns());
     report_backup(w);
-    report_notes(w, restored);
+    report_notes(w, &restored);
     w->resting = w->resting && step->kind == SYNC_READ;
 }
 
@@ -387,7 +408,7 @@ _Noreturn void sync_main(void)
         take_input(w, until_ns);
         struct sync_step step = protocol_next(&w->protocol, clocks_boot_ns());
 
-        report_notes(w, 0);
+        report_notes(w, &w->protocol.stored.restore);
         report_if_changed(w);
         until_ns = step.kind == SYNC_WAIT ? step.until_ns : 0;
         if (step.kind == SYNC_WAIT)

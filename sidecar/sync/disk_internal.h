@@ -156,9 +156,6 @@ int folder_make(const struct folder *parent, const char *name, struct folder *re
 /* Opens the directory @path, and makes it if it is missing. Follows only trusted links. */
 enum sync_result folder_open_path(const char *path, struct folder *ret, struct sync_problem *problem);
 
-/* Refuses @path if @name, an entry in it, shows that it is a database's directory. */
-enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem);
-
 /* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
 enum sync_result tree_open(const struct disk *disk, struct disk_list paths, struct tree *ret,
                            struct sync_problem *problem);
@@ -173,6 +170,15 @@ int place_make_parents(struct place *place, mode_t mode);
 
 /* The directory that holds @path, and the name in it. Both last until the next call. */
 int tree_enter(struct tree *tree, const char *path, const struct folder **ret, const char **ret_name);
+
+/* ------------------------------------------------------------------ disk_database.c */
+
+/* Refuses @path if @name, an entry in it, shows that it is the directory of MariaDB or MySQL. */
+enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem);
+
+/* The same for any entry of @folder. */
+enum sync_result disk_refuse_database_in(const struct folder *folder, const char *path,
+                                         struct sync_problem *problem);
 
 /* ------------------------------------------------------------------ disk_read.c */
 

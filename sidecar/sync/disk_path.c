@@ -140,8 +140,6 @@ static size_t first_component(const char *path, char ret[NAME_MAX + 1])
 
 #define REMEDY_OWN_FILES "name only the controller's own files and directories"
 
-static const char *const database_files[] = {"grastate.dat", "galera.cache", "ibdata1", "aria_log_control"};
-
 static const char *const system_directories[] = {
     "",           "/bin",           "/boot",          "/etc",           "/home",     "/lib",
     "/lib32",     "/lib64",         "/media",         "/mnt",           "/opt",      "/root",
@@ -163,30 +161,6 @@ static const struct {
     {0x01021997, "9P"},     {0x47504653, "GPFS"},  {0x19830326, "BeeGFS"}, {0x20030528, "OrangeFS"},
     {0x786f4256, "vboxsf"}, {0xaad7aaea, "PanFS"},
 };
-
-enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem)
-{
-    for (size_t i = 0; i < ARRAY_SIZE(database_files); i++)
-        if (strcmp(name, database_files[i]) == 0)
-            return sync_fail(problem, REMEDY_OWN_FILES ", or leave that directory out with sync_exclude",
-                             "%s is the directory of a database (it has %s), and cannot be synced",
-                             SHORT_PATH(path), name);
-    return SYNC_OK;
-}
-
-static enum sync_result refuse_database_in(const struct folder *folder, const char *path,
-                                           struct sync_problem *problem)
-{
-    struct statx st;
-
-    /* Any user can create such a file in /tmp. */
-    if ((folder->st.stx_mode & (S_ISVTX | S_IWOTH)) == (S_ISVTX | S_IWOTH))
-        return SYNC_OK;
-    for (size_t i = 0; i < ARRAY_SIZE(database_files); i++)
-        if (disk_stat(folder->fd, database_files[i], &st) == 0)
-            return disk_refuse_database(path, database_files[i], problem);
-    return SYNC_OK;
-}
 
 static bool overlap(const char *a, const char *b)
 {
@@ -346,7 +320,7 @@ static enum sync_result note_directory(struct walk *w, const struct folder *fold
             return walk_fail(w, -errno);
         w->place->mount = (struct mount_mark){.depth = w->depth, .type = (uint32_t)fs.f_type};
     }
-    return w->synced && w->depth > 0 ? refuse_database_in(folder, w->place->real, w->problem) : SYNC_OK;
+    return w->synced && w->depth > 0 ? disk_refuse_database_in(folder, w->place->real, w->problem) : SYNC_OK;
 }
 
 /* Takes the step to place->name. */

@@ -162,13 +162,16 @@ bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *re
     return wire_done(&w);
 }
 
-size_t sync_restore_encode(const struct sync_restore *r, uint8_t ret[SYNC_RESTORE_SIZE])
+/* A partial request is longer. 0.3.0 ignores it for that reason, and so does not restore all files. */
+size_t sync_restore_encode(const struct sync_restore *r, uint8_t ret[SYNC_RESTORE_MAX])
 {
-    struct wire w = begin_writing(ret, SYNC_RESTORE_SIZE);
+    struct wire w = begin_writing(ret, SYNC_RESTORE_MAX);
 
     wire_put(&w, r->epoch, 8);
     wire_put(&w, r->number, 8);
     wire_put_bytes(&w, &r->root, SYNC_ID_SIZE);
+    for (size_t i = 0; i < r->only.count; i++)
+        wire_put(&w, r->only.digests[i], 8);
     return w.at;
 }
 
@@ -179,5 +182,7 @@ bool sync_restore_decode(const uint8_t *data, size_t size, struct sync_restore *
     ret->epoch = wire_get(&w, 8);
     ret->number = wire_get(&w, 8);
     wire_get_bytes(&w, &ret->root, SYNC_ID_SIZE);
+    for (ret->only = (struct sync_selection){0}; w.at < size && ret->only.count < SYNC_SELECTION_MAX;)
+        ret->only.digests[ret->only.count++] = wire_get(&w, 8);
     return wire_done(&w);
 }

@@ -8,9 +8,10 @@
 
 #include "sync/types.h"
 
-#define SYNC_LINEAGE_MAX  32
-#define SYNC_HEAD_MAX     768 /* bytes of an encoded head or record */
-#define SYNC_RESTORE_SIZE 33
+#define SYNC_LINEAGE_MAX   32
+#define SYNC_HEAD_MAX      768 /* bytes of an encoded head or record */
+#define SYNC_SELECTION_MAX 8   /* so that a sealed request fits its column */
+#define SYNC_RESTORE_MAX   (33 + 8 * SYNC_SELECTION_MAX)
 
 /* Ordered by epoch, then by the number of the snapshot. */
 struct sync_position {
@@ -34,10 +35,17 @@ struct sync_head {
     bool torn;              /* the files kept changing while they were read */
 };
 
+/* The paths of a partial restore, as digests: see selection.h. */
+struct sync_selection {
+    uint64_t count; /* 0: the whole snapshot */
+    uint64_t digests[SYNC_SELECTION_MAX];
+};
+
 /* An operator asks the next start to apply an older snapshot. */
 struct sync_restore {
     uint64_t epoch, number; /* the lease's epoch at that time; number 0: no request */
     struct sync_id root;
+    struct sync_selection only;
 };
 
 struct sync_record {
@@ -56,6 +64,7 @@ struct sync_seed {
     bool present;
     bool replace;   /* of all paths; else only of those that the head lacks */
     uint64_t epoch; /* of the lease at that time: the seed is void once another member has led */
+    uint64_t id;    /* tells it from the seed before it */
 };
 
 enum sync_head_state { SYNC_HEAD_NONE, SYNC_HEAD_VALID, SYNC_HEAD_WRONG_KEY, SYNC_HEAD_DAMAGED };
@@ -86,5 +95,5 @@ size_t sync_head_encode(const struct sync_head *head, uint8_t ret[SYNC_HEAD_MAX]
 bool sync_head_decode(const uint8_t *data, size_t size, struct sync_head *ret);
 size_t sync_record_encode(const struct sync_record *record, uint8_t ret[SYNC_HEAD_MAX]);
 bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *ret);
-size_t sync_restore_encode(const struct sync_restore *restore, uint8_t ret[SYNC_RESTORE_SIZE]);
+size_t sync_restore_encode(const struct sync_restore *restore, uint8_t ret[SYNC_RESTORE_MAX]);
 bool sync_restore_decode(const uint8_t *data, size_t size, struct sync_restore *ret);

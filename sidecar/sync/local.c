@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <sys/file.h>
 #include <sys/random.h>
 
 #include "db/link/endpoint.h"
@@ -10,6 +12,7 @@
 #include "sync/problem.h"
 #include "sync/wire.h"
 #include "util/cleanup.h"
+#include "util/clocks.h"
 #include "util/format.h"
 #include "util/fsio.h"
 #include "util/hash.h"
@@ -19,6 +22,10 @@
 #define SEED_FILE    SYNC_DIRECTORY "/seed"
 #define STATE_REMEDY "Check the space and the permissions of state_dir"
 #define KEY_REMEDY   "Copy the key file from the leader with scp -p"
+
+#define SEED_SIZE     64
+#define LOCK_TRIES    500
+#define LOCK_PAUSE_MS 10
 
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
                                 struct sync_problem *problem)
@@ -93,29 +100,73 @@ enum sync_result local_save_record(const char *state_dir, const struct sync_reco
     return write_file(state_dir, RECORD_FILE, data, w.at, problem);
 }
 
-/* One line: "all EPOCH" or "new EPOCH". */
-struct sync_seed local_load_seed(const char *state_dir)
+/* The first line is "all EPOCH" or "new EPOCH". A second one only makes the text unique. Empty: it is spent.
+ */
+enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct sync_problem *problem)
 {
-    struct sync_seed seed = {0};
-    char text[64] = "";
+    const char *path = FSIO_PATH(state_dir, SEED_FILE);
+    char text[SEED_SIZE] = "";
+    size_t size = 0;
+    int r = fsio_read(path, text, sizeof text, &size);
 
-    if (fsio_read(FSIO_PATH(state_dir, SEED_FILE), text, sizeof text, NULL) < 0)
-        return seed;
+    *ret = (struct sync_seed){0};
+    if (r == -ENOENT || r == -ENOTDIR || (r == 0 && size == 0))
+        return SYNC_OK;
+    if (r < 0 && r != -EFBIG)
+        return sync_fail(problem, STATE_REMEDY, "Cannot read %s: %s", path, strerror(-r));
+    struct sync_seed seed = {
+        .present = true, .replace = strncmp(text, "all ", 4) == 0, .id = hash_text(text)};
+
     text[strcspn(text, "\n")] = '\0';
-    seed.replace = strncmp(text, "all ", 4) == 0;
-    seed.present = (seed.replace || strncmp(text, "new ", 4) == 0) && parse_u64(text + 4, &seed.epoch) == 0;
-    return seed;
+    if (r < 0 || (!seed.replace && strncmp(text, "new ", 4) != 0) || parse_u64(text + 4, &seed.epoch) < 0)
+        return sync_fail(problem,
+                         "To store this host's files: galera-lease files seed. Otherwise remove that file",
+                         "%s is damaged, so it is unknown whether this host is to seed the files", path);
+    *ret = seed;
+    return SYNC_OK;
+}
+
+/* A verb and the worker both write the seed. The lock lasts until the caller closes *@ret_fd. */
+static enum sync_result lock_seed(const char *state_dir, int *ret_fd, struct sync_problem *problem)
+{
+    const char *directory = FSIO_PATH(state_dir, SYNC_DIRECTORY);
+    int r = fsio_mkdir_p(directory, 0700);
+
+    if (r >= 0 && (*ret_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+        r = -errno;
+    for (unsigned tries = 1; r >= 0 && flock(*ret_fd, LOCK_EX | LOCK_NB) < 0; tries++) {
+        r = errno == EWOULDBLOCK && tries < LOCK_TRIES ? 0 : -errno;
+        poll(NULL, 0, LOCK_PAUSE_MS);
+    }
+    if (r == -EWOULDBLOCK)
+        return sync_fail(problem, "Look for a galera-lease process that is stopped or hangs",
+                         "Another process has locked %s", directory);
+    return r < 0 ? sync_fail(problem, STATE_REMEDY, "Cannot write %s: %s", directory, strerror(-r)) : SYNC_OK;
 }
 
 enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
                                  struct sync_problem *problem)
 {
-    const char *text = FORMAT(64, "%s %" PRIu64 "\n", seed->replace ? "all" : "new", seed->epoch);
+    _cleanup_(closep) int lock_fd = -1;
+    const char *text = FORMAT(SEED_SIZE, "%s %" PRIu64 "\n%" PRIx64 "\n", seed->replace ? "all" : "new",
+                              seed->epoch, clocks_boot_ns());
+    enum sync_result r = lock_seed(state_dir, &lock_fd, problem);
 
+    return r == SYNC_OK ? write_file(state_dir, SEED_FILE, text, strlen(text), problem) : r;
+}
+
+enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct sync_problem *problem)
+{
+    _cleanup_(closep) int lock_fd = -1;
+    struct sync_seed seed = {0};
+    enum sync_result r = lock_seed(state_dir, &lock_fd, problem);
+
+    if (r == SYNC_OK)
+        r = local_load_seed(state_dir, &seed, problem);
+    if (r != SYNC_OK || (seed.present && seed.id != id))
+        return r;
     /* A spent seed must not come back after a power cut. */
-    if (!seed->present)
-        text = "";
-    return write_file(state_dir, SEED_FILE, text, strlen(text), problem);
+    return write_file(state_dir, SEED_FILE, "", 0, problem);
 }
 
 bool local_tell_worker(const char *run_dir, char command)

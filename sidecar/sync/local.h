@@ -25,11 +25,16 @@ enum sync_result local_load_record(const char *state_dir, struct sync_record *re
 enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
                                    struct sync_problem *ret_problem);
 
-struct sync_seed local_load_seed(const char *state_dir);
+/* A damaged or unreadable seed is a failure, and is not present. */
+enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret,
+                                 struct sync_problem *ret_problem);
 
-/* Durably. Removes the seed if it is not present. */
+/* Durably, with a new id. */
 enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
                                  struct sync_problem *ret_problem);
+
+/* Removes the seed @id. A seed that was written since stays. */
+enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct sync_problem *ret_problem);
 
 /* False: no worker runs. */
 bool local_tell_worker(const char *run_dir, char command);

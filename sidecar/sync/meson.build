@@ -1,6 +1,6 @@
 # File sync (R18). The disk's side needs no database.
 libsync_disk = static_library('sync_disk',
-  'chunks.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'seal.c',
+  'chunks.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'seal.c', 'selection.c', 'disk_database.c',
   'disk.c', 'disk_backup.c', 'disk_cache.c', 'disk_check.c', 'disk_known.c', 'disk_lines.c', 'disk_path.c',
   'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c', 'disk_write.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])

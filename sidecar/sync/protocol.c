@@ -101,9 +101,23 @@ static struct sync_step stage(const struct sync_protocol *p)
     return (struct sync_step){.kind = SYNC_STAGE,
                               .epoch = p->order.epoch,
                               .root = t->restoring ? p->stored.restore.root : p->stored.head.root,
+                              .only = t->restoring ? p->stored.restore.only : (struct sync_selection){0},
                               .paths =
                                   t->restoring && t->head_damaged ? SYNC_PATHS_OF_STAGED : SYNC_PATHS_OF_HEAD,
                               .backup_all = t->plan == SYNC_PLAN_APPLY && newly_forked(p)};
+}
+
+/*
+ * A partial restore keeps the other files as the controller left them. They must be in the head first,
+ * because an interrupted apply is repeated from there.
+ */
+static struct sync_step store_rest(struct sync_protocol *p)
+{
+    if (p->start.phase != SYNC_START_SCANNED)
+        return (struct sync_step){.kind = SYNC_SCAN, .paths = SYNC_PATHS_OF_HEAD, .final = true};
+    bool differs = !sync_id_equal(&p->scan.root, &p->stored.head.root) || p->scan.new_bytes != 0;
+
+    return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, differs));
 }
 
 /* An older snapshot may lack some paths. So the head is applied first, unless it is damaged. */
@@ -115,6 +129,10 @@ static struct sync_step plan_start(struct sync_protocol *p)
     t->plan = current_plan(p);
     t->restoring = restore && !t->restore_failed &&
                    (t->plan == SYNC_PLAN_KEEP || (t->plan == SYNC_PLAN_APPLY && t->head_damaged));
+    t->storing_rest =
+        t->restoring && t->plan == SYNC_PLAN_KEEP && p->stored.restore.only.count > 0 && !t->rest_stored;
+    if (t->storing_rest)
+        return store_rest(p);
     if (t->restoring || t->plan == SYNC_PLAN_APPLY)
         return stage(p);
     if (t->plan == SYNC_PLAN_KEEP && (restore || head_position(p).epoch != p->order.epoch))
@@ -169,6 +187,8 @@ static struct sync_step next_for_start(struct sync_protocol *p)
         if (p->start.phase == SYNC_START_PLAN)
             return step;
     }
+    if (p->start.storing_rest)
+        return store_rest(p);
     if (p->start.phase != SYNC_START_STAGED)
         return finish_start(p);
     if (p->record.applying)

@@ -54,6 +54,8 @@ struct sync_step {
     bool ends_restore;     /* COMMIT: removes the request */
     struct sync_head head; /* COMMIT: the caller sets stored_s of a snapshot */
     uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
+
+    struct sync_selection only; /* STAGE: the other files are those of the head */
 };
 
 struct sync_outcome {
@@ -90,6 +92,7 @@ struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
     bool restoring, restore_failed, head_damaged;
+    bool storing_rest, rest_stored; /* the files that a partial restore keeps */
 };
 
 struct sync_scan {

@@ -236,7 +236,9 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
 {
     if (step->seeds)
         p->notes |= 1u << SYNC_NOTE_SEEDED;
-    if (preparing(p) && p->start.restoring)
+    if (preparing(p) && p->start.storing_rest)
+        p->start.rest_stored = true;
+    else if (preparing(p) && p->start.restoring)
         p->notes |= 1u << SYNC_NOTE_RESTORED;
     if (step->head.proven == p->candidate || step->seeds)
         p->candidate = 0;
@@ -301,8 +303,9 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
 {
     struct sync_start *t = &p->start;
 
-    if (step->kind == SYNC_STAGE && t->restoring) {
+    if ((step->kind == SYNC_STAGE && t->restoring) || t->storing_rest) {
         t->restore_failed = true;
+        t->storing_rest = false;
         protocol_alarm(p, SYNC_NOTE_FAILED, &o->problem);
     } else if (step->kind == SYNC_STAGE && o->result == SYNC_DAMAGED && !t->head_damaged &&
                sync_restore_pending(&p->stored)) {

@@ -39,7 +39,8 @@ struct sync_status {
     enum sync_state state;
     bool fit; /* this member may be elected */
     bool owner, half_applied;
-    bool push_fails; /* and a planned stop would not change that */
+    bool push_fails;        /* and a planned stop would not change that */
+    bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
     enum sync_preference preference;
     struct sync_problem problem; /* empty: none */
 

@@ -4,6 +4,7 @@
 
 #include "sync/local.h"
 #include "sync/problem.h"
+#include "sync/selection.h"
 #include "sync/store_internal.h"
 #include "util/clocks.h"
 
@@ -182,6 +183,8 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
     size_t changes = 0;
     enum sync_result r = load_manifest(s, &step->root, manifest, &o->problem);
 
+    if (r == SYNC_OK && !is_head && step->only.count > 0 && (r = load_head(s, &o->problem)) == SYNC_OK)
+        r = selection_merge(&step->only, &s->head, manifest, &o->problem);
     if (r == SYNC_OK && is_head)
         r = require_configured(s, manifest, &o->problem);
     if (r == SYNC_OK)
@@ -217,9 +220,7 @@ void steps_perform(struct steps *s, struct sync_step *step, const struct sync_re
         o->stored = s->store.stored;
         break;
     case SYNC_SAVE: o->result = local_save_record(s->state_dir, record, &o->problem); break;
-    case SYNC_DROP_SEED:
-        o->result = local_save_seed(s->state_dir, &(struct sync_seed){0}, &o->problem);
-        break;
+    case SYNC_DROP_SEED: o->result = local_drop_seed(s->state_dir, s->seed_id, &o->problem); break;
     case SYNC_CHECK_OWN: o->result = disk_check_known(s->disk, &o->problem); break;
     case SYNC_CHECK_HEAD: o->result = check_head(s, &o->problem); break;
     case SYNC_STAGE: o->result = stage(s, step, o); break;

@@ -11,6 +11,7 @@ struct steps {
     struct disk *disk;
     struct disk_list paths; /* the configured ones */
     const char *state_dir;
+    uint64_t seed_id; /* of the seed that the protocol has */
 
     struct disk_kept kept; /* of the last step */
 

@@ -97,11 +97,11 @@ static enum sync_head_state open_head(const struct store *s, const struct table_
 
 static void open_restore(const struct store *s, const struct table_cell *cell, struct sync_restore *ret)
 {
-    uint8_t plain[SYNC_RESTORE_SIZE];
+    uint8_t plain[SYNC_RESTORE_MAX];
 
-    if (!cell || cell->size != sizeof plain + SEAL_OVERHEAD ||
+    if (!cell || cell->size > sizeof plain + SEAL_OVERHEAD ||
         !seal_open(s->key, SEAL_RESTORE, NULL, (const uint8_t *)cell->data, cell->size, plain) ||
-        !sync_restore_decode(plain, sizeof plain, ret))
+        !sync_restore_decode(plain, cell->size - SEAL_OVERHEAD, ret))
         *ret = (struct sync_restore){0};
 }
 
@@ -349,18 +349,19 @@ enum sync_result store_verify(struct store *s, const struct manifest *manifest, 
 /* ------------------------------------------------------------------ writes without the guard */
 
 enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *snapshot,
-                                   struct sync_problem *problem)
+                                   const struct sync_selection *only, struct sync_problem *problem)
 {
-    const struct sync_restore request = {s->stored.epoch, snapshot->number, snapshot->head.root};
-    uint8_t plain[SYNC_RESTORE_SIZE], sealed[SYNC_RESTORE_SIZE + SEAL_OVERHEAD];
+    const struct sync_restore request = {s->stored.epoch, snapshot->number, snapshot->head.root, *only};
+    uint8_t plain[SYNC_RESTORE_MAX], sealed[SYNC_RESTORE_MAX + SEAL_OVERHEAD];
     char hex[2 * sizeof sealed + 1];
+    size_t size = sync_restore_encode(&request, plain);
     uint64_t token;
 
     if (store_new_token(&token, problem) != SYNC_OK)
         return SYNC_FAILED;
-    if (!seal_close(s->key, SEAL_RESTORE, NULL, plain, sync_restore_encode(&request, plain), sealed))
+    if (!seal_close(s->key, SEAL_RESTORE, NULL, plain, size, sealed))
         return sync_no_memory(problem);
-    format_hex(sealed, sizeof sealed, hex);
+    format_hex(sealed, size + SEAL_OVERHEAD, hex);
     return store_run(
         s, false, FORMAT(SQL_SIZE, FILES_ASK_RESTORE_SQL, s->lease, s->token, token, hex, snapshot->number),
         NULL, problem);

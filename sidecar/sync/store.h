@@ -59,7 +59,7 @@ enum sync_result store_verify(struct store *store, const struct manifest *manife
 
 /* Asks the next start to apply @snapshot. */
 enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
-                                   struct sync_problem *ret_problem);
+                                   const struct sync_selection *only, struct sync_problem *ret_problem);
 
 /* Publishes what this member has not stored, and why. Writes only if the last read found something else. */
 enum sync_result store_report(struct store *store, const struct sync_status *status,

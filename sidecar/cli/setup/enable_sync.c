@@ -53,7 +53,7 @@ static int check_seed(struct enable_sync *s, struct blocking *db)
 static int check_adoption(struct enable_sync *s)
 {
     struct files *f = &s->files;
-    struct sync_seed seed = local_load_seed(s->config->state_dir);
+    struct sync_seed seed = s->seed;
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
     struct sync_problem problem;
     int r = files_require_whole(f) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
@@ -126,6 +126,8 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
     blocking_set_timeout(db, s->options->timeout_ns);
     int r = files_check_overlaps(c, db);
 
+    if (r == CLI_OK && !files_is_forbidden(s->files.settings.directory, X_OK)) /* a dry run needs no root */
+        r = files_load_seed(c, &s->seed, UNCHANGED);
     if (r == CLI_OK)
         r = read_stored(s, db);
     if (r == CLI_OK)
@@ -147,19 +149,27 @@ static int create_key(void *context)
     return files_create_key(context);
 }
 
-static int write_seed(void *context)
+static bool has_current_seed(const struct enable_sync *s)
 {
-    return files_write_seed(context, false);
+    return s->seed.present && s->seed.epoch == s->files.store.stored.epoch;
 }
 
+static int write_seed(void *context)
+{
+    struct enable_sync *s = context;
+
+    return files_write_seed(&s->files, has_current_seed(s) && s->seed.replace);
+}
+
+/* The worker may be about to drop an earlier seed, so that one is written again. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *s)
 {
-    struct sync_seed seed = local_load_seed(s->config->state_dir);
-
     if (s->needs_key)
         plan_call(plan, create_key, &s->files, "write %s", s->files.settings.key_file);
-    if (s->seeds && (!seed.present || seed.epoch != s->files.store.stored.epoch))
-        plan_call(plan, write_seed, &s->files, "mark this host as the source of the synced files");
+    if (s->seeds && has_current_seed(s))
+        plan_call_quietly(plan, write_seed, s);
+    else if (s->seeds)
+        plan_call(plan, write_seed, s, "mark this host as the source of the synced files");
 }
 
 /* A worker with the old paths would use up the seed. So it is told only once it has the new ones. */
@@ -192,7 +202,7 @@ void enable_sync_print_note(const struct enable_sync *s)
 {
     const struct config *c = s->config;
 
-    if (c->sync.count == 0 || s->seeds || files_are_on(&s->files) || local_load_seed(c->state_dir).present)
+    if (c->sync.count == 0 || s->seeds || files_are_on(&s->files) || s->seed.present)
         return;
     printf("Note: %s\n      do: galera-lease files seed, on the leader, or on the host that has the files\n",
            s->files.store.stored.closed

@@ -17,6 +17,7 @@ struct enable_sync {
     bool edited; /* enable adds to the options of file sync */
 
     struct files files;
+    struct sync_seed seed; /* before this run */
     bool needs_init, needs_key, was_seeded;
     bool seeds; /* this host's files are to be stored */
 };

@@ -1,0 +1,23 @@
+#pragma once
+/*
+ * Finds the databases that file sync would damage: the data directory of a server, and a SQLite file that is
+ * parted from a journal. `enable` and `check` ask for them. The worker goes on syncing them.
+ */
+
+#include "sync/disk.h"
+
+enum disk_remedy { DISK_ADD_PATH, DISK_REMOVE_PATH, DISK_ADD_EXCLUDE, DISK_REMOVE_EXCLUDE };
+
+/* The texts last only during the call. They may have unprintable bytes. */
+struct disk_hazard {
+    const char *reason;
+    const char *path, *exclude; /* the configured entries that cause it; @exclude may be NULL */
+    enum disk_remedy remedy;
+    const char *value; /* to add or remove */
+};
+
+typedef void (*disk_hazard_fn)(void *userdata, const struct disk_hazard *hazard);
+
+/* Calls @fn once for each change that the settings need. Goes on after a path that fails. Needs no key. */
+enum sync_result disk_find_hazards(const struct disk_settings *settings, disk_hazard_fn fn, void *userdata,
+                                   struct sync_problem *ret_problem);
