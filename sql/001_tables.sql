@@ -111,6 +111,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     acked_by   VARCHAR(255) NOT NULL DEFAULT '',
     ack_reason VARCHAR(255) NOT NULL DEFAULT '',
     clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time',
+    files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing',
     PRIMARY KEY (id),
     UNIQUE KEY event_once (origin, number),
     KEY event_at (lease, at),
@@ -122,6 +123,10 @@ ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
     clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time'
 );
 -- end only
+-- Before the view files: sidecars take its column bytes_per_day as a sign for this one.
+ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
+    files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing'
+);
 
 CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -226,8 +231,22 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_head (
     proven      BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the last snapshot with a healthy minute after it',
     owner       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
     chunk_bytes BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'counted against the quota',
+    directories INT UNSIGNED NULL COMMENT 'of the snapshot; NULL: its sidecar did not say',
+    busiest     VARBINARY(512) NULL COMMENT 'sealed: the file that causes the most writes',
+    day_bytes   DOUBLE NOT NULL DEFAULT 0 COMMENT 'written, without seeds; decays by 1/e in a day',
+    burst_bytes DOUBLE NOT NULL DEFAULT 0 COMMENT 'written; decays by 1/e in 580 s',
+    counted_from DATETIME(3) NULL COMMENT 'when these two sums began',
+    counted_at  DATETIME(3) NULL COMMENT 'when they had these values',
     PRIMARY KEY (lease)
 ) ENGINE = InnoDB;
+ALTER TABLE galera_lease.file_head ADD COLUMN IF NOT EXISTS (
+    directories INT UNSIGNED NULL COMMENT 'of the snapshot; NULL: its sidecar did not say',
+    busiest     VARBINARY(512) NULL COMMENT 'sealed: the file that causes the most writes',
+    day_bytes   DOUBLE NOT NULL DEFAULT 0 COMMENT 'written, without seeds; decays by 1/e in a day',
+    burst_bytes DOUBLE NOT NULL DEFAULT 0 COMMENT 'written; decays by 1/e in 580 s',
+    counted_from DATETIME(3) NULL COMMENT 'when these two sums began',
+    counted_at  DATETIME(3) NULL COMMENT 'when they had these values'
+);
 
 CREATE TABLE IF NOT EXISTS galera_lease.file_snapshot (
     lease     VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,

@@ -9,6 +9,7 @@ DELIMITER $$
 --   old_snapshots: numbers to delete, with commas
 --   new_head:      NULL: the head stays. With file_count it is a new snapshot, too.
 -- The quota counts 128 bytes more for each chunk, so it also limits the rows.
+-- With a snapshot, a sidecar from 0.4.0 on sets @galera_lease_directories and @galera_lease_busiest.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.files_write(
         IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED,
@@ -26,6 +27,9 @@ BEGIN
     DECLARE chunk_id BINARY(16);
     DECLARE chunk_sealed MEDIUMBLOB;
     DECLARE byte_at INT UNSIGNED DEFAULT 1;
+    DECLARE new_bytes INT UNSIGNED DEFAULT COALESCE(LENGTH(new_chunks), 0) + COALESCE(LENGTH(new_head), 0);
+    DECLARE idle_s DOUBLE;
+    DECLARE now_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE CONTINUE HANDLER FOR NOT FOUND SET chunk_size = NULL;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
@@ -92,7 +96,15 @@ BEGIN
             'galera_lease.files_write: the quota of a lease is 320 MB and 128 snapshots';
     END IF;
 
-    UPDATE galera_lease.file_head SET token = new_token, chunk_bytes = used_bytes WHERE lease = lease_key;
+    -- Sums that decay need no write at rest: the view files computes what is left of them.
+    SELECT COALESCE(GREATEST(0, TIMESTAMPDIFF(MICROSECOND, counted_at, now_at)), 0) / 1e6 INTO idle_s
+        FROM galera_lease.file_head WHERE lease = lease_key FOR UPDATE;
+    UPDATE galera_lease.file_head SET token = new_token, chunk_bytes = used_bytes,
+        day_bytes = day_bytes * EXP(-idle_s / 86400) + IF(seeds, 0, new_bytes),
+        burst_bytes = burst_bytes * EXP(-idle_s / 580) + new_bytes,
+        counted_from = COALESCE(counted_from, now_at), counted_at = now_at,
+        directories = IF(file_count IS NULL, directories, @galera_lease_directories),
+        busiest = IF(file_count IS NULL, busiest, @galera_lease_busiest) WHERE lease = lease_key;
     IF new_head IS NOT NULL THEN
         UPDATE galera_lease.file_head SET sealed = new_head, snapshot = head_number, proven = proven_number,
             owner = member_key, restore = IF(restored, NULL, restore) WHERE lease = lease_key;
@@ -188,18 +200,36 @@ END$$
 
 DELIMITER ;
 
--- One row for each lease that syncs files, or did so. The last three columns are the owner's.
+-- One row for each lease that syncs files, or did so. unstored_s, problem and remedy are the owner's.
+-- loss_s and limit_percent repeat the rules of sidecar/db/report/files_summary.c.
+--   bytes_per_day: in the first day it is projected from the time so far, but from at least a minute
+--   rate_percent:  100 is a whole burst at once, or 128 KB/s for a long time.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.files AS
 SELECT l.name AS lease, IF(l.sync = 2, 'off', 'on') AS sync, h.snapshot, h.owner, s.stored_at,
        GREATEST(0, TIMESTAMPDIFF(SECOND, s.stored_at, UTC_TIMESTAMP(3))) AS age_s, s.files, s.bytes, s.torn,
        NULLIF(h.proven, 0) AS proven, h.restore IS NOT NULL AS restore_asked, h.chunk_bytes AS table_bytes,
        GREATEST(0, TIMESTAMPDIFF(SECOND, m.unstored_at, UTC_TIMESTAMP(3))) AS unstored_s,
-       COALESCE(m.problem, '') AS problem, COALESCE(m.remedy, '') AS remedy
+       COALESCE(m.problem, '') AS problem, COALESCE(m.remedy, '') AS remedy,
+       GREATEST(0, COALESCE(TIMESTAMPDIFF(SECOND, m.unstored_at, UTC_TIMESTAMP(3)),
+                            IF(s.stored_at > UTC_TIMESTAMP(3) - INTERVAL 3 SECOND,
+                               TIMESTAMPDIFF(SECOND, s.stored_at, UTC_TIMESTAMP(3)) + 1, 0))) AS loss_s,
+       h.directories, u.bytes_per_day, u.rate_percent,
+       GREATEST(100 * s.bytes DIV (64 << 20), s.files DIV 100, COALESCE(h.directories, 0) DIV 100,
+                u.rate_percent, 100 * h.chunk_bytes DIV (320 << 20)) AS limit_percent
 FROM galera_lease.lease l
 LEFT JOIN galera_lease.file_head h ON h.lease = l.name AND h.sealed IS NOT NULL
 LEFT JOIN galera_lease.file_snapshot s ON s.lease = l.name AND s.number = h.snapshot
 LEFT JOIN galera_lease.file_member m ON m.lease = l.name AND m.member = h.owner
+LEFT JOIN (
+    SELECT lease,
+           CAST(day_bytes * EXP(-idle_s / 864e2) / (1 - EXP(-span_s / 864e2)) AS UNSIGNED) AS bytes_per_day,
+           CAST(FLOOR(100 * burst_bytes * EXP(-idle_s / 58e1) / (580 * 131072)) AS UNSIGNED) AS rate_percent
+    FROM (SELECT lease, day_bytes, burst_bytes,
+                 GREATEST(0, COALESCE(TIMESTAMPDIFF(SECOND, counted_at, UTC_TIMESTAMP(3)), 0)) AS idle_s,
+                 GREATEST(60, COALESCE(TIMESTAMPDIFF(SECOND, counted_from, UTC_TIMESTAMP(3)), 0)) AS span_s
+          FROM galera_lease.file_head) sums
+) u ON u.lease = h.lease
 WHERE l.sync <> 0
 ORDER BY l.name;
 
