@@ -47,6 +47,9 @@ enum sync_result disk_fail(struct sync_problem *problem, int error, const char *
         return sync_fail(problem, "replace it by a copy, or leave it out with sync_exclude",
                          "%s is a hard link to a file that the users of its directory may not read",
                          SHORT_PATH(path));
+    if (error == DISK_LONG_ACL)
+        return sync_fail(problem, "put its users into a group, or leave it out with sync_exclude",
+                         "the ACL of %s is longer than %zu KB", SHORT_PATH(path), ACL_TEXT_SIZE >> 10);
     if (error == DISK_NO_PROC)
         return sync_fail(problem, "mount /proc", "cannot %s %s without /proc", verb, SHORT_PATH(path));
     return sync_fail(problem, remedy_for(error), "cannot %s %s: %s", verb, SHORT_PATH(path),
@@ -63,6 +66,11 @@ int disk_list_find(struct disk_list list, const char *text)
     return -1;
 }
 
+bool disk_is_own_name(const char *name)
+{
+    return starts_with(name, DISK_TEMPORARY_PREFIX) || starts_with(name, DISK_ASIDE_PREFIX);
+}
+
 bool disk_excludes(struct disk_list patterns, const char *path)
 {
     const char *name = strrchr(path, '/') + 1;
@@ -70,7 +78,7 @@ bool disk_excludes(struct disk_list patterns, const char *path)
     for (size_t i = 0; i < patterns.count; i++)
         if (fnmatch(patterns.items[i], strchr(patterns.items[i], '/') ? path : name, 0) == 0)
             return true;
-    return starts_with(name, DISK_TEMPORARY_PREFIX);
+    return disk_is_own_name(name);
 }
 
 static enum sync_result check_settings(const struct disk_settings *settings, struct sync_problem *problem)
@@ -138,6 +146,7 @@ struct disk *disk_free(struct disk *disk)
     for (size_t i = 0; i < disk->pattern_count; i++)
         regfree(&disk->patterns[i]);
     free(disk->patterns);
+    free(disk->without_acl);
     free(disk);
     return NULL;
 }

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -12,6 +12,8 @@
 
 #define NAME_SIZE 48
 
+static char no_acl[] = "";
+
 /* Writes @plan, whose entries are all new, below the directory @fd. */
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
                                    const char *directory, struct sync_problem *problem)
@@ -19,7 +21,7 @@ static enum sync_result write_copy(struct plan *plan, const struct manifest *man
     _cleanup_(tree_close) struct tree tree = {0};
     int r = tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
 
-    /* Private: the modes of the real parents are not known. */
+    /* Private: the copy is only for the user who makes it. */
     for (size_t i = 0; r == 0 && i < plan->count; i++)
         if (plan->steps[i].parent == STEP_NO_PARENT)
             r = place_make_parents(tree_place(&tree, plan->steps[i].want.path), 0700);
@@ -61,7 +63,7 @@ static int open_private_directory(const char *path)
 static enum sync_result open_export(const char *directory, struct folder *ret, struct sync_problem *problem)
 {
     _cleanup_(names_deinit) struct names names = {0};
-    enum sync_result r = folder_open_path(directory, ret, problem);
+    enum sync_result r = folder_open_path(directory, 0700, ret, problem);
 
     if (r != SYNC_OK)
         return r;
@@ -74,6 +76,22 @@ static enum sync_result open_export(const char *directory, struct folder *ret, s
         return sync_fail(problem, "name a new directory", "another user can write to %s",
                          SHORT_PATH(directory));
     return error < 0 ? disk_fail(problem, error, "read", directory) : SYNC_OK;
+}
+
+/* An ACL that the copy cannot have is no reason to refuse it. */
+static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owners)
+{
+    bool supported = xattr_supports_acls(fd);
+
+    for (size_t i = 0; i < plan->count; i++) {
+        _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+        struct manifest_entry *want = &plan->steps[i].want;
+
+        if (supported && want->acl && raw_acl_from_text(want->acl, owners, &acl) == 0)
+            continue;
+        want->mode = acl_safe_mode(want->acl, want->mode);
+        want->acl = no_acl;
+    }
 }
 
 enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
@@ -102,7 +120,10 @@ enum sync_result disk_export(const struct manifest *manifest, const struct chunk
     _cleanup_(folder_close) struct folder folder = {.fd = -1};
 
     r = open_export(directory, &folder, ret_problem);
-    return r == SYNC_OK ? write_copy(&plan, manifest, folder.fd, directory, ret_problem) : r;
+    if (r != SYNC_OK)
+        return r;
+    drop_impossible_acls(&plan, folder.fd, &owners);
+    return write_copy(&plan, manifest, folder.fd, directory, ret_problem);
 }
 
 /* ------------------------------------------------------------------ the directory of the backups */
@@ -240,6 +261,7 @@ static enum sync_result plan_backup(const struct disk *disk, struct tree *tree, 
         if (!step)
             return sync_no_memory(problem);
         step->want.mode = entry->kind == MANIFEST_DIRECTORY ? 0700 : 0600;
+        step->want.acl = no_acl;
 
         int r = entry->kind == MANIFEST_FILE ? read_into_step(disk, tree, plan, step) : 0;
 

@@ -5,7 +5,7 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -60,18 +60,54 @@ static uint32_t effective_capabilities(void)
     return syscall(SYS_capget, &header, data) == 0 ? data[0].effective : 0;
 }
 
-static enum sync_result find_owner(const struct checker *c, const struct manifest_entry *entry,
-                                   enum owner_kind kind, uint32_t *ret)
+/* @error is that of its lookup. */
+static enum sync_result check_found(int error, const char *path, const char *relation, enum owner_kind kind,
+                                    const char *name, struct sync_problem *problem)
 {
-    const char *name = kind == OWNER_USER ? entry->user : entry->group;
     const char *word = kind == OWNER_USER ? "user" : "group";
-    int r = owners_id(c->owners, kind, name, ret);
 
-    if (r == -ESRCH)
-        return sync_fail(c->problem, FORMAT(64, "create that %s on this host", word),
-                         "%s belongs to the %s %s, which does not exist on this host",
-                         SHORT_PATH(entry->path), word, name);
-    return r < 0 ? disk_fail(c->problem, r, "look up the owner of", entry->path) : SYNC_OK;
+    if (error == -ESRCH)
+        return sync_fail(problem, FORMAT(64, "create that %s on this host", word),
+                         "%s %s the %s %s, which does not exist on this host", SHORT_PATH(path), relation,
+                         word, name);
+    return error < 0 ? disk_fail(problem, error, "look up the owner of", path) : SYNC_OK;
+}
+
+static enum sync_result check_acl(const struct place *place, const struct manifest_entry *entry,
+                                  struct owners *owners, struct sync_problem *problem)
+{
+    struct acl_item item;
+    struct statx st;
+    uint32_t id;
+
+    for (const char *text = entry->acl; acl_next(&text, &item);) {
+        enum owner_kind kind = item.tag == ACL_TAG_USER ? OWNER_USER : OWNER_GROUP;
+        int r = item.tag & ACL_TAGS_NAMED ? owners_id(owners, kind, item.name, &id) : 0;
+
+        if (r < 0)
+            return check_found(r, entry->path, "has an ACL for", kind, item.name, problem);
+    }
+
+    _cleanup_(closep) int own = disk_open_entry(&place->parent, place->name, S_IFDIR, &st);
+
+    if (xattr_supports_acls(own >= 0 && sync_path_within(entry->path, place->path) ? own : place->parent.fd))
+        return SYNC_OK;
+    return sync_fail(problem, "mount that file system with ACLs, or do without the ACL on the leader",
+                     "%s has an ACL, which its file system on this host cannot hold",
+                     SHORT_PATH(entry->path));
+}
+
+enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
+                                   struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,
+                                   struct sync_problem *problem)
+{
+    int user = place_owner_id(place, owners, OWNER_USER, entry->user, ret_uid);
+    int group = place_owner_id(place, owners, OWNER_GROUP, entry->group, ret_gid);
+
+    if (check_found(user, entry->path, "belongs to", OWNER_USER, entry->user, problem) != SYNC_OK ||
+        check_found(group, entry->path, "belongs to", OWNER_GROUP, entry->group, problem) != SYNC_OK)
+        return SYNC_FAILED;
+    return acl_present(entry->acl) ? check_acl(place, entry, owners, problem) : SYNC_OK;
 }
 
 /* The first capability that we lack to give an entry its owner and its mode; NULL: none. */
@@ -98,8 +134,8 @@ static enum sync_result check_owners(const struct checker *c)
         const struct manifest_entry *entry = &c->manifest->entries[i];
         uint32_t uid, gid;
 
-        if (find_owner(c, entry, OWNER_USER, &uid) != SYNC_OK ||
-            find_owner(c, entry, OWNER_GROUP, &gid) != SYNC_OK)
+        if (disk_check_access(tree_place(c->tree, entry->path), entry, c->owners, &uid, &gid, c->problem) !=
+            SYNC_OK)
             return SYNC_FAILED;
         if (gid != last_gid)
             own_group = gid == getegid() || group_member(gid);
@@ -149,8 +185,6 @@ static enum sync_result check_setgid(const struct checker *c)
 }
 
 /* ------------------------------------------------------------------ the right to write */
-
-#define LOCKED (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)
 
 static enum sync_result fail_locked(struct sync_problem *problem, const struct statx *st, const char *path)
 {
@@ -317,12 +351,12 @@ static enum sync_result check_step(struct tree *tree, const struct plan *plan, c
 
     if (tree_enter(tree, path, &folder, &name) < 0) /* the apply makes that directory */
         return SYNC_OK;
-    if (step->have && disk_stat(folder->fd, name, &st) == 0 && (st.stx_attributes & LOCKED))
+    if (step->have && disk_stat(folder->fd, name, &st) == 0 && (st.stx_attributes & DISK_LOCKED))
         return fail_locked(problem, &st, path);
     if (wants_directory && step->have && step->have->kind == MANIFEST_DIRECTORY)
         return SYNC_OK;
     /* An append-only directory allows mkdir(), but not the rename() that gives a file its name. */
-    if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : LOCKED))
+    if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : DISK_LOCKED))
         return fail_locked(problem, &folder->st,
                            FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
     /* The apply opens a directory of our own, and may take over one whose owner changes. */

@@ -11,6 +11,8 @@
 #include "sync/problem.h"
 
 #define DISK_TEMPORARY_PREFIX  ".galera-lease-tmp."
+#define DISK_ASIDE_PREFIX      ".galera-lease-kept."
+#define DISK_LOCKED            (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)
 #define DISK_BACKUPS           "backups" /* in our own directory */
 #define DISK_UNFINISHED_BACKUP DISK_TEMPORARY_PREFIX "backup"
 #define DISK_TEMPORARY_SIZE    (sizeof DISK_TEMPORARY_PREFIX + 16)
@@ -65,8 +67,9 @@ struct disk {
     struct stat_cache cache;
     struct watches watches;
     struct dry_run dry_run;
-    struct stage *stage; /* waits for disk_apply() */
-    bool staged_nothing; /* the last stage found no change */
+    uint64_t *without_acl; /* see disk_xattr.c */
+    struct stage *stage;   /* waits for disk_apply() */
+    bool staged_nothing;   /* the last stage found no change */
 };
 
 /* ------------------------------------------------------------------ disk.c */
@@ -87,7 +90,10 @@ static inline struct disk_list disk_list_of(char *const *items, size_t count)
     return (struct disk_list){(const char *const *)items, count};
 }
 
-/* Does one of @patterns match @path, or is it a temporary file of ours? */
+/* Is it a temporary file of ours, or a directory with files that we have moved aside? */
+bool disk_is_own_name(const char *name);
+
+/* Does one of @patterns match @path, or has it such a name? */
 bool disk_excludes(struct disk_list patterns, const char *path);
 
 /* Names of users and groups, each looked up once. Begins as zero. */
@@ -121,6 +127,7 @@ struct place {
     bool parent_missing, exists;
     struct statx st;
     struct mount_mark mount; /* of the parent, unless the path is a directory */
+    uint32_t dynamic_id;     /* see disk_dynamic.c; 0: none */
 };
 
 /* Some configured paths. Begins as zero. */
@@ -153,8 +160,12 @@ int folder_open(const struct folder *parent, const char *name, struct folder *re
 /* Makes a private directory, and opens it. -ESTALE: another program was faster, or has swapped it. */
 int folder_make(const struct folder *parent, const char *name, struct folder *ret);
 
-/* Opens the directory @path, and makes it if it is missing. Follows only trusted links. */
-enum sync_result folder_open_path(const char *path, struct folder *ret, struct sync_problem *problem);
+/* Opens the directory @path, and makes it with @mode if it is missing. Follows only trusted links. */
+enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret,
+                                  struct sync_problem *problem);
+
+/* Such as /etc or /var/lib. */
+bool disk_is_system_directory(const char *path);
 
 /* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
 enum sync_result tree_open(const struct disk *disk, struct disk_list paths, struct tree *ret,
@@ -183,6 +194,7 @@ enum sync_result disk_refuse_database_in(const struct folder *folder, const char
 /* ------------------------------------------------------------------ disk_read.c */
 
 #define DISK_HARD_LINK (-EMLINK)    /* a hard link that we must not read */
+#define DISK_LONG_ACL  (-EMSGSIZE)  /* it does not fit into a snapshot */
 #define DISK_NO_PROC   (-ENOMEDIUM) /* /proc is not mounted */
 
 /* May we read this file? The user of @folder may have linked a file there that it cannot read itself. */
@@ -362,6 +374,7 @@ struct step {
     size_t parent;                     /* the position of its directory's step */
     uint64_t inode;                    /* of the directory that the stage saw, or that we made */
     uint32_t uid, gid;
+    char *own_acl; /* want.acl, if the step has allocated it */
     bool wanted, changes;
     bool loses_lines; /* the host's own lines in @have must not pass to @want */
     bool merged;      /* the step owns want.chunks */

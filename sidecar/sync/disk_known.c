@@ -1,9 +1,10 @@
 /*
  * The file `known`: what was at the synced paths, and on which mounts. Later releases must read it.
  *
- *   "GLK", version:1, then the head and the body. Each has: size:4, bytes, their FNV-1a hash:8
+ *   "GLK", version:1, then the head, the body and the ACLs. Each has: size:4, bytes, their FNV-1a hash:8
  *   head   flags:1, then for each path: text, directory:1, depth:4, type:4
  *   body   for each entry: list:1, entry (see manifest_format.c)
+ *   ACLs   for each entry: 0 (not recorded) | 1 (none) | 2, text. 0.3.0 neither writes nor reads this part.
  *
  * Every scan reads the head. Only an apply needs the body, so it does not stay in memory.
  */
@@ -23,6 +24,7 @@
 
 enum { FLAG_UNFINISHED = 1, FLAG_BACKED_UP = 2 };
 enum { LIST_HERE, LIST_STAGED };
+enum { ACL_UNKNOWN, ACL_NONE, ACL_FOLLOWS };
 
 #define KNOWN_PATH(disk) FSIO_PATH((disk)->settings.directory, "known")
 
@@ -94,17 +96,31 @@ static int read_head(const struct disk *disk, int fd, struct known *known)
     return wire_done(&w) ? 0 : -EBADMSG;
 }
 
+static bool get_acl(struct wire *w, struct manifest_record *record)
+{
+    uint64_t state = wire_get(w, 1);
+
+    record->acl[0] = '\0';
+    record->entry.acl = state == ACL_UNKNOWN ? NULL : record->acl;
+    return state != ACL_FOLLOWS || manifest_get_text(w, record->acl, sizeof record->acl);
+}
+
 static int read_body(int fd, struct known *known)
 {
-    _cleanup_(blob_deinit) struct blob part = {0};
+    _cleanup_(blob_deinit) struct blob part = {0}, last = {0};
     struct manifest_record record;
     int r = read_part(fd, &part);
     struct wire w = {.data = part.data, .size = part.size};
+    struct wire acls = {0};
 
+    if (r == 0 && read_part(fd, &last) == 0)
+        acls = (struct wire){.data = last.data, .size = last.size};
     while (r == 0 && w.at < w.size) {
         struct manifest *list = wire_get(&w, 1) == LIST_HERE ? &known->here : &known->staged;
 
-        r = !manifest_get_entry(&w, &record) ? -EBADMSG : manifest_add(list, &record.entry) ? 0 : -ENOMEM;
+        r = !manifest_get_entry(&w, &record) || !get_acl(&acls, &record) ? -EBADMSG
+            : manifest_add(list, &record.entry)                          ? 0
+                                                                         : -ENOMEM;
     }
     return r;
 }
@@ -145,7 +161,7 @@ static size_t list_size(const struct manifest *list)
     size_t size = 0;
 
     for (size_t i = 0; i < list->entry_count; i++)
-        size += 1 + manifest_entry_size(&list->entries[i]);
+        size += 1 + manifest_entry_size(&list->entries[i]) + 1 + 2 + strlen(list->entries[i].acl ?: "");
     return size;
 }
 
@@ -154,6 +170,17 @@ static void put_list(struct wire *w, unsigned tag, const struct manifest *list)
     for (size_t i = 0; i < list->entry_count; i++) {
         wire_put(w, tag, 1);
         manifest_put_entry(w, &list->entries[i]);
+    }
+}
+
+static void put_acls(struct wire *w, const struct manifest *list)
+{
+    for (size_t i = 0; i < list->entry_count; i++) {
+        const char *acl = list->entries[i].acl;
+
+        wire_put(w, acl_present(acl) ? ACL_FOLLOWS : acl ? ACL_NONE : ACL_UNKNOWN, 1);
+        if (acl_present(acl))
+            manifest_put_text(w, acl);
     }
 }
 
@@ -178,6 +205,13 @@ static void encode(const struct disk *disk, const struct known *known, struct wi
     put_list(w, LIST_HERE, &known->here);
     put_list(w, LIST_STAGED, &known->staged);
     end_part(w, body);
+
+    size_t acls = w->at;
+
+    wire_put(w, 0, 4);
+    put_acls(w, &known->here);
+    put_acls(w, &known->staged);
+    end_part(w, acls);
 }
 
 static bool is_on_disk(const char *path, const struct wire *w)

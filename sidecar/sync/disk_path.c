@@ -3,7 +3,7 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
@@ -167,14 +167,17 @@ static bool overlap(const char *a, const char *b)
     return sync_path_within(a, b) || sync_path_within(b, a);
 }
 
+bool disk_is_system_directory(const char *path)
+{
+    return disk_list_find((struct disk_list){system_directories, ARRAY_SIZE(system_directories)}, path) >= 0;
+}
+
 /* @path is that of @place, with or without its links. */
 static enum sync_result refuse_system(const struct place *place, const char *path,
                                       struct sync_problem *problem)
 {
-    bool refused = false;
+    bool refused = disk_is_system_directory(path);
 
-    for (size_t i = 0; i < ARRAY_SIZE(system_directories); i++)
-        refused = refused || strcmp(path, system_directories[i]) == 0;
     for (size_t i = 0; i < ARRAY_SIZE(kernel_directories); i++)
         refused = refused || sync_path_within(path, kernel_directories[i]);
     if (!refused)
@@ -340,6 +343,7 @@ static enum sync_result walk_step(struct walk *w, bool last)
     if (child.fd < 0)
         return last ? SYNC_OK : walk_fail(w, -ENOTDIR);
     place->st = child.st;
+    dynamic_note_step(place, &child.st);
     w->depth++;
 
     enum sync_result result =
@@ -408,7 +412,8 @@ static enum sync_result resolve(struct place *place, struct sync_problem *proble
     return r == SYNC_OK ? refuse_shared(place, problem) : r;
 }
 
-enum sync_result folder_open_path(const char *path, struct folder *ret, struct sync_problem *problem)
+enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret,
+                                  struct sync_problem *problem)
 {
     char current[PATH_MAX] = "", absolute[PATH_MAX];
     struct place place = {.path = absolute, .parent.fd = -1};
@@ -419,12 +424,12 @@ enum sync_result folder_open_path(const char *path, struct folder *ret, struct s
         return disk_fail(problem, -ENAMETOOLONG, "open", path);
 
     enum sync_result r = walk_to(&place, false, problem);
-    int error = r == SYNC_OK ? place_make_parents(&place, 0700) : 0;
+    int error = r == SYNC_OK ? place_make_parents(&place, mode) : 0;
 
     if (r == SYNC_OK && error == 0)
         error = (place.exists ? folder_open : folder_make)(&place.parent, place.name, ret);
     if (r == SYNC_OK && error == 0 && !place.exists)
-        error = disk_sync(place.parent.fd);
+        error = fchmod(ret->fd, mode) < 0 ? -errno : disk_sync(place.parent.fd);
     folder_close(&place.parent);
     if (error < 0)
         return sync_fail(problem, "name a directory that you may write", "cannot use %s: %s",

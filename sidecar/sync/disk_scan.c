@@ -4,7 +4,7 @@
 #include <linux/magic.h>
 #include <time.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
@@ -34,6 +34,7 @@ struct scanner {
     struct chunks contents;
     struct stat_cache cache; /* the next one */
     struct owners owners;
+    struct seen_acl acl;
     const struct place *place;
     uint64_t files, directories, bytes;
     uint64_t limit_factor;
@@ -117,14 +118,16 @@ static enum sync_result fail_limit(const struct scanner *s)
 
 static enum sync_result add_entry(struct scanner *s, struct manifest_entry entry, const struct statx *st)
 {
+    if (!xattr_acl_fits(&s->acl, st))
+        return LOOK_AGAIN;
     count(s, st);
     if (over_limit(s))
         return s->files + s->directories > VISITS_MAX ? fail_limit(s) : SYNC_OK;
 
-    int r = owners_name(&s->owners, OWNER_USER, st->stx_uid, &entry.user);
+    int r = place_owner_name(s->place, &s->owners, OWNER_USER, st->stx_uid, &entry.user);
 
     if (r == 0)
-        r = owners_name(&s->owners, OWNER_GROUP, st->stx_gid, &entry.group);
+        r = place_owner_name(s->place, &s->owners, OWNER_GROUP, st->stx_gid, &entry.group);
     if (r < 0)
         return disk_fail(s->problem, r, "look up the owner of", s->path);
     if (s->survey) {
@@ -133,6 +136,7 @@ static enum sync_result add_entry(struct scanner *s, struct manifest_entry entry
         s->survey->stamps[s->manifest->entry_count] = disk_stamp(st);
     }
     entry.path = s->path;
+    entry.acl = s->acl.text;
     return manifest_add(s->manifest, &entry) ? SYNC_OK : sync_no_memory(s->problem);
 }
 
@@ -407,7 +411,10 @@ static enum sync_result scan_entry(struct scanner *s, const struct folder *folde
 
         if (error < 0)
             return error == -ENOENT ? SYNC_OK : fail(s, error);
-        if (depth > 0 && disk_is_mount_point(&st))
+        error = xattr_see_acl(s->disk, folder, name, &st, &s->owners, &s->acl);
+        if (error < 0)
+            r = look_again_or_fail(s, error);
+        else if (depth > 0 && disk_is_mount_point(&st))
             r = fail_mount(s);
         else if (S_ISDIR(st.stx_mode))
             r = scan_directory(s, folder, name, depth);
@@ -586,6 +593,8 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
         r = known_check(disk, &known, &tree, true, ret_problem);
     if (r == SYNC_OK)
         r = scan_tree(s, &tree);
+    if (r == SYNC_OK)
+        r = parents_scan(&tree, &s->owners, &manifest, ret_problem);
     if (r == SYNC_OK)
         r = manifest_encode(&manifest, disk->settings.key, ret_problem);
     if (r == SYNC_OK && !drop_unlisted(&s->contents, &manifest))

@@ -1,7 +1,7 @@
 /* Compares a manifest with the disk, keeps what would be lost, and applies the difference. */
 #include <errno.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/hash.h"
@@ -26,6 +26,7 @@ struct stage {
     struct owners owners;
     struct plan plan;
     struct need backup_need;
+    struct parents_verdict parents;
     bool dry; /* nothing is fetched or written */
     struct sync_problem *problem;
 };
@@ -81,11 +82,36 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
 /* ------------------------------------------------------------------ the steps */
 
 /* Gives *@name the spelling of a scan on this host. */
-static int localise(struct stage *s, enum owner_kind kind, char **name, uint32_t *ret_id)
+static int localise(struct stage *s, const char *path, enum owner_kind kind, char **name, uint32_t *ret_id)
 {
-    int r = owners_id(&s->owners, kind, *name, ret_id);
+    const struct place *place = tree_place(&s->tree, path);
+    int r = place_owner_id(place, &s->owners, kind, *name, ret_id);
 
-    return r == 0 ? owners_name(&s->owners, kind, *ret_id, name) : r;
+    return r == 0 ? place_owner_name(place, &s->owners, kind, *ret_id, name) : r;
+}
+
+static int localise_acl(struct stage *s, struct step *step)
+{
+    _cleanup_(raw_acl_deinit) struct raw_acl acl = {0};
+    char text[ACL_TEXT_SIZE];
+    int r = raw_acl_from_text(step->want.acl, &s->owners, &acl) ?: raw_acl_to_text(&acl, &s->owners, text);
+
+    if (r != 0 || strcmp(text, step->want.acl) == 0)
+        return r;
+    step->want.acl = step->own_acl = strdup(text);
+    return step->own_acl ? 0 : -ENOMEM;
+}
+
+/* For a snapshot that records no ACLs. The leader's entry probably had the same one as ours. */
+static void keep_own_acl(struct step *step)
+{
+    const struct manifest_entry *have = step->have;
+
+    if (!have || have->kind != step->want.kind || strcmp(have->user, step->want.user) != 0)
+        return;
+    if (step->want.mode == acl_safe_mode(have->acl, have->mode))
+        step->want.mode = have->mode;
+    step->want.acl = have->acl;
 }
 
 static enum sync_result set_want(struct stage *s, struct step *step, const struct manifest_entry *entry)
@@ -97,10 +123,14 @@ static enum sync_result set_want(struct stage *s, struct step *step, const struc
     else
         step->want.mode &= entry->kind == MANIFEST_FILE ? MANIFEST_FILE_MODES : MANIFEST_DIRECTORY_MODES;
 
-    int r = localise(s, OWNER_USER, &step->want.user, &step->uid);
+    int r = localise(s, entry->path, OWNER_USER, &step->want.user, &step->uid);
 
     if (r == 0)
-        r = localise(s, OWNER_GROUP, &step->want.group, &step->gid);
+        r = localise(s, entry->path, OWNER_GROUP, &step->want.group, &step->gid);
+    if (r == 0 && acl_present(entry->acl))
+        r = localise_acl(s, step);
+    if (!entry->acl)
+        keep_own_acl(step);
     /* disk_set_aside() needs no owners, and disk_stage() has checked them. */
     return r < 0 && r != -ESRCH ? disk_fail(s->problem, r, "look up the owner of", entry->path) : SYNC_OK;
 }
@@ -228,7 +258,7 @@ static bool lines_may_pass(const struct folder *folder, const struct statx *own,
 {
     uint32_t gained = step->want.mode & ~(uint32_t)own->stx_mode, lost = own->stx_mode & ~step->want.mode;
 
-    if (own->stx_gid != step->gid) {
+    if (own->stx_gid != step->gid || strcmp(step->have->acl, step->want.acl ?: "") != 0) {
         gained |= step->want.mode & S_IRWXG;
         lost |= own->stx_mode & S_IRWXG;
     }
@@ -508,6 +538,8 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
     enum sync_result r = disk_check_tree(s->disk, &s->tree, s->manifest, &s->owners, s->problem);
 
     if (r == SYNC_OK)
+        r = parents_check(&s->tree, s->manifest, &s->parents, s->problem);
+    if (r == SYNC_OK)
         r = make_steps(s);
     if (r == SYNC_OK)
         r = refuse_conflicts(s);
@@ -537,6 +569,8 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     *ret_kept = (struct disk_kept){0};
     *ret_changes = 0;
     disk->staged_nothing = false;
+    for (size_t i = 0; i < paths.count; i++)
+        dynamic_make_link(manifest, paths.items[i]); /* if it fails, systemd does it */
 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 
@@ -548,7 +582,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
         r = keep_changes(s, backup, ret_kept);
     if (r != SYNC_OK)
         return r;
-    *ret_changes = s->local.leftover.entry_count;
+    *ret_changes = s->local.leftover.entry_count + s->parents.changes;
     for (size_t i = 0; i < s->plan.count; i++)
         *ret_changes += s->plan.steps[i].changes;
     r = *ret_changes > 0 ? remember_local(s, backup, true) : remember_result(s);
@@ -572,12 +606,10 @@ enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem)
 
     enum sync_result r = open_tree(s);
 
-    for (size_t i = 0; r == SYNC_OK && i < s->tree.count; i++) {
-        struct place *place = &s->tree.places[i];
-        int error = manifest_find(s->manifest, place->path) ? place_make_parents(place, 0755) : 0;
-
-        if (error < 0)
-            r = disk_fail(ret_problem, error, "make the directory for", place->path);
+    if (r == SYNC_OK && s->parents.changes > 0) {
+        r = parents_apply(&s->tree, s->manifest, ret_problem);
+        tree_close(&s->tree);
+        r = r ?: open_tree(s);
     }
     if (r != SYNC_OK)
         return r;

@@ -7,9 +7,8 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <sys/xattr.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk_access.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -23,9 +22,11 @@
 
 void write_plan_deinit(struct plan *plan)
 {
-    for (size_t i = 0; i < plan->count; i++)
+    for (size_t i = 0; i < plan->count; i++) {
         if (plan->steps[i].merged)
             free(plan->steps[i].want.chunks);
+        free(plan->steps[i].own_acl);
+    }
     free(plan->steps);
     chunks_deinit(&plan->contents);
     *plan = (struct plan){0};
@@ -114,6 +115,7 @@ struct pending {
 struct writer {
     struct plan *plan;
     struct tree *tree;
+    struct owners *owners;
     struct pending batch[BATCH_FILES];
     size_t batch_count;
     uint64_t batch_bytes, done_bytes, total_bytes;
@@ -228,15 +230,13 @@ static int set_owner(int fd, const struct statx *st, const struct step *step)
     return fchownat(fd, "", uid, gid, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 }
 
-/* With a default ACL, the user of @parent would get access to the new entries of all other users. */
-static int drop_inherited_acl(const struct folder *parent, int fd)
+/*
+ * A snapshot that records no ACLs leaves them to the default ACL, as that gave the leader its own. But the
+ * user of @parent must not get access to the new entries of all other users.
+ */
+static int drop_inherited_acl(struct writer *w, const struct folder *parent, int fd, const struct step *step)
 {
-    static const char *const names[] = {"system.posix_acl_access", "system.posix_acl_default"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(names) && !folder_trusted(parent); i++)
-        if (fgetxattr(fd, names[i], NULL, 0) > 0 && fremovexattr(fd, names[i]) < 0)
-            return -errno;
-    return 0;
+    return step->want.acl || !folder_trusted(parent) ? xattr_write_acl(fd, "", 0, w->owners) : 0;
 }
 
 static int fill_file(struct writer *w, int fd, const struct step *step)
@@ -254,6 +254,8 @@ static int fill_file(struct writer *w, int fd, const struct step *step)
     }
     if (r == 0)
         r = set_owner(fd, &st, step);
+    if (r == 0 && acl_present(file->acl))
+        r = xattr_write_acl(fd, file->acl, file->mode, w->owners);
     if (r == 0 && (fchmod(fd, file->mode & MANIFEST_FILE_MODES) < 0 || futimens(fd, times) < 0))
         r = -errno;
     if (r == 0)
@@ -261,15 +263,30 @@ static int fill_file(struct writer *w, int fd, const struct step *step)
     return r;
 }
 
+/* The user of @folder must not choose the label of another user's file. */
+static int keep_label(const struct folder *folder, const char *name, int fd, const struct step *step)
+{
+    const struct manifest_entry *have = step->have;
+
+    if (!have || have->kind != step->want.kind ||
+        !(folder_trusted(folder) || strcmp(have->user, step->want.user) == 0 ||
+          strcmp(have->user, "root") == 0))
+        return 0;
+    return xattr_copy_label(folder, name, fd);
+}
+
 /* By descriptor: the directory's user may have put a hard link in the place of our link. */
-static int set_link_owner(const struct folder *folder, const char *name, const struct step *step)
+static int finish_link(const struct folder *folder, const char *temporary, const char *name,
+                       const struct step *step)
 {
     struct statx st = {0};
-    _cleanup_(closep) int fd = disk_open_entry(folder, name, S_IFLNK, &st);
+    _cleanup_(closep) int fd = disk_open_entry(folder, temporary, S_IFLNK, &st);
 
     if (fd < 0)
         return fd;
-    return st.stx_nlink == 1 ? set_owner(fd, &st, step) : -ESTALE;
+    if (st.stx_nlink != 1)
+        return -ESTALE;
+    return keep_label(folder, name, fd, step) ?: set_owner(fd, &st, step);
 }
 
 static int write_temporary(struct writer *w, struct step *step)
@@ -295,8 +312,10 @@ static int write_temporary(struct writer *w, struct step *step)
     w->batch_count++;
     w->batch_bytes += step->want.size;
     if (pending->fd < 0)
-        return set_link_owner(folder, pending->name, step);
-    r = drop_inherited_acl(folder, pending->fd);
+        return finish_link(folder, pending->name, name, step);
+    r = drop_inherited_acl(w, folder, pending->fd, step);
+    if (r == 0)
+        r = keep_label(folder, name, pending->fd, step);
     return r == 0 ? fill_file(w, pending->fd, step) : r;
 }
 
@@ -313,32 +332,44 @@ static int make_directory(struct writer *w, struct step *step)
     if (r < 0)
         return r;
     step->inode = made.st.stx_ino;
-    return drop_inherited_acl(parent, made.fd);
+    return drop_inherited_acl(w, parent, made.fd, step);
+}
+
+static bool changes_acl(const struct step *step)
+{
+    return step->want.acl && strcmp(step->want.acl, step->have ? step->have->acl : "") != 0;
 }
 
 /* Until its entries are right, a directory is open only to those who have access both before and after. */
-static int narrow_directory(const struct folder *folder, const struct step *step)
+static int narrow_directory(struct writer *w, const struct folder *folder, const struct step *step)
 {
     uint32_t mode = folder->st.stx_mode & 07777;
+    uint32_t both = changes_acl(step) ? 0 : step->want.mode;
 
+    (void)w;
+    if (folder->st.stx_gid != step->gid)
+        both &= ~(uint32_t)S_IRWXG;
     if (folder->st.stx_uid != step->uid && !disk_is_ours(&folder->st) &&
         fchown(folder->fd, geteuid(), STEP_ANY_OWNER) < 0)
         return -errno;
-    if ((mode & ~step->want.mode & (S_IRWXG | S_IRWXO)) == 0)
+    if ((mode & ~both & (S_IRWXG | S_IRWXO)) == 0)
         return 0;
-    return fchmod(folder->fd, (mode & (step->want.mode | S_ISVTX)) | S_IRWXU) < 0 ? -errno : 0;
+    return fchmod(folder->fd, (mode & (both | S_ISVTX)) | S_IRWXU) < 0 ? -errno : 0;
 }
 
-static int finish_directory(const struct folder *folder, const struct step *step)
+static int finish_directory(struct writer *w, const struct folder *folder, const struct step *step)
 {
     uint32_t mode = step->want.mode & MANIFEST_DIRECTORY_MODES;
     int r = is_the_planned_one(folder, step) ? set_owner(folder->fd, &folder->st, step) : -ESTALE;
 
+    if (r == 0 && changes_acl(step))
+        r = xattr_write_acl(folder->fd, step->want.acl, mode, w->owners);
     return r == 0 && (folder->st.stx_mode & 07777) != mode && fchmod(folder->fd, mode) < 0 ? -errno : r;
 }
 
-static int sync_directory(const struct folder *folder, const struct step *step)
+static int sync_directory(struct writer *w, const struct folder *folder, const struct step *step)
 {
+    (void)w;
     (void)step;
     return disk_sync(folder->fd);
 }
@@ -449,7 +480,7 @@ static int write_entries(struct writer *w)
     return r == 0 ? finish_batch(w) : r;
 }
 
-typedef int (*directory_fn)(const struct folder *folder, const struct step *step);
+typedef int (*directory_fn)(struct writer *w, const struct folder *folder, const struct step *step);
 
 static int with_directory(struct writer *w, const struct step *step, directory_fn fn)
 {
@@ -463,7 +494,7 @@ static int with_directory(struct writer *w, const struct step *step, directory_f
         r = folder_open(parent, name, &folder);
     if (r < 0)
         return r;
-    return folder.st.stx_ino == step->inode ? fn(&folder, step) : -ESTALE;
+    return folder.st.stx_ino == step->inode ? fn(w, &folder, step) : -ESTALE;
 }
 
 /* Of the directories that are there: the ones to make have no inode yet. */
@@ -483,7 +514,8 @@ static int for_changed_directories(struct writer *w, directory_fn fn)
 
 enum sync_result write_plan_run(struct plan *plan, struct tree *tree, struct sync_problem *problem)
 {
-    struct writer w = {.plan = plan, .tree = tree};
+    _cleanup_(owners_deinit) struct owners owners = {0};
+    struct writer w = {.plan = plan, .tree = tree, .owners = &owners};
 
     for (size_t i = 0; i < plan->count; i++)
         w.total_bytes += plan->steps[i].changes ? plan->steps[i].want.size : 0;

@@ -72,6 +72,9 @@ void manifest_deinit(struct manifest *manifest)
         free(manifest->excludes[i]);
     for (size_t i = 0; i < manifest->entry_count; i++)
         free(manifest->entries[i].path);
+    for (size_t i = 0; i < manifest->parent_count; i++)
+        free(manifest->parents[i].path);
+    free(manifest->parents);
     free(manifest->paths);
     free(manifest->excludes);
     free(manifest->entries);
@@ -109,16 +112,16 @@ bool manifest_add_exclude(struct manifest *manifest, const char *pattern)
 }
 
 /* All parts of an entry share the allocation of its path. */
-bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry)
+static bool append_copy(struct manifest_entry **list, size_t *count, const struct manifest_entry *entry)
 {
     const char *target = entry->target ? entry->target : "";
     size_t ids_size = entry->chunk_count * sizeof *entry->chunks;
     size_t size = strlen(entry->path) + strlen(entry->user) + strlen(entry->group) + strlen(target) + 4;
     struct manifest_entry copy = *entry;
 
-    if (!sync_grow(&manifest->entries, manifest->entry_count, sizeof copy))
+    if (!sync_grow(list, *count, sizeof copy))
         return false;
-    copy.path = malloc(size + ids_size);
+    copy.path = malloc(size + ids_size + (entry->acl ? strlen(entry->acl) + 1 : 0));
     if (!copy.path)
         return false;
     copy.user = stpcpy(copy.path, entry->path) + 1;
@@ -128,7 +131,33 @@ bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry)
     if (entry->kind != MANIFEST_LINK)
         copy.target = NULL;
     copy.chunks = ids_size > 0 ? memcpy(copy.path + size, entry->chunks, ids_size) : NULL;
-    manifest->entries[manifest->entry_count++] = copy;
+    copy.acl = entry->acl ? strcpy(copy.path + size + ids_size, entry->acl) : NULL;
+    (*list)[(*count)++] = copy;
+    return true;
+}
+
+bool manifest_add_parent(struct manifest *manifest, const struct manifest_entry *entry)
+{
+    size_t at = manifest->parent_count;
+
+    while (at > 0 && sync_path_compare(manifest->parents[at - 1].path, entry->path) > 0)
+        at--;
+    if (at > 0 && strcmp(manifest->parents[at - 1].path, entry->path) == 0)
+        return true;
+    if (!append_copy(&manifest->parents, &manifest->parent_count, entry))
+        return false;
+
+    struct manifest_entry *list = manifest->parents, copy = list[manifest->parent_count - 1];
+
+    memmove(list + at + 1, list + at, (manifest->parent_count - 1 - at) * sizeof *list);
+    list[at] = copy;
+    return true;
+}
+
+bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry)
+{
+    if (!append_copy(&manifest->entries, &manifest->entry_count, entry))
+        return false;
     manifest->files += entry->kind != MANIFEST_DIRECTORY;
     manifest->bytes += entry->size;
     return true;
@@ -168,6 +197,12 @@ const struct manifest_entry *manifest_find(const struct manifest *manifest, cons
     return &manifest->entries[at];
 }
 
+const struct manifest_entry *manifest_find_parent(const struct manifest *manifest, const char *path)
+{
+    return manifest_find(
+        &(struct manifest){.entries = manifest->parents, .entry_count = manifest->parent_count}, path);
+}
+
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into)
 {
     for (const struct chunk *page = NULL; (page = chunks_next(&manifest->pages, page));)
@@ -205,7 +240,12 @@ bool manifest_same_content(const struct manifest_entry *a, const struct manifest
 
 bool manifest_same_access(const struct manifest_entry *a, const struct manifest_entry *b)
 {
-    return a->mode == b->mode && strcmp(a->user, b->user) == 0 && strcmp(a->group, b->group) == 0;
+    if (strcmp(a->user, b->user) != 0 || strcmp(a->group, b->group) != 0)
+        return false;
+    if (a->acl && b->acl)
+        return a->mode == b->mode && strcmp(a->acl, b->acl) == 0;
+    /* 0.3.0 has stored the mode as it is. manifest_use_old_form() narrows it. */
+    return a->mode == b->mode || acl_safe_mode(a->acl, a->mode) == acl_safe_mode(b->acl, b->mode);
 }
 
 bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_entry *b)
@@ -235,4 +275,19 @@ size_t manifest_compare(const struct manifest *from, const struct manifest *to, 
         k += order >= 0;
     }
     return count;
+}
+
+static bool same_texts(char *const *a, char *const *b, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(a[i], b[i]) != 0)
+            return false;
+    return true;
+}
+
+bool manifest_same_files(const struct manifest *a, const struct manifest *b)
+{
+    return a->path_count == b->path_count && same_texts(a->paths, b->paths, a->path_count) &&
+           a->exclude_count == b->exclude_count && same_texts(a->excludes, b->excludes, a->exclude_count) &&
+           manifest_compare(a, b, NULL, NULL) == 0;
 }

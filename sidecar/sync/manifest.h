@@ -16,6 +16,7 @@ struct manifest_entry {
     enum manifest_kind kind;
     uint32_t mode;
     char *user, *group; /* the name, or the number if it has none */
+    char *acl;          /* see acl.h; empty: none; NULL: not recorded, as by 0.3.0 */
     int64_t mtime_s;    /* of a file */
     uint32_t mtime_ns;
     uint64_t size;          /* of a file */
@@ -30,6 +31,9 @@ struct manifest {
     size_t path_count, exclude_count;
     struct manifest_entry *entries; /* sorted: a directory comes directly before its contents */
     size_t entry_count;
+    bool has_access;                /* it records all ACLs, and the directories above its paths */
+    struct manifest_entry *parents; /* sorted: those directories, except root's with mode 0755 */
+    size_t parent_count;
     uint64_t files, bytes; /* files and links; the sum of their sizes */
     struct sync_id root;
     struct chunks pages; /* with the root chunk, and with their data */
@@ -49,6 +53,16 @@ enum sync_result manifest_load(const struct sync_id *root, const struct chunk_so
 
 /* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
+
+/* Does it hold something that 0.3.0 cannot read? */
+bool manifest_needs_new_form(const struct manifest *manifest);
+
+/* Drops that, and gives it a new root. Narrows each mode so that no user gains by the loss of an ACL. */
+enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
+                                       struct sync_problem *ret_problem);
+
+/* The same paths, excludes and entries? The roots may still differ, by their form or by the parents. */
+bool manifest_same_files(const struct manifest *a, const struct manifest *b);
 
 /* The first file with the chunk @id; NULL: none. */
 const char *manifest_path_of_chunk(const struct manifest *manifest, const struct sync_id *id);

@@ -2,12 +2,19 @@
  * The stored form of a manifest. Later releases must read it. The number after a field is its size in bytes.
  *
  *   root     "GLM", version:1, count:4, then for each page: id:16, size:4
- *   page     whole records: first all paths, then all excludes, then all entries
- *   record   'P' text | 'X' text | entry
+ *   page     whole records: first all paths, then all excludes, then all parents, then all entries
+ *   record   'P' text | 'X' text | 'U' [acl] entry | [acl] entry
+ *   acl      'A' text
  *   entry    'd' common | 'l' common, target | 'f' common, mtime_s:8, mtime_ns:4, size:8, ids
  *   ids      one for each 32 KB
  *   common   path, mode:2, user, group
  *   text     length:2, bytes without a NUL
+ *
+ * A first exclude of "/" matches no path. It says that the manifest has all access: no 'A' then means no ACL.
+ *
+ * 'U' and 'A' make the *new form*, which 0.3.0 cannot read. It has the same version on purpose. After a
+ * downgrade, 0.3.0 takes it for damaged: it prunes such a snapshot, and an owner stores its files again. A
+ * later version would stop its prunes, and then its pushes.
  */
 #include "sync/manifest_internal.h"
 #include "sync/problem.h"
@@ -21,8 +28,17 @@
 #define ROOT_ITEM_SIZE   (SYNC_ID_SIZE + 4)
 #define PAGE_ENTRIES_MIN 8
 #define PAGE_END_ONE_IN  32
+#define ACCESS_MARK      "/"
 
-enum tag { TAG_PATH = 'P', TAG_EXCLUDE = 'X', TAG_FILE = 'f', TAG_DIRECTORY = 'd', TAG_LINK = 'l' };
+enum tag {
+    TAG_PATH = 'P',
+    TAG_EXCLUDE = 'X',
+    TAG_PARENT = 'U',
+    TAG_ACL = 'A',
+    TAG_FILE = 'f',
+    TAG_DIRECTORY = 'd',
+    TAG_LINK = 'l'
+};
 
 /* ------------------------------------------------------------------ records */
 
@@ -152,6 +168,27 @@ static void put_list(struct encoder *e, enum tag tag, char *const *texts, size_t
     }
 }
 
+static void put_excludes(struct encoder *e, const struct manifest *m)
+{
+    if (m->has_access && (m->exclude_count < SYNC_EXCLUDES_MAX || manifest_needs_new_form(m)) &&
+        (m->exclude_count == 0 || strcmp(m->excludes[0], ACCESS_MARK) != 0))
+        put_list(e, TAG_EXCLUDE, (char *[]){(char[]){ACCESS_MARK}}, 1);
+    put_list(e, TAG_EXCLUDE, m->excludes, m->exclude_count);
+}
+
+static void put_record(struct encoder *e, const struct manifest_entry *entry, bool parent)
+{
+    make_room(e, parent + (acl_present(entry->acl) ? 1 + 2 + strlen(entry->acl) : 0) +
+                     manifest_entry_size(entry));
+    if (parent)
+        wire_put(&e->page, TAG_PARENT, 1);
+    if (acl_present(entry->acl)) {
+        wire_put(&e->page, TAG_ACL, 1);
+        manifest_put_text(&e->page, entry->acl);
+    }
+    manifest_put_entry(&e->page, entry);
+}
+
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
                                  struct sync_problem *ret_problem)
 {
@@ -168,12 +205,13 @@ enum sync_result manifest_encode(struct manifest *manifest, const struct seal_ke
 
     chunks_deinit(&manifest->pages);
     put_list(&e, TAG_PATH, manifest->paths, manifest->path_count);
-    put_list(&e, TAG_EXCLUDE, manifest->excludes, manifest->exclude_count);
+    put_excludes(&e, manifest);
+    for (size_t i = 0; i < manifest->parent_count; i++)
+        put_record(&e, &manifest->parents[i], true);
     for (size_t i = 0; i < manifest->entry_count && e.total_size <= MANIFEST_SIZE_MAX; i++) {
         const struct manifest_entry *entry = &manifest->entries[i];
 
-        make_room(&e, manifest_entry_size(entry));
-        manifest_put_entry(&e.page, entry);
+        put_record(&e, entry, false);
         if (++e.page_entries >= PAGE_ENTRIES_MIN && hash_text(entry->path) % PAGE_END_ONE_IN == 0)
             end_page(&e);
     }
@@ -186,6 +224,29 @@ enum sync_result manifest_encode(struct manifest *manifest, const struct seal_ke
     wire_put(&header, (e.root.at - ROOT_HEADER_SIZE) / ROOT_ITEM_SIZE, 4);
     add_chunk(&e, &e.root, &manifest->root);
     return e.failed ? sync_no_memory(ret_problem) : SYNC_OK;
+}
+
+bool manifest_needs_new_form(const struct manifest *manifest)
+{
+    for (size_t i = 0; i < manifest->entry_count; i++)
+        if (acl_present(manifest->entries[i].acl))
+            return true;
+    return manifest->parent_count > 0;
+}
+
+enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
+                                       struct sync_problem *ret_problem)
+{
+    for (size_t i = 0; i < manifest->entry_count; i++) {
+        struct manifest_entry *entry = &manifest->entries[i];
+
+        entry->mode = acl_safe_mode(entry->acl, entry->mode);
+        entry->acl = NULL;
+    }
+    while (manifest->parent_count > 0)
+        free(manifest->parents[--manifest->parent_count].path);
+    manifest->has_access = false;
+    return manifest_encode(manifest, key, ret_problem);
 }
 
 /* ------------------------------------------------------------------ parsing */
@@ -221,6 +282,10 @@ static enum sync_result parse_exclude(struct wire *w, struct manifest *m, struct
     if (!manifest_get_text(w, pattern, sizeof pattern) || m->exclude_count == SYNC_EXCLUDES_MAX ||
         m->entry_count > 0 || !comes_last(m->excludes, m->exclude_count, pattern))
         return damaged(problem, "an excluded pattern is not valid");
+    if (strcmp(pattern, ACCESS_MARK) == 0) {
+        m->has_access = true;
+        return SYNC_OK;
+    }
     return manifest_add_exclude(m, pattern) ? SYNC_OK : sync_no_memory(problem);
 }
 
@@ -244,11 +309,36 @@ static bool has_its_place(const struct manifest *m, struct manifest_record *reco
     return parent && parent->kind == MANIFEST_DIRECTORY && depth <= MANIFEST_DEPTH_MAX;
 }
 
+static bool get_record(struct wire *w, const struct manifest *m, struct manifest_record *ret)
+{
+    bool has_acl = w->at < w->size && w->data[w->at] == TAG_ACL;
+
+    ret->acl[0] = '\0';
+    w->at += has_acl;
+    if ((has_acl && !manifest_get_text(w, ret->acl, sizeof ret->acl)) || !manifest_get_entry(w, ret))
+        return false;
+    ret->entry.acl = has_acl || m->has_access ? ret->acl : NULL;
+    return !has_acl || (ret->entry.kind != MANIFEST_LINK &&
+                        acl_is_valid(ret->acl, ret->entry.kind == MANIFEST_DIRECTORY));
+}
+
+/* It may have any path: an apply looks up only those that are above its own synced paths. */
+static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct sync_problem *problem)
+{
+    struct manifest_record record;
+
+    if (!m->has_access || m->entry_count > 0 || !get_record(w, m, &record) ||
+        record.entry.kind != MANIFEST_DIRECTORY ||
+        (m->parent_count > 0 && sync_path_compare(m->parents[m->parent_count - 1].path, record.path) >= 0))
+        return damaged(problem, "a directory above a synced path is not valid");
+    return manifest_add_parent(m, &record.entry) ? SYNC_OK : sync_no_memory(problem);
+}
+
 static enum sync_result parse_entry(struct wire *w, struct manifest *m, struct sync_problem *problem)
 {
     struct manifest_record record;
 
-    if (!manifest_get_entry(w, &record))
+    if (!get_record(w, m, &record))
         return damaged(problem, "an entry is not valid");
     if (m->entry_count > 0 && sync_path_compare(m->entries[m->entry_count - 1].path, record.path) >= 0)
         return damaged(problem, "its entries are not in order");
@@ -270,9 +360,10 @@ static enum sync_result parse_page(const struct chunk *page, struct manifest *m,
     while (r == SYNC_OK && w.at < w.size) {
         uint8_t tag = w.data[w.at];
 
-        w.at += tag == TAG_PATH || tag == TAG_EXCLUDE;
+        w.at += tag == TAG_PATH || tag == TAG_EXCLUDE || tag == TAG_PARENT;
         r = tag == TAG_PATH      ? parse_path(&w, m, problem)
             : tag == TAG_EXCLUDE ? parse_exclude(&w, m, problem)
+            : tag == TAG_PARENT  ? parse_parent(&w, m, problem)
                                  : parse_entry(&w, m, problem);
     }
     return r;

@@ -3,6 +3,7 @@
 
 #include <limits.h>
 
+#include "sync/acl.h"
 #include "sync/manifest.h"
 #include "sync/wire.h"
 
@@ -39,6 +40,10 @@ bool manifest_add_exclude(struct manifest *manifest, const char *pattern);
 /* Appends a copy. The caller keeps the order. */
 bool manifest_add(struct manifest *manifest, const struct manifest_entry *entry);
 
+/* Inserts a copy, unless that path is listed. */
+bool manifest_add_parent(struct manifest *manifest, const struct manifest_entry *entry);
+const struct manifest_entry *manifest_find_parent(const struct manifest *manifest, const char *path);
+
 /* The position of the first entry that does not come before @path. */
 size_t manifest_position(const struct manifest *manifest, const char *path);
 const struct manifest_entry *manifest_find(const struct manifest *manifest, const char *path);
@@ -57,7 +62,7 @@ static inline size_t manifest_chunk_size(const struct manifest_entry *file, size
 /* The kind, and the bytes or the target. */
 bool manifest_same_content(const struct manifest_entry *a, const struct manifest_entry *b);
 
-/* The mode, the user and the group. */
+/* The mode, the user, the group, and the ACL if both record it. */
 bool manifest_same_access(const struct manifest_entry *a, const struct manifest_entry *b);
 
 /* All but the path. */
@@ -73,6 +78,7 @@ enum sync_result manifest_encode(struct manifest *manifest, const struct seal_ke
 struct manifest_record {
     struct manifest_entry entry;
     char path[PATH_MAX], target[PATH_MAX], user[MANIFEST_OWNER_SIZE], group[MANIFEST_OWNER_SIZE];
+    char acl[ACL_TEXT_SIZE];
 };
 
 void manifest_put_text(struct wire *w, const char *text);

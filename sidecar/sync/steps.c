@@ -103,7 +103,20 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
 
     if (r == SYNC_OK)
         r = list_sound_chunks(s, problem);
-    return r == SYNC_OK ? disk_scan(s->disk, paths.list, &s->store.ids, flags, &s->scan, problem) : r;
+    if (r == SYNC_OK)
+        r = disk_scan(s->disk, paths.list, &s->store.ids, flags, &s->scan, problem);
+    return r == SYNC_OK ? store_choose_form(&s->store, &s->scan.manifest, problem) : r;
+}
+
+/* For an adoption: equal files have another root if the head has the old form, or other parents. */
+static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
+                                           const struct sync_record *record, struct sync_problem *problem)
+{
+    if (step->seeds || step->paths != SYNC_PATHS_OF_HEAD || sync_record_owns(record, &s->store.stored) ||
+        !sync_id_equal(&s->head.root, &s->store.stored.head.root) ||
+        !manifest_same_files(&s->head, &s->scan.manifest))
+        return SYNC_OK;
+    return load_manifest(s, &s->head.root, &s->scan.manifest, problem);
 }
 
 /* If this fails, a later backup is only larger than it must be. The next scan tries again. */
@@ -116,7 +129,8 @@ static void remember_scan(struct steps *s)
         s->remembered = s->scan.manifest.root;
 }
 
-static enum sync_result scan(struct steps *s, const struct sync_step *step, struct sync_outcome *o)
+static enum sync_result scan(struct steps *s, const struct sync_step *step, const struct sync_record *record,
+                             struct sync_outcome *o)
 {
     const struct manifest *m = &s->scan.manifest;
     enum sync_result r = scan_once(s, step, &o->problem);
@@ -125,6 +139,8 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, stru
         r = store_verify(&s->store, m, &s->damaged, &o->problem);
     if (r == SYNC_OK && step->verify && s->damaged.count > 0)
         r = scan_once(s, step, &o->problem);
+    if (r == SYNC_OK)
+        r = take_head_if_equal(s, step, record, &o->problem);
     if (r != SYNC_OK)
         return r;
     o->root = m->root;
@@ -226,7 +242,7 @@ void steps_perform(struct steps *s, struct sync_step *step, const struct sync_re
     case SYNC_STAGE: o->result = stage(s, step, o); break;
     case SYNC_APPLY: o->result = disk_apply(s->disk, &o->problem); break;
     case SYNC_SET_ASIDE: o->result = set_aside(s, step, &o->problem); break;
-    case SYNC_SCAN: o->result = scan(s, step, o); break;
+    case SYNC_SCAN: o->result = scan(s, step, record, o); break;
     case SYNC_COMMIT: o->result = commit(s, step, o); break;
     case SYNC_PRUNE: o->result = store_prune(&s->store, step->epoch, step->keep, &o->problem); break;
     }

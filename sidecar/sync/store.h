@@ -65,6 +65,16 @@ enum sync_result store_ask_restore(struct store *store, const struct sync_snapsh
 enum sync_result store_report(struct store *store, const struct sync_status *status,
                               struct sync_position record, uint64_t now_ns, struct sync_problem *ret_problem);
 
+/* ------------------------------------------------------------------ mixed versions (store_form.c) */
+
+/* Another member that cannot read the new form of a manifest; empty: none. One that is down counts, too. */
+enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
+                                       struct sync_problem *ret_problem);
+
+/* Gives @manifest the old form if there is such a member. */
+enum sync_result store_choose_form(struct store *store, struct manifest *manifest,
+                                   struct sync_problem *ret_problem);
+
 /* ------------------------------------------------------------------ under the guard (store_write.c) */
 
 struct store_commit {

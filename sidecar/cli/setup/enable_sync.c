@@ -70,7 +70,7 @@ static int check_adoption(struct enable_sync *s)
     if (r != CLI_OK || plan != SYNC_PLAN_APPLY || (r = files_load_head(f)) != CLI_OK)
         return r;
     r = files_report(files_scan(f, !seed.present, DISK_FINAL, &scan, &problem), &problem, UNCHANGED);
-    if (r != CLI_OK || sync_id_equal(&scan.manifest.root, &f->store.stored.head.root))
+    if (r != CLI_OK || manifest_same_files(&scan.manifest, &f->head))
         return r;
     return output_fail(CLI_FAILED,
                        "the controller runs here on files that differ from the stored ones. " UNCHANGED "\n"

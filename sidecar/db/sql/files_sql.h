@@ -17,6 +17,10 @@
     "galera_lease.member m ON m.lease = f.lease AND m.name = f.member WHERE f.lease = '%s' ORDER BY "        \
     "f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
 
+#define FILES_VERSIONS_SQL                                                                                   \
+    "SELECT sidecar, MIN(name) FROM galera_lease.member WHERE lease = '%s' AND name <> '%s' GROUP BY "       \
+    "sidecar"
+
 #define FILES_SNAPSHOTS_SQL                                                                                  \
     "SELECT number, sealed FROM galera_lease.file_snapshot WHERE lease = '%s' ORDER BY number DESC LIMIT %d"
 
