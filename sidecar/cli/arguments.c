@@ -9,6 +9,7 @@
 #include "systemd/unit_info.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 #include "util/wordlist.h"
 
 #define HOUR_NS      (3600 * LEASE_NS_PER_S)
@@ -40,6 +41,7 @@ enum store_kind {
     STORE_TIME,
     STORE_UNIT,
     STORE_LIST,
+    STORE_PATH,
     STORE_CONFIG,
     STORE_LEASE
 };
@@ -71,6 +73,7 @@ static const struct flag {
      "the member to remove; it must not be alive or hold the lease"},
     {FLAG_FOR, "for", "TIME", STORE_TIME, FIELD(hold_ns), "how long, like 10m; at most 24h", &hold_range},
     {FLAG_REASON, "reason", "TEXT", STORE_REASON, FIELD(reason), "why; kept in the history"},
+    {FLAG_PATH, "path", "PATH", STORE_PATH, FIELD(paths), "only this file or directory; can be repeated"},
     {FLAG_FORCE, "force", NULL, STORE_TRUE, FIELD(force), "hand over although synced files are not stored"},
     {FLAG_YES, "yes", NULL, STORE_TRUE, FIELD(yes), "do not ask before the first switchover"},
     {FLAG_SOCKET, "socket", "PATH", STORE_TEXT, FIELD(socket),
@@ -226,17 +229,40 @@ static int store_entry(const struct cli_verb *v, const struct flag *f, const cha
     return CLI_OK;
 }
 
+static int store_path(const struct cli_verb *v, const struct flag *f, const char *text,
+                      struct cli_paths *paths)
+{
+    if (paths->count == CLI_PATHS_MAX)
+        return refuse_argument(v, f, text, "is one too many");
+    paths->items[paths->count++] = text;
+    return CLI_OK;
+}
+
+void arguments_append_flag(char *buf, size_t size, const char *name, const char *value)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:@_";
+    const char *quote = !value || (value[0] && !value[strspn(value, plain)]) ? "" : "'";
+
+    strbuf_append_or_cut(buf, size, " --%s%s%s", name, value ? " " : "", quote);
+    for (const char *c = value; c && *c; c++)
+        strbuf_append_or_cut(buf, size, "%s%c", *c == '\'' ? "'\\'" : "", *c);
+    strbuf_append_or_cut(buf, size, "%s", quote);
+}
+
 static int store_flag(const struct cli_verb *v, const struct flag *f, const char *text, struct cli_options *o)
 {
     void *field = (char *)o + f->field;
 
     o->timeout_given = o->timeout_given || f->id == FLAG_TIMEOUT;
+    if (f->id != FLAG_SYNC && f->id != FLAG_SYNC_EXCLUDE)
+        arguments_append_flag(o->other_flags, sizeof o->other_flags, f->name, f->argument ? text : NULL);
     switch (f->store) {
     case STORE_TRUE:
     case STORE_FALSE: *(bool *)field = f->store == STORE_TRUE; return CLI_OK;
     case STORE_TIME: return store_time(v, f, text, field);
     case STORE_UNIT: return store_unit(v, text, field);
     case STORE_LIST: return store_entry(v, f, text, field);
+    case STORE_PATH: return store_path(v, f, text, field);
     case STORE_CONFIG: return store_config_path(v, "%s", text, field);
     case STORE_LEASE:
         if (!parse_name_valid(text))

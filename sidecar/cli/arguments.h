@@ -50,6 +50,7 @@ enum cli_flag {
     FLAG_NO_SELFTEST = 1ULL << 44,
     FLAG_DIALECT = 1ULL << 45,
     FLAG_YES = 1ULL << 46,
+    FLAG_PATH = 1ULL << 47,
 };
 
 struct cli_verb {
@@ -75,3 +76,6 @@ int arguments_parse(const struct cli_verb *verb, int argc, char *argv[], struct 
 
 /* The usage line and the flags. */
 void arguments_print_help(const struct cli_verb *verb);
+
+/* Appends " --name value" to @buf, quoted for a shell. @value may be NULL. */
+void arguments_append_flag(char *buf, size_t size, const char *name, const char *value);

@@ -13,11 +13,21 @@
 
 #define CLI_CLOSE_TIMEOUT_NS (200 * LEASE_NS_PER_MS) /* time to close the last connections */
 
+#define CLI_PATHS_MAX  64
+#define CLI_FLAGS_SIZE 16384
+
+struct cli_paths {
+    const char *items[CLI_PATHS_MAX];
+    size_t count;
+};
+
 struct cli_options {
     char config_path[CONFIG_PATH_MAX]; /* empty: neither --config nor --lease */
     const char *file;                  /* the argument of a verb that takes one */
     char *const *words;                /* the arguments of a verb with actions */
     size_t word_count;
+    struct cli_paths paths;           /* of files */
+    char other_flags[CLI_FLAGS_SIZE]; /* all but --sync and --sync-exclude, quoted for a shell */
     const char *trace;
     const char *reason, *to_member, *member, *socket, *user, *password_file, *account_host;
     char units[CONFIG_UNITS_SIZE], excluded_units[CONFIG_UNITS_SIZE];        /* of enable: util/wordlist.h */

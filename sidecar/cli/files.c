@@ -194,6 +194,17 @@ int files_require_key(const struct files *f)
                        f->settings.key_file);
 }
 
+int files_require_valid_head(const struct files *f)
+{
+    int r = files_require_key(f);
+
+    if (r != CLI_OK || f->store.stored.state == SYNC_HEAD_VALID)
+        return r;
+    return output_fail(CLI_FAILED, "the head of the stored files is damaged or forged. " UNCHANGED "\n"
+                                   "      do: run galera-lease files seed on the host that led last, then "
+                                   "repeat this");
+}
+
 int files_require_whole(const struct files *f)
 {
     if (f->record_problem.reason[0])

@@ -7,6 +7,15 @@
 #include "config/sync.h"
 #include "sync/local.h"
 #include "sync/store.h"
+#include "util/utf8.h"
+
+/* The names of files are untrusted. */
+#define FILES_PRINTABLE(text) files_printable(text, (char[PATH_MAX]){""})
+static inline const char *files_printable(const char *text, char ret[PATH_MAX])
+{
+    utf8_copy(ret, PATH_MAX, text);
+    return ret;
+}
 
 /* Points into itself. */
 struct files {
@@ -56,6 +65,9 @@ int files_report(enum sync_result result, const struct sync_problem *problem, co
 /* Refuses a missing key, and one that does not open the head. */
 int files_require_key(const struct files *files);
 
+/* The same, and a damaged head. */
+int files_require_valid_head(const struct files *files);
+
 /* Refuses a record that cannot be read, and half-applied files. */
 int files_require_whole(const struct files *files);
 
@@ -82,6 +94,9 @@ int files_check_overlaps(const struct config *config, struct blocking *db);
 
 /* Refuses while a listed member cannot sync files. This member counts only if @sidecar_runs. */
 int files_check_versions(const struct config *config, struct blocking *db, bool sidecar_runs);
+
+/* Refuses while a listed member would ignore a partial restore. */
+int files_check_partial_restore(const struct config *config, struct blocking *db);
 
 /* For long work: prints at most a line a second on stderr. @what is a text. */
 void files_show_progress(void *what, uint64_t done_bytes, uint64_t total_bytes);

@@ -66,14 +66,16 @@ int files_check_overlaps(const struct config *c, struct blocking *db)
     return r == CLI_OK ? check_data_directory(c, db) : r;
 }
 
-static bool is_before_sync(const char *version)
+static bool is_older(const char *version, unsigned first_minor)
 {
     unsigned major = 0, minor = 0;
 
-    return sscanf(version, "%3u.%3u", &major, &minor) != 2 || (major == 0 && minor < 3);
+    return sscanf(version, "%3u.%3u", &major, &minor) != 2 || (major == 0 && minor < first_minor);
 }
 
-int files_check_versions(const struct config *c, struct blocking *db, bool sidecar_runs)
+/* Each member needs version 0.@first_minor to do @what. */
+static int check_versions(const struct config *c, struct blocking *db, bool sidecar_runs,
+                          unsigned first_minor, const char *what)
 {
     _cleanup_(freep) struct rows_member *members = NULL;
     size_t count = 0;
@@ -82,13 +84,23 @@ int files_check_versions(const struct config *c, struct blocking *db, bool sidec
     for (size_t i = 0; r == CLI_OK && i < count; i++) {
         const struct rows_member *m = &members[i];
 
-        if (is_before_sync(m->sidecar) && (sidecar_runs || strcmp(m->member.name, c->member) != 0))
+        if (is_older(m->sidecar, first_minor) && (sidecar_runs || strcmp(m->member.name, c->member) != 0))
             r = output_fail(
                 CLI_FAILED,
-                "the sidecar of %s has version %s, which cannot sync files. " UNCHANGED "\n"
+                "the sidecar of %s has version %s, which cannot %s. " UNCHANGED "\n"
                 "      do: upgrade galera-lease there, and restart its sidecar. If that member is "
                 "gone: galera-lease forget %s",
-                m->member.name, m->sidecar, m->member.name);
+                m->member.name, m->sidecar, what, m->member.name);
     }
     return r;
+}
+
+int files_check_versions(const struct config *c, struct blocking *db, bool sidecar_runs)
+{
+    return check_versions(c, db, sidecar_runs, 3, "sync files");
+}
+
+int files_check_partial_restore(const struct config *c, struct blocking *db)
+{
+    return check_versions(c, db, true, 4, "restore with --path, only a whole snapshot");
 }

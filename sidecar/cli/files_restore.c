@@ -1,5 +1,6 @@
 /* files restore: a sealed request makes the next start apply an older snapshot, on whichever host. */
 #include <inttypes.h>
+#include <mysqld_error.h>
 #include <poll.h>
 
 #include "cli/verb_files.h"
@@ -20,9 +21,14 @@ struct restore {
     uint64_t last_event; /* before that */
     uint64_t request;    /* the restart; 0: none */
     struct sync_selection only;
-    bool restored;
+    bool restored, ended_backoff;
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
+
+static const char *part_of(const struct sync_selection *only)
+{
+    return only->count > 0 ? "a part of " : "";
+}
 
 static int verify_snapshot(struct files_job *job, const struct manifest *manifest)
 {
@@ -40,17 +46,6 @@ static int verify_snapshot(struct files_job *job, const struct manifest *manifes
                        job->number, path[0] ? ", at " : "", path);
 }
 
-static int require_valid_head(const struct files *f)
-{
-    int r = files_are_on(f) ? files_require_key(f) : files_refuse_as_off(f);
-
-    if (r != CLI_OK || f->store.stored.state == SYNC_HEAD_VALID)
-        return r;
-    return output_fail(CLI_FAILED, "the head of the stored files is damaged or forged. Nothing was changed\n"
-                                   "      do: run galera-lease files seed on the host that led last, then "
-                                   "repeat this");
-}
-
 static int read_last_event(struct restore *t)
 {
     const struct files *f = &t->job->files;
@@ -62,6 +57,20 @@ static int read_last_event(struct restore *t)
 
     table_u64(rows, 0, 0, &t->last_event);
     return r;
+}
+
+static int check_request(struct restore *t, struct manifest *manifest)
+{
+    const struct sync_stored *stored = &t->job->files.store.stored;
+    int r = t->job->path_count > 0 ? files_paths_select(t->job, manifest, &t->only) : CLI_OK;
+
+    if (r == CLI_OK)
+        r = verify_snapshot(t->job, manifest);
+    if (r == CLI_OK && sync_restore_pending(stored))
+        output_error("warning: this replaces the request for %ssnapshot %" PRIu64
+                     ", which no start has applied",
+                     part_of(&stored->restore.only), stored->restore.number);
+    return r == CLI_OK ? read_last_event(t) : r;
 }
 
 /* Each push changes the token. Chunks go only with their snapshot, so one verification is enough. */
@@ -77,34 +86,82 @@ static int ask(struct restore *t)
         int r = files_job_load_snapshot(t->job, &snapshot, &manifest);
 
         if (r == CLI_OK)
-            r = require_valid_head(f);
-        if (r == CLI_OK && tries == 0 && (r = verify_snapshot(t->job, &manifest)) == CLI_OK)
-            r = read_last_event(t);
+            r = files_are_on(f) ? files_require_valid_head(f) : files_refuse_as_off(f);
+        if (r == CLI_OK && tries == 0)
+            r = check_request(t, &manifest);
         if (r != CLI_OK)
             return r;
+        if (tries == 0 && t->only.count > 0) /* that check has read a newer token: find the snapshot again */
+            continue;
         t->epoch = f->store.stored.epoch;
         result = store_ask_restore(&f->store, &snapshot, &t->only, &problem);
     }
     return files_report(result, &problem, "galera-lease files shows whether the restore is requested");
 }
 
-static int request_restart(struct restore *t)
+/* The history is not encrypted, so it gets no path. */
+static int submit(struct restore *t, enum action action, const char *target, uint64_t *ret_request)
 {
     const struct files *f = &t->job->files;
     const char *given = f->options->reason;
     struct blocking_error error = {0};
     char reason[ROWS_TEXT_MAX + 1];
     const struct blocking_request_args request = {
-        .action = ACTION_RESTART, .lease = f->config->name, .reason = reason};
+        .action = action, .lease = f->config->name, .target = target, .reason = reason};
 
     utf8_copy(reason, sizeof reason,
-              FORMAT((size_t)2 * ROWS_TEXT_MAX, "files restore %" PRIu64 "%s%s", t->job->number,
-                     given ? ": " : "", given ? given : ""));
-    int r = blocking_submit_request(f->store.db, &request, &t->request, &error);
+              FORMAT((size_t)2 * ROWS_TEXT_MAX, "files restore %" PRIu64 "%s%s%s", t->job->number,
+                     t->only.count > 0 ? " --path" : "", given ? ": " : "", given ? given : ""));
+    int r = blocking_submit_request(f->store.db, &request, ret_request, &error);
 
+    if (action == ACTION_SWITCHOVER && error.error == ER_SIGNAL_EXCEPTION) /* the back-off has ended */
+        return CLI_OK;
     if (r == BLOCKING_OK || strstr(error.text, "nobody holds"))
         return CLI_OK;
     return session_report_error("the next start applies the snapshot, but the restart failed", r, &error);
+}
+
+/*
+ * After failed starts, all members may back off for minutes. This names one as the next leader: the last
+ * holder if it can, because that may have unstored files. *@ret_starts: some member will take the free @row.
+ */
+static int end_backoff(struct restore *t, const struct lease_row *row, bool *ret_starts)
+{
+    const struct files *f = &t->job->files;
+    uint64_t alive_ms = lease_timing_peer_timeout_ns(&f->config->timing) / LEASE_NS_PER_MS, request = 0;
+    _cleanup_(freep) struct rows_member *members = NULL;
+    const char *next = NULL;
+    size_t count = 0;
+    int r = session_read_members(f->store.db, true, f->config->name, &members, &count);
+
+    for (size_t i = 0; r == CLI_OK && i < count; i++) {
+        const struct rows_member *m = &members[i];
+
+        if (!m->has_takeover || m->seen_ms > alive_ms)
+            continue;
+        *ret_starts = true;
+        if (m->member.priority != 0)
+            return CLI_OK;
+        if (!next || strcmp(m->member.name, row->holder) == 0)
+            next = m->member.name;
+    }
+    if (next)
+        r = submit(t, ACTION_SWITCHOVER, next, &request);
+    t->ended_backoff = request != 0;
+    if (t->ended_backoff)
+        output_error("ending the back-off of %s", next);
+    return r;
+}
+
+/* The start that was under way may fail, too. */
+static int end_later_backoff(struct restore *t)
+{
+    const struct files *f = &t->job->files;
+    struct lease_row row;
+    bool starts = false;
+    int r = session_read_lease(f->store.db, true, f->config->name, &row);
+
+    return r == CLI_OK && row.state == LEASE_ROW_FREE && !row.stopped ? end_backoff(t, &row, &starts) : r;
 }
 
 static void read_event(struct restore *t)
@@ -143,7 +200,8 @@ static int await_restore(struct restore *t)
     bool pending = true, refused = false;
 
     for (; clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
-        if (files_read(f) != CLI_OK)
+        if (files_read(f) != CLI_OK ||
+            (sync_restore_pending(&f->store.stored) && !t->ended_backoff && end_later_backoff(t) != CLI_OK))
             return output_fail(CLI_TIMEOUT, "it is unknown whether the snapshot is restored yet: "
                                             "galera-lease history will show the result");
         if (pending && !sync_restore_pending(&f->store.stored))
@@ -155,7 +213,7 @@ static int await_restore(struct restore *t)
         if (!pending && t->member[0])
             return output_fail(CLI_FAILED, "the snapshot could not be restored on %s: %s", t->member,
                                t->text);
-        if (pending && !refused && (refused = restart_was_refused(t)))
+        if (pending && t->request != 0 && !refused && (refused = restart_was_refused(t)))
             until_ns = min_u64(until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
     }
     if (f->store.db)
@@ -179,8 +237,8 @@ static int print_result(const struct restore *t, const struct lease_row *row)
     if (t->restored)
         printf("%s has restored %s\n", t->member, t->text);
     else
-        printf("%s: the next start applies snapshot %" PRIu64 "%s\n",
-               row->stopped ? "the lease is stopped" : "no member leads", t->job->number,
+        printf("%s: the next start applies %ssnapshot %" PRIu64 "%s\n",
+               row->stopped ? "the lease is stopped" : "no member leads", part_of(&t->only), t->job->number,
                row->stopped ? "" : ". galera-lease switchover --to MEMBER ends a back-off");
     return CLI_OK;
 }
@@ -190,15 +248,19 @@ int files_restore(struct files_job *job)
     struct files *f = &job->files;
     struct restore t = {.job = job};
     struct lease_row row;
+    bool starts = false;
     int r = ask(&t);
 
     if (r == CLI_OK)
         r = session_read_lease(f->store.db, true, f->config->name, &row);
     if (r == CLI_OK && row.state != LEASE_ROW_FREE && !row.stopped)
-        r = request_restart(&t);
-    if (r == CLI_OK && t.request != 0) {
-        output_error("restarting the controller on %s with snapshot %" PRIu64, row.holder, job->number);
+        r = submit(&t, ACTION_RESTART, NULL, &t.request);
+    if (r == CLI_OK && t.request != 0)
+        output_error("restarting the controller on %s with %ssnapshot %" PRIu64, row.holder, part_of(&t.only),
+                     job->number);
+    else if (r == CLI_OK && !row.stopped)
+        r = end_backoff(&t, &row, &starts);
+    if (r == CLI_OK && (t.request != 0 || starts))
         r = await_restore(&t);
-    }
     return r == CLI_OK ? print_result(&t, &row) : r;
 }

@@ -103,13 +103,18 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
 
 /* ------------------------------------------------------------------ this host */
 
-static void add_change(void *list, enum manifest_change change, const struct manifest_entry *entry)
+const char *files_change_name(enum manifest_change change)
 {
     static const char *const names[] = {
         [MANIFEST_ADDED] = "added", [MANIFEST_CHANGED] = "changed", [MANIFEST_REMOVED] = "removed"};
 
-    json_array_append_new(list,
-                          json_pack("{s:s, s:o}", "change", names[change], "path", text_json(entry->path)));
+    return names[change];
+}
+
+static void add_change(void *list, enum manifest_change change, const struct manifest_entry *entry)
+{
+    json_array_append_new(
+        list, json_pack("{s:s, s:o}", "change", files_change_name(change), "path", text_json(entry->path)));
 }
 
 /* No push stores them: only a seed does. */
@@ -135,9 +140,11 @@ static const char *compare_with_head(struct files *f, bool holds, json_t *report
                    ? "This host has another key. Copy the key file from the leader"
                    : "The head is damaged. Run galera-lease files seed on the host that led last";
     json_object_set_new(report, "restore_asked", json_boolean(sync_restore_pending(&f->store.stored)));
-    if (sync_restore_pending(&f->store.stored))
+    if (sync_restore_pending(&f->store.stored)) {
         json_object_set_new(report, "restore_snapshot",
                             json_integer((json_int_t)f->store.stored.restore.number));
+        json_object_set_new(report, "restore_partial", json_boolean(f->store.stored.restore.only.count > 0));
+    }
     if (f->record_problem.reason[0])
         return f->record_problem.reason;
     if (f->record.applying)
@@ -261,8 +268,8 @@ static int print_report(const json_t *report, const struct config *c)
     if (json_array_size(snapshots) > 0 && !print_snapshots(snapshots))
         return output_fail(CLI_FAILED, "the table cannot be printed");
     if (number_of(report, "restore_snapshot") != 0)
-        printf("A restore is requested: the next start applies snapshot %" PRIu64 "\n",
-               number_of(report, "restore_snapshot"));
+        printf("A restore is requested: the next start applies %ssnapshot %" PRIu64 "\n",
+               is_set(report, "restore_partial") ? "a part of " : "", number_of(report, "restore_snapshot"));
     else if (is_set(report, "restore_asked"))
         printf("A restore is requested: the next start applies it\n");
     if (json_is_array(json_object_get(report, "unstored")))
@@ -283,7 +290,7 @@ static int print_report(const json_t *report, const struct config *c)
 
 /* ------------------------------------------------------------------ one snapshot */
 
-static json_t *entry_json(const struct manifest_entry *e)
+json_t *files_entry_json(const struct manifest_entry *e)
 {
     static const char *const kinds[] = {
         [MANIFEST_FILE] = "file", [MANIFEST_DIRECTORY] = "directory", [MANIFEST_LINK] = "link"};
@@ -319,7 +326,7 @@ static int show_snapshot(struct files_job *job)
     if (r != CLI_OK)
         return r;
     for (size_t i = 0; i < manifest.entry_count; i++)
-        if (json_array_append_new(entries, entry_json(&manifest.entries[i])) < 0)
+        if (json_array_append_new(entries, files_entry_json(&manifest.entries[i])) < 0)
             return output_fail(CLI_FAILED, "out of memory");
     if (f->options->json)
         return output_json(stdout, json_pack("{s:s, s:I, s:O}", "lease", f->config->name, "snapshot",
@@ -337,8 +344,8 @@ int files_show(struct files_job *job)
 
     if (job->number != 0)
         return show_snapshot(job);
-    json_auto_t *report = json_pack("{s:s, s:n, s:[], s:n}", "lease", f->config->name, "unstored",
-                                    "new_paths", "restore_snapshot");
+    json_auto_t *report = json_pack("{s:s, s:n, s:[], s:n, s:n}", "lease", f->config->name, "unstored",
+                                    "new_paths", "restore_snapshot", "restore_partial");
     struct lease_row row;
     int r = read_views(f, report, &row);
 

@@ -309,19 +309,50 @@ static int turn_off(struct files_job *job)
 
 static const struct files_action {
     const char *name;
-    size_t min_operands, max_operands; /* a number, then a directory */
+    size_t min_operands, max_operands; /* a number, then a directory or a number */
     int (*run)(struct files_job *job);
     bool takes_reason;
+    size_t max_paths;
 } actions[] = {{"show", 0, 1, files_show, false},
+               {"diff", 0, 2, files_diff, false, CLI_PATHS_MAX},
                {"push", 0, 0, push, false},
                {"export", 2, 2, export_snapshot, false},
-               {"restore", 1, 1, files_restore, true},
+               {"restore", 1, 1, files_restore, true, SYNC_SELECTION_MAX},
                {"seed", 0, 0, seed, false},
                {"off", 0, 0, turn_off, true}};
 
 static int refuse_word(const char *word, const char *problem)
 {
     return output_verb_fail(CLI_USAGE, "files", "\"%s\" %s; see galera-lease files --help", word, problem);
+}
+
+static int parse_number(const struct files_action *action, const char *word, uint64_t *ret)
+{
+    if (parse_u64(word, ret) == 0 && *ret != 0)
+        return CLI_OK;
+    return refuse_word(word, action->max_paths > 0 && strchr(word, '/') ? "needs --path before it"
+                                                                        : "is not the number of a snapshot");
+}
+
+static int parse_operands(const struct files_action *action, char *const *words, size_t count,
+                          struct files_job *job)
+{
+    const char *extra = count > action->max_operands ? words[action->max_operands] : NULL;
+
+    if (extra)
+        return refuse_word(extra, action->max_paths > 0
+                                      ? "is one argument too many: each path needs its own --path"
+                                      : "is one argument too many");
+    if (count < action->min_operands)
+        return refuse_word(count == 0 ? "N" : "DIR", "is missing");
+    int r = count > 0 ? parse_number(action, words[0], &job->number) : CLI_OK;
+
+    if (r != CLI_OK || count < 2)
+        return r;
+    if (action->run == files_diff)
+        return parse_number(action, words[1], &job->other_number);
+    job->directory = words[1];
+    return job->directory[0] ? CLI_OK : refuse_word("", "is not a usable path");
 }
 
 static int parse_action(const struct cli_options *o, struct files_job *job, const struct files_action **ret)
@@ -340,14 +371,12 @@ static int parse_action(const struct cli_options *o, struct files_job *job, cons
     }
     if (o->reason && !(*ret)->takes_reason)
         return refuse_word("--reason", "is only for restore and off");
-    if (count > (*ret)->max_operands)
-        return refuse_word(words[(*ret)->max_operands], "is one argument too many");
-    if (count < (*ret)->min_operands)
-        return refuse_word(count == 0 ? "N" : "DIR", "is missing");
-    if (count > 0 && (parse_u64(words[0], &job->number) < 0 || job->number == 0))
-        return refuse_word(words[0], "is not the number of a snapshot");
-    job->directory = count > 1 ? words[1] : NULL;
-    return job->directory && !job->directory[0] ? refuse_word("", "is not a usable path") : CLI_OK;
+    if (o->paths.count > 0 && (*ret)->max_paths == 0)
+        return refuse_word("--path", "is only for diff and restore");
+    if (o->paths.count > (*ret)->max_paths)
+        return refuse_word("--path", FORMAT(96, "can be given %zu times: name a directory, or restore twice",
+                                            (*ret)->max_paths));
+    return parse_operands(*ret, words, count, job);
 }
 
 int verb_files(const struct cli_options *o)
@@ -364,7 +393,7 @@ int verb_files(const struct cli_options *o)
     if (r != CLI_OK)
         return r;
     files_init(&job.files, o, &config);
-    r = action->run(&job);
+    r = files_paths_parse(&job) ?: action->run(&job);
     files_deinit(&job.files);
     return r;
 }

@@ -6,6 +6,9 @@ struct files_job {
     struct files files;
     uint64_t number;       /* of a snapshot; 0: none was given */
     const char *directory; /* of export */
+    uint64_t other_number; /* of diff */
+    char paths[CLI_PATHS_MAX][PATH_MAX];
+    size_t path_count;
 };
 
 /* Finds the snapshot job->number, and fetches its manifest. Needs the key. */
@@ -13,3 +16,19 @@ int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, st
 
 int files_show(struct files_job *job);
 int files_restore(struct files_job *job);
+int files_diff(struct files_job *job);
+
+const char *files_change_name(enum manifest_change change);
+json_t *files_entry_json(const struct manifest_entry *entry);
+
+/* The rest is for --path (files_paths.c). This fills job->paths, with the names that a snapshot has. */
+int files_paths_parse(struct files_job *job);
+
+/* Is there an entry at or below @path? */
+bool files_paths_exist_in(const struct manifest *manifest, const char *path);
+
+/* Refuses a path about which @manifest says nothing. @where names the manifest. */
+int files_paths_require_scope(const struct manifest *manifest, const char *path, const char *where);
+
+/* Checks a partial restore from *@older, and replaces that by what the restore would give now. */
+int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret);

@@ -38,13 +38,16 @@ static const struct cli_verb verbs[] = {
      .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive"},
     {"history", QUERY_FLAGS | FLAG_SINCE, 10, verb_history,
      "what happened to the lease, who asked for it and why"},
-    {"files", QUERY_FLAGS | FLAG_REASON, 30, verb_files,
-     "show, export and restore the files that move with the lease",
+    {"files", QUERY_FLAGS | FLAG_REASON | FLAG_PATH, 30, verb_files,
+     "show, compare and restore the files that move with the lease",
      .actions_help = "  show                   the snapshots, and what is not stored (the default)\n"
                      "  show N                 the files in snapshot N\n"
+                     "  diff [N]               compare snapshot N, or the newest, with this host\n"
+                     "  diff N M               compare two snapshots\n"
                      "  push                   on the owner: store all changes now, and repair damage\n"
                      "  export N DIR           write snapshot N into an empty directory\n"
                      "  restore N              restart the controller with the files of snapshot N\n"
+                     "  restore N --path PATH  the same for that path only; the other files stay\n"
                      "  seed                   store this host's files, whatever is stored\n"
                      "  off                    each member leads with its own files; needs --reason\n"},
     {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_FORCE, 30, verb_request,

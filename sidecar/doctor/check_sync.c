@@ -57,6 +57,31 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
     return f->level_counts[FINDING_FAIL] > failures;
 }
 
+static void check_disk(const struct doctor_facts *facts, struct findings *f)
+{
+    const struct doctor_sync *s = &facts->sync;
+    const struct config *c = facts->config;
+
+    if (s->seed_problem.reason[0])
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.reason);
+    if (facts->database.files.mode == FILES_OFF)
+        return;
+    for (const struct doctor_hazard *h = s->hazards; h < s->hazards + s->hazard_count; h++)
+        findings_add(
+            f, FINDING_FAIL, TOPIC, NULL,
+            h->adds_path
+                ? FORMAT(FINDINGS_TEXT_MAX,
+                         "on the leader, then on each other host: galera-lease enable --lease %s %s", c->name,
+                         h->changes)
+                : FORMAT(FINDINGS_TEXT_MAX,
+                         "on the leader, then on each other host: %s in %s, and run galera-lease enable",
+                         h->changes, c->file),
+            "%s", h->reason);
+    if (s->search_problem.reason[0])
+        findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL,
+                     "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
+}
+
 static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
                           struct findings *f)
 {
@@ -68,7 +93,8 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
     files_summary_describe(&d->files, text);
     if (d->files.torn)
         findings_add(f, FINDING_NOTICE, TOPIC, NULL,
-                     "if this lasts, exclude the files that change all the time with sync_exclude",
+                     "if this lasts, stop the other programs that write there, or leave out logs and caches "
+                     "with sync_exclude. Never exclude a database's journal or WAL",
                      "%s. The files kept changing while they were read, so they may not fit together", text);
     else if (!report_has(report, REPORT_FILES_UNSTORED))
         findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s", text);
@@ -86,6 +112,7 @@ void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
                      "the lease syncs files, but this host lacks the option sync: it cannot take over");
     else
         return;
+    check_disk(facts, f);
     check_packet_size(facts, f);
     describe_head(facts, doctor_add_report(facts, TOPIC, own_is_reported ? facts->config->member : NULL, f),
                   f);

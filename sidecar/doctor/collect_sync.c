@@ -1,9 +1,11 @@
-/* File sync: this host's key, and what it opens in the database. */
+/* File sync: this host's key and paths, and what the key opens in the database. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "config/sync.h"
 #include "doctor/collect.h"
+#include "sync/disk_database.h"
 #include "sync/local.h"
 #include "sync/store.h"
 #include "util/cleanup.h"
@@ -55,15 +57,47 @@ static void read_head(struct store *store, struct doctor_facts *facts)
         utf8_copy(facts->database.unknown[DOCTOR_PART_HEAD], DOCTOR_TEXT_MAX, problem.reason);
 }
 
-void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
+/* One database may need several changes. */
+static void add_hazard(void *userdata, const struct disk_hazard *h)
+{
+    static const char *const formats[] = {[DISK_ADD_PATH] = "--sync '%s'",
+                                          [DISK_REMOVE_PATH] = "remove \"%s\" from sync",
+                                          [DISK_ADD_EXCLUDE] = "add \"%s\" to sync_exclude",
+                                          [DISK_REMOVE_EXCLUDE] = "remove \"%s\" from sync_exclude"};
+    struct doctor_sync *s = userdata;
+    struct doctor_hazard found = {.adds_path = h->remedy == DISK_ADD_PATH};
+    struct doctor_hazard *last = s->hazard_count > 0 ? &s->hazards[s->hazard_count - 1] : NULL;
+
+    utf8_copy(found.reason, sizeof found.reason, h->reason);
+    snprintf(found.changes, sizeof found.changes, formats[h->remedy], h->value);
+    utf8_sanitise(found.changes);
+    if (!last || strcmp(last->reason, found.reason) != 0) {
+        if (s->hazard_count < DOCTOR_HAZARDS_MAX)
+            s->hazards[s->hazard_count++] = found;
+    } else if (!strstr(last->changes, found.changes)) {
+        strbuf_append_or_cut(last->changes, sizeof last->changes, "%s%s", found.adds_path ? " " : ", and ",
+                             found.changes);
+    }
+}
+
+static void read_disk(const struct config *c, struct doctor_sync *s)
+{
+    static struct config_sync settings;
+    struct sync_seed seed;
+
+    config_get_sync(c, &settings);
+    disk_find_hazards(&settings.disk, add_hazard, s, &s->search_problem);
+    if (access(settings.directory, X_OK) == 0 || errno != EACCES)
+        local_load_seed(c->state_dir, &seed, &s->seed_problem);
+}
+
+static void read_stored(struct blocking *db, struct doctor_facts *facts)
 {
     const struct config *c = facts->config;
     struct doctor_sync *s = &facts->sync;
     struct seal_key key;
     struct store store = {.db = db, .lease = c->name, .member = c->member, .key = &key};
 
-    if (c->sync.count == 0)
-        return;
     config_sync_key_file(c, s->key_file);
     s->key_forbidden = geteuid() != 0 && access(s->key_file, R_OK) < 0 && errno == EACCES;
     if (s->key_forbidden || local_load_key(s->key_file, c->name, &key, &s->key_problem) != SYNC_OK)
@@ -73,4 +107,12 @@ void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
         read_head(&store, facts);
     store_deinit(&store);
     explicit_bzero(&key, sizeof key);
+}
+
+void doctor_collect_sync(struct blocking *db, struct doctor_facts *facts)
+{
+    if (facts->config->sync.count == 0)
+        return;
+    read_stored(db, facts);
+    read_disk(facts->config, &facts->sync);
 }

@@ -187,6 +187,14 @@ struct doctor_certificate {
 };
 
 /* Only with the option sync. */
+#define DOCTOR_HAZARDS_MAX 8
+
+/* A database that file sync would damage. */
+struct doctor_hazard {
+    char reason[2 * DOCTOR_TEXT_MAX], changes[2 * DOCTOR_TEXT_MAX];
+    bool adds_path;
+};
+
 struct doctor_sync {
     char key_file[2 * CONFIG_PATH_MAX];
     bool key_forbidden;                   /* to this user */
@@ -194,6 +202,10 @@ struct doctor_sync {
     enum sync_head_state head;            /* with this host's key; also SYNC_HEAD_NONE if it was not read */
     char unstored_paths[DOCTOR_TEXT_MAX]; /* in the option, but not in the head; empty: none known */
     char unconfigured_paths[DOCTOR_TEXT_MAX]; /* the reverse */
+
+    struct sync_problem seed_problem, search_problem; /* empty: none */
+    struct doctor_hazard hazards[DOCTOR_HAZARDS_MAX];
+    size_t hazard_count;
 };
 
 struct doctor_facts {

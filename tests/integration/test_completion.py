@@ -41,7 +41,8 @@ def test_verbs_are_completed():
     assert complete("") == sorted({v.split()[0] for v in verbs()} | {"--help", "--version"})
     assert complete("s") == ["selftest", "start", "status", "step-down", "stop", "switchover"]
     assert complete("alarm", "") == ["ack"]
-    assert complete("files", "") == ["export", "off", "push", "restore", "seed", "show"]
+    assert complete("files", "") == ["diff", "export", "off", "push", "restore", "seed", "show"]
+    assert complete("files", "restore", "1", "--path", "/a", "--p") == ["--path"]
     assert complete("files", "--json", "s") == ["seed", "show"]
     assert complete("files", "push", "s") == []
     assert complete("elect", "") == ["--help"]

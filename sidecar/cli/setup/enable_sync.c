@@ -6,6 +6,7 @@
 #include "db/sql/version.h"
 #include "schema/survey.h"
 #include "sync/protocol.h"
+#include "sync/sqlite.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -30,7 +31,7 @@ static int check_paths(struct enable_sync *s)
         files_scan(&s->files, false, files_are_on(&s->files) ? 0 : DISK_ACCEPT, &scan, &problem);
 
     for (size_t i = 0; r == SYNC_OK && s->seeds && i < given->count; i++)
-        if (lstat(given->text[i], &st) < 0)
+        if (lstat(given->text[i], &st) < 0 && sqlite_stem_length(given->text[i], SQLITE_SUFFIXES) == 0)
             output_error("warning: %s does not exist here. So it is removed on each host that takes over",
                          given->text[i]);
     return files_report(r, &problem, UNCHANGED);
@@ -134,6 +135,8 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
         r = decide_seed(s);
     if (r == CLI_OK && s->seeds)
         r = check_seed(s, db);
+    if (r == CLI_OK)
+        r = enable_sync_check_databases(s);
     if (r == CLI_OK && (s->seeds || s->edited))
         r = check_paths(s);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))

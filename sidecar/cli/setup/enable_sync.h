@@ -14,7 +14,8 @@ struct enable_sync {
     struct config *config;
     const struct membership *lease;
     const struct service *service;
-    bool edited; /* enable adds to the options of file sync */
+    bool edited;                    /* enable adds to the options of file sync */
+    size_t old_paths, old_excludes; /* so many entries were configured before */
 
     struct files files;
     struct sync_seed seed; /* before this run */
@@ -27,6 +28,9 @@ void enable_sync_deinit(struct enable_sync *sync);
 /* Reads the stored files, and refuses what cannot work. @adopts: the controller runs, and is to keep running.
  */
 int enable_sync_check(struct enable_sync *sync, struct blocking *db, bool adopts);
+
+/* A part of that check (enable_databases.c). It only warns of what was configured before. */
+int enable_sync_check_databases(struct enable_sync *sync);
 
 /* The key and the seed. They come before the sidecar starts or reloads. */
 void enable_sync_plan_files(struct plan *plan, struct enable_sync *sync);

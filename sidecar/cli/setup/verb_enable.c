@@ -90,6 +90,8 @@ static int read_and_check_host(struct enable *e)
     int r = c->controller_unit[0] ? units_read(o, c->controller_unit, &e->units) : CLI_OK;
 
     e->service = service_read(c);
+    e->sync.old_paths = e->is_first_host ? 0 : c->sync.count;
+    e->sync.old_excludes = e->is_first_host ? 0 : c->sync_exclude.count;
     if (r == CLI_OK && !e->is_first_host)
         r = enable_options_match_config(o, c, &e->units);
     if (r == CLI_OK && !e->is_first_host)

@@ -1,0 +1,210 @@
+/* The flag --path: what it names, and whether a restore may take that back alone. */
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#include "cli/verb_files.h"
+#include "config/sandbox.h"
+#include "sync/manifest_internal.h"
+#include "sync/selection.h"
+#include "sync/sqlite.h"
+#include "util/cleanup.h"
+#include "util/format.h"
+
+#define UNCHANGED "Nothing was changed"
+
+/* ------------------------------------------------------------------ the command line */
+
+/* Absolute, without "." and "..". The root becomes "". False: it is too long. */
+static bool normalise(const char *given, char ret[PATH_MAX])
+{
+    char directory[PATH_MAX] = "", whole[PATH_MAX], *rest = NULL;
+
+    if ((given[0] != '/' && !getcwd(directory, sizeof directory)) ||
+        snprintf(whole, sizeof whole, "%s/%s", directory, given) >= (int)sizeof whole)
+        return false;
+    ret[0] = '\0';
+    for (const char *name = strtok_r(whole, "/", &rest); name; name = strtok_r(NULL, "/", &rest)) {
+        if (strcmp(name, "..") == 0)
+            *(strrchr(ret, '/') ?: ret) = '\0';
+        else if (strcmp(name, ".") != 0)
+            sprintf(ret + strlen(ret), "/%s", name);
+    }
+    return true;
+}
+
+/* A snapshot has the configured names, and the working directory has its links resolved. */
+static void use_configured_name(const struct config *c, char path[PATH_MAX])
+{
+    char real[PATH_MAX];
+
+    for (size_t i = 0; i < c->sync.count; i++)
+        if (sync_path_within(path, sandbox_resolve(c->sync.text[i], real))) {
+            strcpy(path, FORMAT(PATH_MAX, "%s%s", c->sync.text[i], path + strlen(real)));
+            return;
+        }
+}
+
+int files_paths_parse(struct files_job *job)
+{
+    const struct cli_paths *given = &job->files.options->paths;
+
+    for (size_t i = 0; i < given->count; i++) {
+        if (!given->items[i][0] || !normalise(given->items[i], job->paths[i]))
+            return output_verb_fail(CLI_USAGE, "files", "--path \"%s\" is not a usable path",
+                                    FILES_PRINTABLE(given->items[i]));
+        use_configured_name(job->files.config, job->paths[i]);
+    }
+    job->path_count = given->count;
+    return CLI_OK;
+}
+
+bool files_paths_exist_in(const struct manifest *m, const char *path)
+{
+    size_t at = manifest_position(m, path);
+
+    return at < m->entry_count && sync_path_within(m->entries[at].path, path);
+}
+
+int files_paths_require_scope(const struct manifest *m, const char *path, const char *where)
+{
+    bool covered = selection_in_scope(m, path);
+
+    for (size_t i = 0; i < m->path_count; i++)
+        covered = covered || sync_path_within(m->paths[i], path);
+    if (covered)
+        return CLI_OK;
+    return output_fail(CLI_NO_LEADER,
+                       "%s is outside the synced paths of %s, or is excluded there. " UNCHANGED "\n"
+                       "      do: check the path. galera-lease files N lists the files of a snapshot",
+                       FILES_PRINTABLE(path), where);
+}
+
+/* ------------------------------------------------------------------ a partial restore */
+
+/* In this order, the highest of two versions counts. An encrypted database is only binary. */
+enum content { CONTENT_NONE, CONTENT_OTHER, CONTENT_BINARY, CONTENT_SQLITE };
+
+/* Raises *@content to what the first chunk of @entry shows. @entry may be NULL. */
+static int classify(struct files *f, const struct manifest_entry *entry, enum content *content)
+{
+    _cleanup_(chunks_deinit) struct chunks chunks = {0};
+    const struct chunk_source source = store_source(&f->store);
+    struct sync_problem problem;
+    enum content found = CONTENT_OTHER;
+
+    if (!entry || (entry->kind == MANIFEST_FILE && entry->size == 0))
+        return CLI_OK;
+    if (entry->kind == MANIFEST_FILE && entry->size % SQLITE_PAGE_MIN == 0) {
+        enum sync_result r = source.fetch(source.userdata, entry->chunks, 1, &chunks, &problem);
+        const struct chunk *c = chunks_find(&chunks, entry->chunks);
+
+        if (r != SYNC_OK)
+            return files_report(r, &problem, UNCHANGED);
+        if (c && sqlite_has_magic(c->data, c->size))
+            found = CONTENT_SQLITE;
+        else if (!c || memchr(c->data, 0, c->size))
+            found = CONTENT_BINARY;
+    }
+    *content = found > *content ? found : *content;
+    return CLI_OK;
+}
+
+static int classify_both(struct files *f, const struct manifest *older, const char *path, enum content *ret)
+{
+    *ret = CONTENT_NONE;
+    return classify(f, manifest_find(older, path), ret) ?: classify(f, manifest_find(&f->head, path), ret);
+}
+
+/* Only the owner's disk has the files that are not stored yet. */
+static int require_known(const struct files_job *job, const struct manifest *older, const char *path)
+{
+    const struct files *f = &job->files;
+    struct stat st;
+    int r = files_paths_require_scope(older, path, FORMAT(32, "snapshot %" PRIu64, job->number))
+                ?: files_paths_require_scope(&f->head, path, "the newest snapshot");
+
+    if (r != CLI_OK || files_paths_exist_in(older, path) || files_paths_exist_in(&f->head, path) ||
+        (files_owned_here(f) && lstat(path, &st) == 0))
+        return r;
+    return output_fail(CLI_NO_LEADER,
+                       "%s is neither in snapshot %" PRIu64 " nor in the newest one. " UNCHANGED "\n"
+                       "      do: galera-lease files diff %" PRIu64 " %" PRIu64 " shows what has changed",
+                       FILES_PRINTABLE(path), job->number, job->number, files_head_number(f));
+}
+
+/* A journal stands for its database, and a database takes its journals along. */
+static int select_path(struct files_job *job, const struct manifest *older, const char *path,
+                       struct sync_selection *into)
+{
+    const char *stem = FORMAT(PATH_MAX, "%.*s", (int)sqlite_stem_length(path, SQLITE_SUFFIXES), path);
+    enum content content;
+    int r = classify_both(&job->files, older, stem, &content);
+
+    if (content >= CONTENT_BINARY)
+        path = stem;
+    else if (r == CLI_OK)
+        r = classify_both(&job->files, older, path, &content);
+    if (r == CLI_OK)
+        r = require_known(job, older, path);
+    if (r == CLI_OK && (content == CONTENT_SQLITE || path == stem))
+        output_error("the database %s and its journal or WAL go back together", FILES_PRINTABLE(path));
+    selection_add(into, path, content != CONTENT_OTHER);
+    return r;
+}
+
+static bool both_cover_journals(const struct manifest *a, const struct manifest *b, const char *path)
+{
+    for (size_t i = 0; i < SQLITE_JOURNALS; i++) {
+        const char *journal = FORMAT(PATH_MAX, "%s%s", path, sqlite_suffix(i));
+
+        if (!selection_in_scope(a, journal) || !selection_in_scope(b, journal))
+            return false;
+    }
+    return true;
+}
+
+/* A journal that is not synced would stay beside the older database. */
+static int refuse_parted(struct files_job *job, const struct manifest *older,
+                         const struct sync_selection *only)
+{
+    int r = CLI_OK;
+
+    for (size_t i = 0; r == CLI_OK && i < older->entry_count; i++) {
+        const struct manifest_entry *e = &older->entries[i];
+        enum content content = CONTENT_NONE;
+
+        if (selection_has(only, e->path) && !both_cover_journals(older, &job->files.head, e->path))
+            r = classify(&job->files, e, &content);
+        if (content == CONTENT_SQLITE)
+            return output_fail(
+                CLI_FAILED,
+                "%s is a SQLite database, and its journal or WAL is not synced in both snapshots. "
+                "A restore could damage it. " UNCHANGED "\n"
+                "      do: name only other files. To examine that database: galera-lease files "
+                "export %" PRIu64 " DIR",
+                FILES_PRINTABLE(e->path), job->number);
+    }
+    return r;
+}
+
+int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret)
+{
+    struct files *f = &job->files;
+    struct sync_problem problem;
+    int r = files_check_partial_restore(f->config, f->store.db) ?: files_load_head(f);
+
+    if (r == CLI_OK && f->head.path_count == 0)
+        return output_fail(
+            CLI_FAILED, "the newest snapshot is damaged, so the other files cannot be kept. " UNCHANGED "\n"
+                        "      do: run galera-lease files push on the owner, or leave out --path");
+    for (size_t i = 0; r == CLI_OK && i < job->path_count; i++)
+        r = select_path(job, older, job->paths[i], ret);
+    if (r == CLI_OK)
+        r = refuse_parted(job, older, ret);
+    if (r == CLI_OK)
+        r = files_report(selection_merge(ret, &f->head, older, &problem), &problem, UNCHANGED);
+    if (r == CLI_OK && manifest_compare(&f->head, older, NULL, NULL) == 0)
+        output_error(
+            "warning: these paths are the same in the newest snapshot. Only unstored changes go back");
+    return r;
+}
