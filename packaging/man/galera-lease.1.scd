@@ -363,6 +363,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	Accept units whose stop cannot be proved. Their work may run on two hosts at once. It is stored as
 	_controller_accept_risk_.
 
+*--path* _PATH_
+	Limits *files diff* or *files restore* to this file or directory. It can be repeated. A relative path
+	begins at the working directory.
+
 *--sync* _PATH_, *--sync-exclude* _PATTERN_
 	A file or directory that moves with the lease, and a shell pattern for what does not. Both can be
 	repeated, and are added to _sync_ and _sync_exclude_. If an included file sets that option, *enable*
@@ -679,10 +683,23 @@ these meanings:
 	_change_ and _path_. It is null if this host's files were not compared; _local_problem_ may say why.
 	_new_paths_ are those of the owner's _sync_ that the head lacks. _restore_snapshot_ is the requested
 	one; it is null without a request, or without the key.
+	_restore_partial_ is true if that request has *--path*.
 
 *files* [*show*] _N_
 	Lists the entries of that snapshot, with times in UTC. In JSON, _entries_ have _path_, _kind_, _mode_,
 	_user_, _group_, _bytes_, _modified_ (Unix time) and _target_. Unprintable bytes become "?".
+
+*files diff* [_N_ [_M_]] [*--path* _PATH_]...
+	Compares snapshot _N_ with snapshot _M_, or with this host's disk. Without _N_ it takes the head. It
+	lists each entry that was added, removed or changed. Another time alone is no change. What only one
+	side syncs is not compared. Lines of _ignore_lines_ are shown like all others. The exit code is 0 also
+	if there are differences.
+
+	The system's *diff*(1) compares text files. It gets them in memory, so no copy is written to a file
+	system. Unprintable bytes become "?". Of a file with NUL bytes, only the sizes are shown.
+
+	The JSON has _from_, _to_ (null for the disk) and the count _not_compared_. _changes_ have _change_,
+	_path_, _binary_, _diff_ (the text, or null), and _from_ and _to_: entries as above, or null.
 
 *files push*
 	Returns once all changes are stored. If a part of the head is damaged, it stores that part again. It
@@ -694,13 +711,22 @@ these meanings:
 	overlap a synced path. It changes nothing else, and also works while file sync is off. The JSON has
 	_snapshot_, _files_, _bytes_ and _directory_.
 
-*files restore* _N_ [*--reason* _TEXT_]
+*files restore* _N_ [*--path* _PATH_]... [*--reason* _TEXT_]
 	Goes back to the files of that snapshot. It checks the snapshot, and asks the next start to apply it,
 	on whichever host. That start stores it as a new snapshot, so the newer ones stay.
 
-	If a member leads, the command restarts the controller, and waits until the files are restored. If the
-	lease is stopped or no member leads, it returns at once; _done_ is then false in JSON. The request
-	stays if the time limit passes. Another *restore* replaces it, and *seed* ends it.
+	With *--path*, only those files and directories go back; those that _N_ lacks are removed. The start
+	first stores what the controller has left, and keeps all of it but these paths. If that cannot be
+	stored, the restore fails. A SQLite database goes back with its journal or WAL, and is refused if
+	those are not synced. It takes up to 8 paths, and each member needs version 0.4.0.
+
+	If a member leads, the command restarts the controller. If all members back off, it ends the back-off
+	of one, as *switchover* does. Then it waits until the files are restored. If the lease is stopped or
+	no member can lead, it returns at once; _done_ is then false in JSON. The request stays if the time
+	limit passes. Another *restore* replaces it, and *seed* ends it.
+
+	After *enable --sync*, the leader's sidecar may still have a sandbox that forbids the write. It then
+	restarts, too, and the controller may move to another host.
 
 *files seed*
 	Stores this host's files as the head, whatever is stored. Use it to store the first files without

@@ -19,6 +19,7 @@ BuildRequires:  pkgconfig(libsystemd)
 BuildRequires:  pkgconfig(smartcols)
 BuildRequires:  python3
 BuildRequires:  scdoc
+Requires:       diffutils
 Requires:       procps-ng
 Requires(preun): grep sed
 Suggests:       mariadb

@@ -187,6 +187,17 @@ static int refuse_parted(struct files_job *job, const struct manifest *older,
     return r;
 }
 
+static int drop_unselected(struct manifest *m, const struct sync_selection *only)
+{
+    _cleanup_(manifest_deinit) struct manifest all = *m;
+
+    *m = (struct manifest){0};
+    for (size_t i = 0; i < all.entry_count; i++)
+        if (selection_has(only, all.entries[i].path) && !manifest_add(m, &all.entries[i]))
+            return output_fail(CLI_FAILED, "out of memory");
+    return CLI_OK;
+}
+
 int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret)
 {
     struct files *f = &job->files;
@@ -206,5 +217,5 @@ int files_paths_select(struct files_job *job, struct manifest *older, struct syn
     if (r == CLI_OK && manifest_compare(&f->head, older, NULL, NULL) == 0)
         output_error(
             "warning: these paths are the same in the newest snapshot. Only unstored changes go back");
-    return r;
+    return r == CLI_OK ? drop_unselected(older, ret) : r;
 }

@@ -30,5 +30,5 @@ bool files_paths_exist_in(const struct manifest *manifest, const char *path);
 /* Refuses a path about which @manifest says nothing. @where names the manifest. */
 int files_paths_require_scope(const struct manifest *manifest, const char *path, const char *where);
 
-/* Checks a partial restore from *@older, and replaces that by what the restore would give now. */
+/* Checks a partial restore from *@older, and leaves in it only the entries that go back. */
 int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret);

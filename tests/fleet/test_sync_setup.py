@@ -108,6 +108,25 @@ def test_running_lease_gets_sync_without_a_restart(install):
     assert_files_move(lease, first, "two")
 
 
+@pytest.mark.parametrize("case", ["one_file", pytest.param("whole", marks=pytest.mark.full)])
+def test_restore_works_in_the_old_sandbox(install, case):
+    """The leader's sidecar may not write /etc. For one file, no other host has the option yet."""
+    lease = install(app("early")).set_up(options="")
+    first = lease.first
+    lease.run(first, f"enable {lease.sync_options}")
+    if case == "whole":
+        lease.join_others(first)
+    write(first, "etc/early.d/default", "bad\n")
+    add_file(lease, first, "state")
+    assert "\n-h1\n+bad\n" in lease.run(first, "files diff 1").stdout
+    path, rest = ("", {}) if case == "whole" else ("--path /etc/early.d/default", {"state": "state"})
+    assert "has restored" in lease.run(first, f"files restore 1 {path}").stdout
+    leader = lease.wait_leader()
+    lease.wait_work(leader)
+    assert files(lease, leader) == {"default": "h1", **rest}
+    assert "ALARM" not in lease.history(leader)
+
+
 @pytest.mark.full
 def test_files_survive_disable_on_all_hosts(install):
     """The last host keeps the controller. What it writes without the lease spreads later."""

@@ -180,6 +180,11 @@ def with_files(s):
     s.reset = lambda: settle(s)
 
 
+def changed_file(s):
+    with_files(s)
+    synced.write_and_store(s.member, "etc/a.cnf", "a=2\n")
+
+
 def healthy(s):
     with_files(s)
     settled_report(s.member)
@@ -322,10 +327,13 @@ CASES = [
     (with_files, "files", 0, "All files of this host are stored", FULL),
     (with_files, "files show 1", 0, "a.cnf", FULL),
     (with_files, "files export 1 {m.dir}/export", 0, "1 file(s)", FULL),
+    (changed_file, "files diff 1", 0, "+a=2", FULL),
+    (changed_file, "files diff 1 2", 0, "+a=2", FULL),
     (with_files, "files push", 0, "are stored", FULL),
     (with_files, "files seed", 0, "are stored", SLOW),
     (follower, "files seed", 1, "m1 holds the lease", FULL),
     (with_files, "files restore 1", 0, "has restored", SLOW),
+    (with_files, "files restore 1 --path {root}/etc/a.cnf", 0, "has restored a part", SLOW),
     (with_files, "files off --reason test", 0, "off", FULL),
     (alone, "step-down --reason test", 0, "no other member can lead", SLOW),
     (pair, "switchover --to m2 --reason test", 0, "m2 leads", SLOW),

@@ -95,6 +95,15 @@ def test_export_and_restore(site, tmp_path):
     site.cut_and_expect({"etc/a.cnf": "a=1\n"})
 
 
+@drill("recover-files.md: Take back one file")
+def test_restore_of_one_file(site):
+    leader, second, _ = site.start_synced()
+    write_and_store(leader, "etc/a.cnf", "a=2\n")
+    write_and_store(leader, "etc/state", "newest\n")
+    site.run(second, "files", "restore", "1", "--path", f"{site.group.root}/etc/a.cnf")
+    site.cut_and_expect({"etc/a.cnf": "a=1\n", "etc/state": "newest\n"})
+
+
 @drill("recover-files.md: A lost leader returns")
 def test_copy_from_the_backup(site):
     lost, _, _ = site.start_synced()

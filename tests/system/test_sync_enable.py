@@ -2,9 +2,12 @@
 
 import subprocess
 
+import pytest
+
+from check_report import CheckReport, use_sockets
 from member_steps import start_follower
 from sidecars import BINARY, Raw, wait_for
-from synced import add_member, start_synced, write
+from synced import add_member, alarms, start_synced, write
 
 # Only this command sees the files in its /etc.
 WITH_OWN_ETC = 'mount -t overlay -o "lowerdir=$1:/etc" etc /etc && shift && exec "$@"'
@@ -98,3 +101,18 @@ def test_plain_enable_says_that_nothing_is_stored(group):
     group.init()
     code, output = plan(m)
     assert code == 0 and "do: galera-lease files seed" in output and SEED not in output, output
+
+
+@pytest.mark.deep
+def test_damaged_seed_is_reported(group):
+    m = add_member(group, 1)
+    use_sockets(m)
+    group.init()
+    write(m, "etc/a.cnf", "a=1\n")
+    (m.state / "files").mkdir(parents=True)
+    (m.state / "files/seed").write_bytes(bytes(6))
+    assert_refused(m, [], 1, "seed is damaged")
+    start_follower(m)
+    assert "seed is damaged" in wait_for("the alarm", lambda: alarms(m, "files-failed"), 10)[0]
+    assert CheckReport(m).has_finding("FAIL", "sync", "seed is damaged", fix="galera-lease files seed")
+    assert m.cli("files", "seed").returncode == 0 and group.wait_leader() is m

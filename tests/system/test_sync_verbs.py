@@ -195,7 +195,7 @@ def test_another_user_is_told_to_be_root(synced_pair):
     config.write_text(first.config.read_text().replace(f"{first.group.dir}/password", password))
     become = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
     program = shutil.copy(BINARY, first.dir)  # that user may not reach the build
-    for words, code in (([], 0), (["push"], 1), (["seed"], 1), (["restore", "1"], 1)):
+    for words, code in (([], 0), (["push"], 1), (["seed"], 1), (["diff"], 1), (["restore", "1"], 1)):
         command = [*first.prefix, *become, program, "files", *words, "--config", config]
         done = subprocess.run(command, capture_output=True, text=True, timeout=20)
         assert done.returncode == code and "user may not" in done.stdout + done.stderr, done
@@ -209,7 +209,7 @@ def test_each_action_names_a_missing_option_or_schema(group, tmp_path):
     for m in (plain, synced):
         m.write_config()
     plain.key.unlink()
-    actions = (["1"], ["push"], ["export", 1, tmp_path / "out"], ["restore", 1])
+    actions = (["1"], ["diff"], ["push"], ["export", 1, tmp_path / "out"], ["restore", 1])
     for words in actions:
         assert "enable --sync PATH" in files(plain, *words, code=3)
     assert "no option sync" in files(plain, "off", "--reason", "test", code=3) and not head(plain)

@@ -76,6 +76,7 @@ unit_tests = {
     'link_args': ['-Wl,--wrap=fsync,--wrap=renameat,--wrap=unlinkat,--wrap=mkdirat,--wrap=fchmod'],
     'timeout': 120},
   'sync_protocol': {'deps': [sync_protocol_dep]},
+  'sync_seed': {'deps': [sync_dep]},
   'trace': {'deps': [trace_dep]},
   'trace_file': {'deps': [trace_file_dep, driver_dep],
     'sources': ['trace_file/main.c', 'trace_file/fixture.c', 'trace_file/ring.c', 'trace_file/writer.c',
