@@ -272,9 +272,9 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	the outcome. An event's reason is followed by an explanation in parentheses. JSON has that in
 	_explanation_, which is empty if there is none.
 
-*files* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_]
-	Shows, exports and restores the files that move with the lease. An action may follow: see *SYNCED
-	FILES*.
+*files* [*--timeout* _30s_] [*--json*] [*--reason* _TEXT_] [*--path* _PATH_]
+	Shows, compares, exports and restores the files that move with the lease. An action may follow: see
+	*SYNCED FILES*.
 
 *alarm ack* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
 	Acknowledges the open alarms, and the members' failed starts.
@@ -371,6 +371,10 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	A file or directory that moves with the lease, and a shell pattern for what does not. Both can be
 	repeated, and are added to _sync_ and _sync_exclude_. If an included file sets that option, *enable*
 	refuses, and prints the line to write.
+
+	*enable* refuses new paths and patterns that part a SQLite file from its _-journal_ or _-wal_ file, or
+	that sync the data directory of a database server. It prints the command to use instead. If they are
+	configured or stored already, it only warns, and *check* fails.
 
 *--floating-ip* _ADDRESS_
 	An address that moves with the lease, like 10.0.0.100/24. It can be repeated, and is added to
@@ -668,6 +672,7 @@ wait for the sidecar. Without it, a wait goes on for as long as the sidecar make
 these meanings:
 
 - Nothing is stored, or there is no such snapshot.
+- A *--path* is not synced, or exists on neither side.
 - *push* finds no sidecar.
 - *push* or *restore* finds that file sync is off.
 
@@ -687,7 +692,8 @@ these meanings:
 
 *files* [*show*] _N_
 	Lists the entries of that snapshot, with times in UTC. In JSON, _entries_ have _path_, _kind_, _mode_,
-	_user_, _group_, _bytes_, _modified_ (Unix time) and _target_. Unprintable bytes become "?".
+	_user_, _group_, _bytes_, _modified_ (Unix time), _target_ and _acl_ (null: not recorded).
+	Unprintable bytes become "?".
 
 *files diff* [_N_ [_M_]] [*--path* _PATH_]...
 	Compares snapshot _N_ with snapshot _M_, or with this host's disk. Without _N_ it takes the head. It

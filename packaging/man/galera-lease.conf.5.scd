@@ -623,7 +623,7 @@ both.
 *sync_exclude* (default (); reload)
 	Files below those paths that stay on each host: they are neither stored nor removed. At most 64
 	patterns (*fnmatch*(3)). A pattern with a '/' is compared with the whole path. Any other pattern is
-	compared with the file's name.
+	compared with the file's name. Never exclude the journal or WAL of a synced database.
 
 *sync_key_file* (default NAME.key beside this file; reload)
 	The key that encrypts the stored files: one line of at least 32 characters, in a file as private as

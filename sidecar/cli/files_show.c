@@ -295,11 +295,11 @@ json_t *files_entry_json(const struct manifest_entry *e)
     static const char *const kinds[] = {
         [MANIFEST_FILE] = "file", [MANIFEST_DIRECTORY] = "directory", [MANIFEST_LINK] = "link"};
 
-    return json_pack("{s:o, s:s, s:s, s:o, s:o, s:I, s:o, s:o}", "path", text_json(e->path), "kind",
+    return json_pack("{s:o, s:s, s:s, s:o, s:o, s:I, s:o, s:o, s:o}", "path", text_json(e->path), "kind",
                      kinds[e->kind], "mode", FORMAT(16, "%04o", e->mode), "user", text_json(e->user), "group",
                      text_json(e->group), "bytes", (json_int_t)e->size, "modified",
                      e->kind == MANIFEST_FILE ? json_integer(e->mtime_s) : json_null(), "target",
-                     text_json(e->kind == MANIFEST_LINK ? e->target : NULL));
+                     text_json(e->kind == MANIFEST_LINK ? e->target : NULL), "acl", text_json(e->acl));
 }
 
 static void print_entry(const json_t *e)

@@ -12,6 +12,8 @@
 
 /* ------------------------------------------------------------------ messages */
 
+#define OR_EXCLUDE ", or leave it out with sync_exclude, unless it is a database's journal or WAL"
+
 const char *disk_short_path(const char *path, char ret[SHORT_PATH_SIZE])
 {
     size_t length = strlen(path);
@@ -33,7 +35,7 @@ static const char *remedy_for(int error)
         return "give the sidecar's user access to it; if its sandbox forbids that, run `galera-lease enable` "
                "again";
     case EAGAIN: return "stop the program that holds a lease on it (see /proc/locks)";
-    case ENAMETOOLONG: return "shorten that path, or leave it out with sync_exclude";
+    case ENAMETOOLONG: return "shorten that path" OR_EXCLUDE;
     case ESTALE: return "stop the program that changes it";
     default: return "check that path and its file system";
     }
@@ -44,11 +46,11 @@ enum sync_result disk_fail(struct sync_problem *problem, int error, const char *
     if (error == -ENOMEM)
         return sync_no_memory(problem);
     if (error == DISK_HARD_LINK)
-        return sync_fail(problem, "replace it by a copy, or leave it out with sync_exclude",
+        return sync_fail(problem, "replace it by a copy" OR_EXCLUDE,
                          "%s is a hard link to a file that the users of its directory may not read",
                          SHORT_PATH(path));
     if (error == DISK_LONG_ACL)
-        return sync_fail(problem, "put its users into a group, or leave it out with sync_exclude",
+        return sync_fail(problem, "put its users into a group" OR_EXCLUDE,
                          "the ACL of %s is longer than %zu KB", SHORT_PATH(path), ACL_TEXT_SIZE >> 10);
     if (error == DISK_NO_PROC)
         return sync_fail(problem, "mount /proc", "cannot %s %s without /proc", verb, SHORT_PATH(path));

@@ -16,7 +16,8 @@
 #define VISITS_MAX        (UINT64_C(10) * SYNC_ENTRIES_MAX) /* above the limits, to find the largest files */
 
 #define REMEDY_LIMIT                                                                                         \
-    "move files out of the synced paths, or leave them out with sync_exclude; "                              \
+    "move files out of the synced paths, or leave them out with sync_exclude, "                              \
+    "but never a database's journal or WAL; "                                                                \
     "this host may have their only copy"
 
 struct large_file {

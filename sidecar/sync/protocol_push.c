@@ -9,7 +9,8 @@ static const struct sync_problem foreign_files = {
     "To keep this host's files: galera-lease files seed. To get the stored ones: galera-lease restart"};
 static const struct sync_problem too_fast = {
     "The synced files change faster than 128 KB/s, so pushes are delayed",
-    "Exclude logs and caches with sync_exclude. galera-lease files shows what changes"};
+    "Exclude logs and caches with sync_exclude, never a database's journal or WAL. galera-lease files shows "
+    "what changes"};
 
 static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_plan plan)
 {

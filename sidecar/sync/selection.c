@@ -78,6 +78,9 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
         ok = manifest_add_path(into, from->paths[i]);
     for (size_t i = 0; ok && i < from->exclude_count; i++)
         ok = manifest_add_exclude(into, from->excludes[i]);
+    for (size_t i = 0; ok && i < from->parent_count; i++)
+        ok = manifest_add_parent(into, &from->parents[i]);
+    into->has_access = from->has_access;
     return ok;
 }
 
