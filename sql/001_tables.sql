@@ -269,7 +269,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_chunk (
     PRIMARY KEY (lease, id)
 ) ENGINE = InnoDB;
 
--- A member has a row only while it has files that are not stored, or a problem with them.
+-- A member has a row only while it has files that are not stored, or a problem with them. From 0.4.0 on, an
+-- owner's number is the snapshot that lacks its changes.
 CREATE TABLE IF NOT EXISTS galera_lease.file_member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     member      VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,

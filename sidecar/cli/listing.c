@@ -12,6 +12,7 @@
 #include "config/config.h"
 #include "report/view_json.h"
 #include "report/member_status.h"
+#include "report/files_cost.h"
 #include "util/format.h"
 #include "util/utf8.h"
 
@@ -244,12 +245,13 @@ static void print_last_starts(const struct listing *l, FILE *f)
 void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
-    char files[FILES_SUMMARY_TEXT_SIZE];
+    char files[FILES_SUMMARY_TEXT_SIZE], cost[FILES_SUMMARY_TEXT_SIZE];
 
     if (long_list)
         print_last_starts(l, f);
     if (l->facts->files && l->facts->files->mode == FILES_ON)
-        fprintf(f, "Files: %s\n", files_summary_describe(l->facts->files, files));
+        fprintf(f, "Files: %s\n       %s\n", files_summary_describe(l->facts->files, files),
+                files_cost_describe(l->facts->files, l->row, l->facts->context.freshness.stale_ms, cost));
     print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);
@@ -346,7 +348,8 @@ int listing_print_json(const struct listing *l, FILE *f)
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
     if (facts->files && facts->files->mode != FILES_UNKNOWN)
-        json_object_set_new(root, "sync", view_json_files(facts->files, l->row));
+        json_object_set_new(root, "sync",
+                            view_json_files(facts->files, l->row, facts->context.freshness.stale_ms));
     view_json_add_report(root, l->report, REPORT_FINDINGS_MAX);
     return output_json(f, root) == CLI_OK ? 0 : -EIO;
 }

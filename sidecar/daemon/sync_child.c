@@ -13,6 +13,7 @@
 #include "proc/pidref.h"
 #include "proc/reap.h"
 #include "sync/local.h"
+#include "sync/store.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"
@@ -21,9 +22,13 @@
 #define SILENCE_NS       (6 * SYNC_REPORT_EVERY_NS)
 #define RESTART_PAUSE_NS NS_PER_S
 #define STEADY_NS        (10 * NS_PER_S) /* a worker that runs this long ends a crash loop */
+#define PUBLISH_NS       (4 * NS_PER_S)  /* the worker does it after 3 s */
 #define DEATHS_MAX       3
 #define REPORTS_MAX      8 /* in one callback */
 #define EXIT_WAIT_MS     200
+
+static const struct sync_problem silence = {"The worker for files does not answer",
+                                            "Check whether a disk of this host hangs"};
 
 static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_APPLIED] = "The stored files were written to this host",
@@ -33,16 +38,19 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_UNSTORED] = "Files are not stored. A leader on another host would lack them",
     [SYNC_NOTE_REGRESSION] = "The stored files went back",
     [SYNC_NOTE_FAILED] = "The files could not be applied or backed up on this host",
+    [SYNC_NOTE_OLD] = "The controller starts on old files: the last leader had changes that it did not store",
 };
 
-static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct sync_problem *text)
+static void report_note_with_age(struct node *n, enum sync_note note, bool alarm,
+                                 const struct sync_problem *text, uint64_t files_age_ms)
 {
     struct statement_event event = {.at_ms = clocks_wall_ms(),
                                     .epoch =
                                         n->lease.own.epoch != 0 ? n->lease.own.epoch : n->lease.epoch_seen,
                                     .what = sync_note_name(note),
                                     .reason = text->reason,
-                                    .alarm = alarm};
+                                    .alarm = alarm,
+                                    .files_age_ms = files_age_ms};
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
              alarm ? "See remedy. Then run galera-lease alarm ack" : NULL,
@@ -53,6 +61,43 @@ static void report_sync_note(struct node *n, enum sync_note note, bool alarm, co
         n->counters.sync_alarms[note]++;
         notifications_queue_alarm(n, &event);
     }
+}
+
+static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct sync_problem *text)
+{
+    report_note_with_age(n, note, alarm, text, 0);
+}
+
+/* The worker cannot tell the other hosts what it has not stored. It corrects this report once it can. */
+static void publish_for_worker(struct node *n, const struct sync_problem *problem)
+{
+    struct sync_child *c = &n->sync;
+    struct sync_status status = c->report.status;
+
+    if (!status.owner)
+        return;
+    status.problem = *problem;
+    status.preference = SYNC_PREFER_UNSTORED;
+    if (status.unstored_since_ns == 0)
+        status.unstored_since_ns = c->heard_ns;
+    c->published_ns = clocks_boot_ns();
+    const struct statement_files_report report =
+        store_make_report(&status, (struct sync_position){0}, c->published_ns);
+
+    client_report_files(n->client, &report);
+}
+
+/* A worker reports only between two pushes, and only if its own connection works. */
+static void publish_if_worker_is_late(struct node *n)
+{
+    const struct sync_child *c = &n->sync;
+    uint64_t now_ns = clocks_boot_ns();
+    bool waits = sync_unstored_ns(&c->report.status, now_ns) >= PUBLISH_NS;
+    bool silent = now_ns - c->heard_ns >= 2 * SYNC_REPORT_EVERY_NS;
+
+    if ((waits || silent) && !c->report.published && c->order.epoch != 0 && !c->order.stalled &&
+        now_ns - c->published_ns >= PUBLISH_NS)
+        publish_for_worker(n, silent ? &silence : &c->report.status.problem);
 }
 
 static void log_status(const struct node *n, const struct sync_status *s)
@@ -93,6 +138,8 @@ static void accept_report(struct node *n, const struct sync_report *r)
     c->heard_ns = clocks_boot_ns();
     c->silent = false;
     c->report.unstored = r->unstored;
+    c->report.usage = r->usage;
+    c->report.published = r->published && c->deaths < DEATHS_MAX;
     /*
      * A new worker knows nothing yet. The last verdict holds, so that a restart costs no election. In a crash
      * loop a worker may report "stored", and then die in its first scan.
@@ -101,7 +148,7 @@ static void accept_report(struct node *n, const struct sync_report *r)
         (r->status.state != SYNC_STATE_UNKNOWN || c->report.status.state == SYNC_STATE_UNKNOWN))
         accept_status(n, &r->status);
     if (r->has_note && r->note < SYNC_NOTES)
-        report_sync_note(n, r->note, r->alarm, &r->text);
+        report_note_with_age(n, r->note, r->alarm, &r->text, r->files_age_ms);
     if (r->answered_id == c->report.answered_id &&
         memcmp(r->preferred, c->report.preferred, sizeof r->preferred) == 0)
         return;
@@ -274,6 +321,7 @@ static void report_missed_task(struct node *n)
 
     if (c->order.task == LEASE_FILES_FLUSH) {
         c->missed_flush = n->status_due = true;
+        publish_for_worker(n, problem);
         report_sync_note(n, SYNC_NOTE_UNSTORED, true, problem);
     } else if (c->order.task == LEASE_FILES_PREPARE && c->report.answered_id != c->order.id &&
                n->lease.reason == LEASE_REASON_FILES) {
@@ -300,8 +348,6 @@ void sync_child_update(struct node *n)
 
 void sync_child_supervise(struct node *n)
 {
-    static const struct sync_problem silence = {"The worker for files does not answer",
-                                                "Check whether a disk of this host hangs"};
     struct sync_child *c = &n->sync;
 
     if (n->config->sync.count == 0)
@@ -314,6 +360,7 @@ void sync_child_supervise(struct node *n)
         c->silent = true;
         report_outage(n, &silence);
     }
+    publish_if_worker_is_late(n);
 }
 
 void sync_child_reload(struct node *n)

@@ -19,6 +19,7 @@
 #include "daemon/sync_messages.h"
 #include "proc/priority.h"
 #include "sync/local.h"
+#include "sync/loss.h"
 #include "sync/problem.h"
 #include "sync/steps.h"
 #include "util/cleanup.h"
@@ -34,6 +35,7 @@
 #define SETUP_RETRY_NS    (2 * NS_PER_S)
 #define PROGRESS_EVERY_NS (250 * NS_PER_MS)
 #define PUBLISH_EVERY_NS  (500 * NS_PER_MS)
+#define USAGE_EVERY_NS    (30 * NS_PER_S) /* and after each write of the files */
 
 struct sync_worker {
     struct config config;
@@ -41,11 +43,13 @@ struct sync_worker {
     struct seal_key key;
     struct sync_protocol protocol;
     struct steps steps;
+    struct sync_loss loss;
     struct sync_problem setup_problem; /* with one, only reads work: they show whether syncing is off */
     int fifo_fd;
     size_t first_endpoint;
     struct sync_report sent;
     uint64_t sent_ns, setup_ns, published_ns;
+    uint64_t usage_ns, usage_token; /* of the last read of the usage */
     bool resting, needs_new_sandbox;
 };
 
@@ -57,6 +61,11 @@ static _Noreturn void end_process(struct sync_worker *w)
 }
 
 /* ------------------------------------------------------------------ reports */
+
+static struct statement_files_report own_report(const struct sync_worker *w, const struct sync_status *status)
+{
+    return store_make_report(status, sync_lineage_end(&w->protocol.record.stored), clocks_boot_ns());
+}
 
 static void make_report(const struct sync_worker *w, struct sync_report *ret)
 {
@@ -78,6 +87,11 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
     ret->answered_ok = w->protocol.answered_ok;
     memcpy(ret->preferred, store->members.preferred, sizeof ret->preferred);
     memcpy(&ret->unstored, &store->members.unstored, sizeof ret->unstored);
+    memcpy(&ret->usage, &store->usage, sizeof ret->usage);
+    loss_amend_status(&w->loss, &ret->status);
+    const struct statement_files_report own = own_report(w, &ret->status);
+
+    ret->published = own.unstored && store_has_report(store, &own);
 }
 
 static void send_report(struct sync_worker *w, const struct sync_report *report)
@@ -138,6 +152,24 @@ static void report_backup(struct sync_worker *w)
                   "Removed on this host, but that was not stored: %s", kept->names);
     if (kept->count + kept->removed > 0)
         send_note(w, SYNC_NOTE_KEPT, w->protocol.record.stored.count > 0, &text);
+}
+
+static void report_old_files(struct sync_worker *w)
+{
+    struct sync_problem text, ignored;
+    struct sync_report report;
+    uint64_t age_ms = loss_take_alarm(&w->loss, &w->protocol, &text);
+
+    if (age_ms == 0)
+        return;
+    if (w->steps.store.db && !w->steps.store.usage.known) /* the schema may have been upgraded since */
+        store_read_usage(&w->steps.store, &ignored);
+    make_report(w, &report);
+    report.has_note = report.alarm = true;
+    report.note = SYNC_NOTE_OLD;
+    report.text = text;
+    report.files_age_ms = report.usage.known ? age_ms : 0;
+    send_report(w, &report);
 }
 
 static void report_notes(struct sync_worker *w, const struct sync_restore *restored)
@@ -205,15 +237,24 @@ static void close_if_broken(struct sync_worker *w)
 static void publish(struct sync_worker *w)
 {
     const struct sync_protocol *p = &w->protocol;
+    const struct statement_files_report own = own_report(w, &w->sent.status);
+    struct store *store = &w->steps.store;
     uint64_t now_ns = clocks_boot_ns();
     struct sync_problem ignored;
 
-    if (!w->steps.store.db || p->needs_causal_read || p->order.stalled ||
-        (p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id) ||
-        now_ns - w->published_ns < PUBLISH_EVERY_NS)
+    if (!store->db || p->needs_causal_read || p->order.stalled ||
+        (p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id))
         return;
-    w->published_ns = now_ns;
-    store_report(&w->steps.store, &w->sent.status, sync_lineage_end(&p->record.stored), now_ns, &ignored);
+    if (!store_has_report(store, &own) && now_ns - w->published_ns >= PUBLISH_EVERY_NS) {
+        w->published_ns = now_ns;
+        store_report(store, &own, &ignored);
+    }
+    if (!store->broken && (store->token != w->usage_token || now_ns - w->usage_ns >= USAGE_EVERY_NS)) {
+        w->usage_ns = now_ns;
+        w->usage_token = store->token;
+        store_read_usage(store, &ignored);
+    }
+    report_if_changed(w);
     close_if_broken(w);
 }
 
@@ -328,8 +369,7 @@ static void read_commands(struct sync_worker *w)
 static void take_input(struct sync_worker *w, uint64_t until_ns)
 {
     const struct sync_scan *scan = &w->protocol.scan;
-    bool scan_soon = scan->due_ns > clocks_boot_ns() && scan->due_ns <= until_ns &&
-                     clocks_until_ns(until_ns) <= 50 * NS_PER_MS; /* a busy writer must not keep us awake */
+    bool scan_soon = scan->change_ns != 0; /* a busy writer must not keep us awake */
     int watch_fd = w->steps.disk && !scan_soon ? disk_watch_fd(w->steps.disk) : -1;
     struct pollfd fds[] = {{SYNC_SOCKET_FD, POLLIN}, {w->fifo_fd, POLLIN}, {watch_fd, POLLIN}};
     struct lease_files_order order;
@@ -376,6 +416,9 @@ static void perform(struct sync_worker *w, struct sync_step *step)
     close_if_broken(w);
     retry_in_new_sandbox(w, step, &outcome);
     protocol_done(&w->protocol, step, &outcome, clocks_boot_ns());
+    if (step->kind == SYNC_READ && outcome.result == SYNC_OK)
+        loss_note_read(&w->loss, &w->protocol, &w->steps.store);
+    report_old_files(w);
     report_backup(w);
     report_notes(w, &restored);
     w->resting = w->resting && step->kind == SYNC_READ;

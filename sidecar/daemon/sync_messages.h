@@ -25,10 +25,13 @@ struct sync_report {
     bool answered_ok;
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
     struct files_member unstored; /* as the holder or the owner has published it */
+    struct files_usage usage;
+    bool published; /* the database has this host's report of unstored changes */
 
     bool has_note, alarm;
     enum sync_note note;
     struct sync_problem text;
+    uint64_t files_age_ms; /* of SYNC_NOTE_OLD, if the history has a column for it; else 0 */
 };
 
 /* The main() of SYNC_PROGRAM. */

@@ -3,6 +3,7 @@
 
 #include "db/sql/version.h"
 #include "doctor/check.h"
+#include "report/files_cost.h"
 #include "util/format.h"
 
 #define TOPIC      "sync"
@@ -86,7 +87,7 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
                           struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    char text[FILES_SUMMARY_TEXT_SIZE];
+    char text[FILES_SUMMARY_TEXT_SIZE], cost[FILES_SUMMARY_TEXT_SIZE];
 
     if (d->files.mode != FILES_ON)
         return;
@@ -98,6 +99,10 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
                      "%s. The files kept changing while they were read, so they may not fit together", text);
     else if (!report_has(report, REPORT_FILES_UNSTORED))
         findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s", text);
+    uint64_t stall_ms = doctor_member_context(facts).freshness.stale_ms;
+
+    findings_add(f, stall_ms > 0 || report_has(report, REPORT_FILES_UNSTORED) ? FINDING_NOTE : FINDING_OK,
+                 TOPIC, NULL, NULL, "%s", files_cost_describe(&d->files, &d->row, stall_ms, cost));
 }
 
 void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)

@@ -3,6 +3,10 @@
 #include "db/blocking/report_read.h"
 #include "db/sql/verb_sql.h"
 #include "doctor/local_status.h"
+#include "config/sync.h"
+#include "db/sql/files_sql.h"
+#include "sync/busiest.h"
+#include "sync/local.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
@@ -42,6 +46,34 @@ static void update_own_files(const struct config *c, struct files_summary *summa
     files_summary_set_member(summary, &own);
 }
 
+/* Only a user who may read the key learns the name. */
+static void read_busiest_file(struct blocking *db, const struct config *c, struct files_summary *summary)
+{
+    static struct config_sync options;
+    struct sync_problem ignored;
+    struct busiest busiest;
+    struct seal_key key;
+
+    if (c->sync.count == 0 || !summary->usage.known)
+        return;
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, FILES_BUSIEST_SQL, c->name);
+    const struct table_cell *cell = table_cell(t, 0, 0);
+
+    config_get_sync(c, &options);
+    if (!cell || local_load_key(options.key_file, c->name, &key, &ignored) != SYNC_OK)
+        return;
+    busiest_open(&key, cell->data, cell->size, &busiest);
+    explicit_bzero(&key, sizeof key);
+    utf8_copy(summary->busiest, sizeof summary->busiest, busiest.first.path);
+}
+
+void lease_facts_read_files(struct blocking *db, const struct config *c, struct files_summary *files)
+{
+    files_summary_read(db, c->name, files);
+    read_busiest_file(db, c, files);
+    update_own_files(c, files);
+}
+
 /* The history comes last: a lock on it must not use up the time of the other reads. */
 void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
                       struct lease_summary *summary, struct files_summary *files)
@@ -50,10 +82,8 @@ void lease_facts_read(struct blocking *db, const struct config *c, const struct 
 
     *summary = (struct lease_summary){0};
     memset(files, 0, sizeof *files);
-    if (row->syncs || c->sync.count > 0) {
-        files_summary_read(db, c->name, files);
-        update_own_files(c, files);
-    }
+    if (row->syncs || c->sync.count > 0)
+        lease_facts_read_files(db, c, files);
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);
     if (rows_lease_is_barred(row))

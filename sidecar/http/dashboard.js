@@ -103,6 +103,7 @@ const ALARMS = {
     "or the row of the lease is gone.",
   "files-kept": "The leader lacks these changes. Copy to it what is still needed.",
   "files-unstored": "A leader on another host lacks those changes. Run galera-lease status on that member.",
+  "files-old": "The last leader has the newer files. Copy from its backup what is still needed.",
   "files-regression": "Compare that member's files with the leader's.",
   "files-failed": "Run galera-lease status on that member for the remedy.",
 };
@@ -199,6 +200,7 @@ function showEvents(s) {
 
 function sizeText(bytes) {
   if (bytes < 1024) return `${bytes} B`;
+  if (bytes >= 2 ** 30) return `${(bytes / 2 ** 30).toFixed(1)} GB`;
   return bytes < 2 ** 20 ? `${(bytes / 1024).toFixed(1)} KB` : `${(bytes / 2 ** 20).toFixed(1)} MB`;
 }
 
@@ -207,6 +209,14 @@ function snapshotText(f) {
   return `snapshot ${f.snapshot}${f.torn ? " (torn)" : ""}, stored ${duration(f.age_ms / 1000)} ago: ` +
     `${f.files} file(s), ${sizeText(f.bytes)}`;
 }
+
+function lossText(f) {
+  if (f?.state !== "on") return "";
+  return f.loss_ms ? `up to ${duration(Math.ceil(f.loss_ms / 1000))} of changes` : "no known change";
+}
+
+const costText = (f) => Number.isInteger(f?.bytes_per_day) &&
+  `${sizeText(f.bytes_per_day)} a day. galera-lease files names the busiest file`;
 
 const syncText = (f) => f && f.state + (f.problem && `: ${f.problem}`) + (f.remedy && `. Do: ${f.remedy}`);
 
@@ -224,6 +234,8 @@ function showSidecar(s) {
     addRow("Files", t.drift);
     addRow("File sync", syncText(t.sync));
     addRow("Stored files", snapshotText(s.sync));
+    addRow("A failover now loses", lossText(s.sync));
+    addRow("Written to the database", costText(s.sync));
     addRow("Last error",
       t.last_error && `${t.last_error} (${duration(seconds(s.now) - t.last_error_at)} ago)`);
   }

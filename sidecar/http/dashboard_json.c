@@ -325,7 +325,7 @@ static json_t *dashboard_object(const struct context *s)
                         json_pack("s?", s->view->row.retired ? s->view->row.retired_by : NULL));
     json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->view->row));
     if (s->files)
-        json_object_set_new(root, "sync", view_json_files(s->files, &s->view->row));
+        json_object_set_new(root, "sync", view_json_files(s->files, &s->view->row, s->stall.stale_ms));
     view_json_add_report(root, view_report(s->view, s->now), REPORT_FINDINGS_MAX);
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));

@@ -5,6 +5,8 @@
 
 #include "util/macro.h"
 
+#include "report/files_cost.h"
+#include "util/cleanup.h"
 #define PREFIX "galera_lease_"
 
 struct metrics {
@@ -255,6 +257,30 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
     add_metric(m, "sync_snapshot_torn", "gauge", s->torn, "1: they kept changing while they were read.");
 }
 
+/* These are about the lease, so all hosts have them. */
+static void render_sync_cost(struct metrics *m, const struct view *v, const struct view_now *now)
+{
+    _cleanup_(freep) struct files_summary *files = malloc(sizeof *files);
+    uint64_t percent;
+
+    if (!files || !view_summarise_files(v, now, files) || files->mode != FILES_ON)
+        return;
+    add_duration_gauge(m, "sync_loss_seconds",
+                       files_cost_loss_ms(files, &v->row, view_write_stall(v, now).stale_ms) *
+                           LEASE_NS_PER_MS,
+                       "A failover would now lose the changes of up to this time.");
+    if (files->usage.known)
+        add_metric(m, "sync_daily_bytes", "gauge", files->usage.bytes_per_day,
+                   "The bytes that file sync writes to the database in a day.");
+    add_family(m, "sync_limit_ratio", "gauge", "How much of each limit of file sync is used: 1 is all.");
+    for (enum files_limit i = 0; i < FILES_LIMITS; i++) {
+        if (!files_limit_percent(files, i, &percent))
+            continue;
+        begin_sample(m, "", "limit", files_limit_name(i), NULL, NULL);
+        strbuf_add(m->out, "%" PRIu64 ".%02" PRIu64 "\n", percent / 100, percent % 100);
+    }
+}
+
 static void render_open_alarms(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct open_alarms *alarms = &v->details.alarms;
@@ -384,6 +410,7 @@ void metrics_render(const struct view *v, const struct view_now *now, struct str
     render_renewals(&m, v);
     render_write_stalls(&m, v, now);
     render_sync(&m, v, now);
+    render_sync_cost(&m, v, now);
     render_floating_ips(&m, &v->details.floating_ips);
     render_open_alarms(&m, v, now);
     render_alarms(&m, v);

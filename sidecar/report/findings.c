@@ -28,6 +28,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_NO_LEADER_FOR_GOOD] = {"no-leader", REPORT_NOTE, REPORT_FAIL, "members"},
     [REPORT_NO_FAILOVER] = {"no-failover", REPORT_WARN, REPORT_WARN, "members"},
     [REPORT_FILES_UNSTORED] = {"files-unstored", REPORT_WARN, REPORT_WARN, "sync"},
+    [REPORT_FILES_NEAR_LIMIT] = {"files-near-limit", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_FILES_UNSEEDED] = {"files-unseeded", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_FILES_OFF] = {"files-off", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_FILES_PROBLEM] = {"files-problem", REPORT_WARN, REPORT_WARN, "sync"},

@@ -5,6 +5,7 @@
 
 #include "report/rules.h"
 #include "report/stop_text.h"
+#include "report/files_cost.h"
 #include "util/format.h"
 #include "util/strbuf.h"
 
@@ -106,6 +107,7 @@ static void check_files(const struct lease_facts *f, struct lease_report *report
     else if (f->files->mode == FILES_OFF)
         report_add(report, REPORT_FILES_OFF, NULL, "remove the option sync, or " FILES_SUMMARY_SEED_ADVICE,
                    "the option sync is set, but syncing is turned off: each member leads with its own files");
+    files_cost_check_limits(f->files, report);
 }
 
 static bool has_run_since(const struct lease_facts *f, uint64_t epoch)

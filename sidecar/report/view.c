@@ -74,9 +74,7 @@ bool view_endpoint_in_use(const struct view *v, size_t index)
 
 uint64_t view_unstored_ns(const struct view *v, const struct view_now *now)
 {
-    uint64_t since_ns = v->details.sync.unstored_since_ns;
-
-    return since_ns != 0 ? sub_u64(now->clocks.boot_ns, since_ns) : 0;
+    return sync_unstored_ns(&v->details.sync, now->clocks.boot_ns);
 }
 
 uint64_t view_snapshot_age_ns(const struct view *v, const struct view_now *now)
@@ -153,6 +151,8 @@ bool view_summarise_files(const struct view *v, const struct view_now *now, stru
     files->files = s->files;
     files->bytes = s->bytes;
     files->torn = s->torn;
+    files->usage = v->details.files_usage;
+    files->busiest[0] = '\0';
     utf8_copy(files->owner, sizeof files->owner, s->owner ? v->constants.member : v->details.unstored.name);
     utf8_copy(own.name, sizeof own.name, v->constants.member);
     utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.reason : "");

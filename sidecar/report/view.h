@@ -102,7 +102,8 @@ struct view_details {
     struct view_floating_ips floating_ips;
     struct sync_status sync;
     struct files_member unstored; /* as the holder or the owner has published it */
-    bool missed_flush;            /* a planned stop has left files unstored */
+    struct files_usage files_usage;
+    bool missed_flush; /* a planned stop has left files unstored */
     struct crash_loop crash_loop;
     bool crash_loop_reported;  /* it stays while the database does not answer */
     struct open_alarms alarms; /* of the whole lease, as last read */

@@ -1,5 +1,6 @@
 #include "report/view_json.h"
 
+#include "report/files_cost.h"
 #include "util/macro.h"
 
 #define STATUS_WARNINGS_MAX 10 /* the verbs of all versions must be able to read the file */
@@ -48,7 +49,24 @@ void view_json_add_report(json_t *object, const struct lease_report *report, siz
     json_object_set_new(object, "notes", notes);
 }
 
-json_t *view_json_files(const struct files_summary *s, const struct lease_row *row)
+void view_json_add_files_cost(json_t *o, const struct files_summary *s, const struct lease_row *row,
+                              uint64_t stall_ms)
+{
+    json_t *percents = json_object();
+    bool on = s->mode == FILES_ON;
+    uint64_t percent;
+
+    for (enum files_limit i = 0; i < FILES_LIMITS; i++)
+        json_object_set_new(percents, files_limit_name(i),
+                            files_limit_percent(s, i, &percent) ? u64_json(percent) : json_null());
+    json_object_set_new(o, "loss_ms", on ? u64_json(files_cost_loss_ms(s, row, stall_ms)) : json_null());
+    json_object_set_new(o, "bytes_per_day",
+                        on && s->usage.known ? u64_json(s->usage.bytes_per_day) : json_null());
+    json_object_set_new(o, "busiest_file", json_pack("s?", s->busiest[0] ? s->busiest : NULL));
+    json_object_set_new(o, "limit_percent", percents);
+}
+
+json_t *view_json_files(const struct files_summary *s, const struct lease_row *row, uint64_t stall_ms)
 {
     static const char *const modes[] = {"unknown", "unseeded", "on", "off"};
     const struct files_member *m = files_summary_unstored(s, row);
@@ -60,6 +78,7 @@ json_t *view_json_files(const struct files_summary *s, const struct lease_row *r
     json_object_set_new(o, "proven", s->proven != 0 ? u64_json(s->proven) : json_null());
     json_object_set_new(o, "age_ms", s->snapshot != 0 ? u64_json(s->age_ms) : json_null());
     json_object_set_new(o, "unstored_ms", m ? u64_json(m->unstored_ms) : json_null());
+    view_json_add_files_cost(o, s, row, stall_ms);
     return o;
 }
 
@@ -155,7 +174,7 @@ static json_t *sync_json(const struct view *v)
     json_object_set_new(o, "bytes", u64_json(s->bytes));
     json_object_set_new(o, "torn", json_boolean(s->torn));
     json_object_set_new(o, "unstored_ms",
-                        s->unstored_since_ns != 0 ? ms_json(sub_u64(v->at.boot_ns, s->unstored_since_ns))
+                        s->unstored_since_ns != 0 ? ms_json(sync_unstored_ns(s, v->at.boot_ns))
                                                   : json_null());
     json_object_set_new(o, "done_bytes", u64_json(s->done_bytes));
     json_object_set_new(o, "total_bytes", u64_json(s->total_bytes));

@@ -305,6 +305,7 @@ static void alarm_if_blocked(struct sync_protocol *p)
 struct sync_step protocol_next(struct sync_protocol *p, uint64_t now_ns)
 {
     p->now_ns = now_ns;
+    p->step_began_ns = 0;
     alarm_if_blocked(p);
     struct sync_step step = choose_step(p);
 

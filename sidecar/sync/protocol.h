@@ -140,6 +140,7 @@ struct sync_protocol {
     uint64_t request_ns, request_done_ns; /* an operator's push; 0: none */
     bool request_ok, verify;
     uint64_t unstored_since_ns, blocked_since_ns;
+    uint64_t step_began_ns; /* of the step that has just ended; 0: it was a wait */
     bool unstored_noted, regression_noted;
     uint64_t candidate, candidate_since_ns; /* the snapshot that may become the proven one */
     struct sync_pace pace;                  /* the limit on the rate */
@@ -162,6 +163,9 @@ void protocol_set_order(struct sync_protocol *protocol, const struct lease_files
 void protocol_set_seed(struct sync_protocol *protocol, const struct sync_seed *seed);
 void protocol_request_push(struct sync_protocol *protocol, uint64_t now_ns);
 void protocol_note_change(struct sync_protocol *protocol, uint64_t now_ns);
+
+/* This host may have changes from @since_ns on that are not stored. The next scan decides. */
+void protocol_note_unstored(struct sync_protocol *protocol, uint64_t since_ns);
 
 /* The connection was closed between two steps. The next one may lead to a node that lags. */
 void protocol_note_disconnect(struct sync_protocol *protocol);

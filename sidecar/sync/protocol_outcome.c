@@ -64,9 +64,18 @@ void protocol_request_push(struct sync_protocol *p, uint64_t now_ns)
         start_over(p);
 }
 
+void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
+{
+    if (current_plan(p) == SYNC_PLAN_KEEP && (p->unstored_since_ns == 0 || since_ns < p->unstored_since_ns))
+        p->unstored_since_ns = since_ns;
+}
+
+/* A change that is passed on after a step may be as old as that step. */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
-    p->scan.change_ns = p->scan.change_ns != 0 ? p->scan.change_ns : now_ns;
+    if (p->scan.change_ns == 0)
+        p->scan.change_ns = p->step_began_ns != 0 ? p->step_began_ns : now_ns;
+    protocol_note_unstored(p, p->scan.change_ns);
     p->scan.due_ns = min_u64(p->scan.due_ns, max_u64(now_ns + DEBOUNCE_NS, p->scan.rested_ns));
 }
 
@@ -100,6 +109,7 @@ void protocol_mark_stored(struct sync_protocol *p)
 {
     p->scan.fresh = p->unstored_noted = p->rate_limited = false;
     p->scan.first_ns = p->unstored_since_ns = p->blocked_since_ns = 0;
+    protocol_note_unstored(p, p->scan.change_ns);
     p->problem = no_problem;
     p->seed_spent = p->seed.present && p->scan.has_all_paths;
     if (p->flush_ns != 0 && p->scan.began_ns >= p->flush_ns && !preparing(p))
@@ -232,6 +242,17 @@ static void apply_scan(struct sync_protocol *p, const struct sync_step *step, co
         p->start.phase = SYNC_START_SCANNED;
 }
 
+/* The scan waits, and not the commit: so each snapshot needs one read, which is as late as possible. */
+static void rest_after_snapshot(struct sync_protocol *p)
+{
+    struct sync_scan *c = &p->scan;
+
+    if (p->flush_ns != 0 || preparing(p))
+        return;
+    c->rested_ns = max_u64(c->rested_ns, pace_next_scan_ns(&p->pace, c->new_bytes, c->began_ns));
+    c->due_ns = max_u64(c->due_ns, c->rested_ns);
+}
+
 static void apply_commit(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o)
 {
     if (step->seeds)
@@ -254,6 +275,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     record_own_head(p);
     if (step->snapshot) {
         p->pushes++;
+        rest_after_snapshot(p);
         pace_note_commit(&p->pace, p->scan.new_bytes, p->now_ns);
         protocol_mark_stored(p);
     }
@@ -350,6 +372,7 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 {
     uint64_t began_ns = p->now_ns;
 
+    p->step_began_ns = began_ns;
     p->now_ns = now_ns;
     if (o->result == SYNC_OK) {
         apply_success(p, step, o, began_ns);
@@ -359,8 +382,6 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
             p->problem = no_problem;
         p->rate_limited = false;
         p->failures += step->kind == SYNC_COMMIT;
-        if (p->unstored_since_ns == 0 && current_plan(p) == SYNC_PLAN_KEEP) /* a scan needs the database */
-            p->unstored_since_ns = p->scan.change_ns;
         if (p->blocked_since_ns == 0 && p->unstored_since_ns != 0)
             p->blocked_since_ns = now_ns;
         start_over(p);

@@ -16,7 +16,7 @@ struct seal_key {
     uint8_t fingerprint[SEAL_FINGERPRINT_SIZE]; /* stored in clear: tells a wrong key from damage */
 };
 
-enum seal_kind { SEAL_CHUNK, SEAL_HEAD, SEAL_RESTORE };
+enum seal_kind { SEAL_CHUNK, SEAL_HEAD, SEAL_RESTORE, SEAL_BUSIEST };
 
 /* The functions return false if libcrypto fails. */
 bool seal_derive_key(const char *secret, const char *lease, struct seal_key *ret);

@@ -32,6 +32,7 @@ enum sync_note {
     SYNC_NOTE_UNSTORED,
     SYNC_NOTE_REGRESSION,
     SYNC_NOTE_FAILED,
+    SYNC_NOTE_OLD,
     SYNC_NOTES
 };
 
@@ -51,6 +52,7 @@ struct sync_status {
     bool torn;
 
     uint64_t unstored_since_ns;       /* the oldest change that is not stored; 0: none is known */
+    uint64_t unstored_before_ns;      /* it is this much older, because the host has booted since */
     uint64_t done_bytes, total_bytes; /* of a long push or apply; else 0 */
     uint64_t request_ns;              /* when the last finished `files push` was received */
     bool request_ok;
@@ -58,6 +60,13 @@ struct sync_status {
     /* since the worker started */
     uint64_t pushes, failures, sent_bytes;
 };
+
+static inline uint64_t sync_unstored_ns(const struct sync_status *s, uint64_t now_ns)
+{
+    bool waits = s->unstored_since_ns != 0 && now_ns > s->unstored_since_ns;
+
+    return waits ? now_ns - s->unstored_since_ns + s->unstored_before_ns : 0;
+}
 
 static inline const char *sync_state_name(enum sync_state state)
 {
@@ -72,7 +81,7 @@ static inline const char *sync_note_name(enum sync_note note)
 {
     static const char *const names[SYNC_NOTES] = {"files-applied", "files-seeded",   "files-restored",
                                                   "files-kept",    "files-unstored", "files-regression",
-                                                  "files-failed"};
+                                                  "files-failed",  "files-old"};
 
     return names[note];
 }

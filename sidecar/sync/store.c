@@ -106,12 +106,12 @@ static void open_restore(const struct store *s, const struct table_cell *cell, s
 }
 
 /* 0: there is nothing to report. */
-static uint64_t report_digest(uint64_t preference, struct sync_position record, const char *problem)
+static uint64_t report_digest(const struct statement_files_report *r)
 {
-    if (preference == 0 && !problem[0])
+    if (r->preference == 0 && !r->unstored && !r->problem[0])
         return 0;
-    return hash_text(FORMAT(SYNC_TEXT_SIZE + 64, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s", preference,
-                            record.epoch, record.number, problem));
+    return hash_text(FORMAT(SYNC_TEXT_SIZE + 64, "%u %" PRIu64 " %" PRIu64 " %d %s", r->preference, r->epoch,
+                            r->number, r->unstored, r->problem));
 }
 
 enum {
@@ -121,14 +121,15 @@ enum {
     MEMBER_NUMBER,
     MEMBER_PROBLEM,
     MEMBER_REMEDY,
-    MEMBER_UNSTORED_S
+    MEMBER_UNSTORED_MS,
+    MEMBER_SPAN_MS,
+    MEMBER_OBSOLETE
 };
 
-/* Whole seconds, so that two reads in a row give the same report. */
 static void decode_unstored(const struct table *t, size_t row, struct files_member *ret)
 {
     ret->unstored = true;
-    ret->unstored_ms = number_at(t, row, MEMBER_UNSTORED_S) * 1000;
+    ret->unstored_ms = number_at(t, row, MEMBER_UNSTORED_MS);
     utf8_copy(ret->name, sizeof ret->name, table_text(t, row, MEMBER_NAME));
     utf8_copy(ret->problem, sizeof ret->problem, table_text(t, row, MEMBER_PROBLEM));
     utf8_copy(ret->remedy, sizeof ret->remedy, table_text(t, row, MEMBER_REMEDY));
@@ -143,19 +144,28 @@ static enum sync_result read_members(struct store *s, const char *holder, const 
         store_run(s, false, FORMAT(SQL_SIZE, FILES_REPORTS_SQL, s->lease, MEMBER_ROWS), &t, problem);
 
     for (size_t i = 0; r == SYNC_OK && i < t->rows; i++) {
-        struct sync_position record = {number_at(t, i, MEMBER_EPOCH), number_at(t, i, MEMBER_NUMBER)};
+        const struct statement_files_report row = {.preference = (unsigned)number_at(t, i, MEMBER_PREFERENCE),
+                                                   .epoch = number_at(t, i, MEMBER_EPOCH),
+                                                   .number = number_at(t, i, MEMBER_NUMBER),
+                                                   .unstored = table_cell(t, i, MEMBER_UNSTORED_MS) != NULL,
+                                                   .problem = table_text(t, i, MEMBER_PROBLEM)};
 
         if (table_equals(t, i, MEMBER_NAME, s->member))
-            s->members.own_digest =
-                report_digest(number_at(t, i, MEMBER_PREFERENCE), record, table_text(t, i, MEMBER_PROBLEM));
-        if (table_cell(t, i, MEMBER_UNSTORED_S) &&
-            (table_equals(t, i, MEMBER_NAME, holder) ||
-             (table_equals(t, i, MEMBER_NAME, owner) && !s->members.unstored.unstored)))
+            s->members.own_digest = report_digest(&row);
+        if (row.unstored && table_equals(t, i, MEMBER_NAME, owner) &&
+            !table_equals(t, i, MEMBER_OBSOLETE, "1")) {
+            decode_unstored(t, i, &s->members.loss.owner);
+            s->members.loss.span_ms = number_at(t, i, MEMBER_SPAN_MS);
+        }
+        if (row.unstored && (table_equals(t, i, MEMBER_NAME, holder) ||
+                             (table_equals(t, i, MEMBER_NAME, owner) && !s->members.unstored.unstored)))
             decode_unstored(t, i, &s->members.unstored);
         if (count < LEASE_PREFERRED_MAX && number_at(t, i, MEMBER_PREFERENCE) != 0 &&
             rows_name_ok(table_text(t, i, MEMBER_NAME)))
             strcpy(s->members.preferred[count++], table_text(t, i, MEMBER_NAME));
     }
+    /* Whole seconds, so that two reads in a row give the same report. */
+    s->members.unstored.unstored_ms -= s->members.unstored.unstored_ms % 1000;
     return r;
 }
 
@@ -190,7 +200,7 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
     s->stored.state = open_head(s, table_cell(t, 0, SEALED), &s->stored.head);
     open_restore(s, table_cell(t, 0, RESTORE), &s->stored.restore);
     s->token = number_at(t, 0, TOKEN);
-    s->table_bytes = number_at(t, 0, TABLE_BYTES);
+    s->table_bytes = s->usage.table_bytes = number_at(t, 0, TABLE_BYTES);
     s->files = number_at(t, 0, FILES);
     s->bytes = number_at(t, 0, BYTES);
     s->snapshot_count = number_at(t, 0, SNAPSHOTS);
@@ -198,6 +208,17 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
     return number_at(t, 0, REPORTS) != 0
                ? read_members(s, table_text(t, 0, HOLDER), table_text(t, 0, OWNER), problem)
                : SYNC_OK;
+}
+
+enum sync_result store_read_usage(struct store *s, struct sync_problem *problem)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+    enum sync_result r = store_run(s, false, FORMAT(SQL_SIZE, FILES_USAGE_SQL, s->lease), &t, problem);
+
+    if (r == SYNC_RETRY)
+        return r;
+    files_usage_decode(t, &s->usage);
+    return SYNC_OK;
 }
 
 enum sync_result store_list_snapshots(struct store *s, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
@@ -367,29 +388,37 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
         NULL, problem);
 }
 
-enum sync_result store_report(struct store *s, const struct sync_status *status, struct sync_position record,
-                              uint64_t now_ns, struct sync_problem *problem)
+/* An owner names the snapshot that lacks its changes. So each snapshot renews the report, and its age. */
+struct statement_files_report store_make_report(const struct sync_status *status, struct sync_position record,
+                                                uint64_t now_ns)
 {
     bool lasting = status->state != SYNC_STATE_UNKNOWN && status->problem.remedy[0];
-    const struct sync_problem *shown = lasting ? &status->problem : &(const struct sync_problem){0};
-    struct sync_position ahead = status->preference == SYNC_PREFER_AHEAD ? record : (struct sync_position){0};
-    uint64_t digest = report_digest(status->preference, ahead, shown->reason);
-    char text[SQL_SIZE];
-    struct strbuf sql;
+    bool ahead = status->preference == SYNC_PREFER_AHEAD;
 
-    if (digest == s->members.own_digest)
-        return SYNC_OK;
-    strbuf_init(&sql, text, sizeof text);
-    strbuf_add(&sql, FILES_REPORT_PREFIX, s->lease, s->member, (int)status->preference, ahead.epoch,
-               ahead.number);
-    if (digest != 0 && status->unstored_since_ns != 0)
-        strbuf_add(&sql, "%" PRIu64 ", ", (now_ns - status->unstored_since_ns) / LEASE_NS_PER_MS);
-    else
-        strbuf_add(&sql, "NULL, ");
-    statement_add_quoted(&sql, shown->reason, ROWS_TEXT_MAX);
-    strbuf_add(&sql, ", ");
-    statement_add_quoted(&sql, shown->remedy, ROWS_TEXT_MAX);
-    strbuf_add(&sql, ")");
-    s->members.own_digest = digest; /* the next read corrects it */
-    return store_run(s, false, text, NULL, problem);
+    return (struct statement_files_report){.preference = status->preference,
+                                           .epoch = ahead ? record.epoch : 0,
+                                           .number = ahead           ? record.number
+                                                     : status->owner ? status->snapshot
+                                                                     : 0,
+                                           .unstored = status->unstored_since_ns != 0 &&
+                                                       (lasting || status->preference != SYNC_PREFER_NONE),
+                                           .unstored_ms = sync_unstored_ns(status, now_ns) / LEASE_NS_PER_MS,
+                                           .problem = lasting ? status->problem.reason : "",
+                                           .remedy = lasting ? status->problem.remedy : ""};
+}
+
+bool store_has_report(const struct store *s, const struct statement_files_report *report)
+{
+    return report_digest(report) == s->members.own_digest;
+}
+
+enum sync_result store_report(struct store *s, const struct statement_files_report *report,
+                              struct sync_problem *problem)
+{
+    char sql[SQL_SIZE];
+
+    if (statement_report_files(sql, sizeof sql, s->lease, s->member, report) < 0)
+        return sync_fail(problem, "", "The report on the files does not fit into a statement");
+    s->members.own_digest = report_digest(report); /* the next read corrects it */
+    return store_run(s, false, sql, NULL, problem);
 }

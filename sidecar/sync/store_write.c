@@ -15,7 +15,6 @@
 #define MB                    (UINT64_C(1) << 20)
 #define BATCH_BYTES           ((size_t)240 << 10) /* with the other rows a transaction has less than 256 KB */
 #define BATCH_CHUNKS          256
-#define QUOTA_BYTES           (320 * MB) /* as in sql/003_sync.sql */
 #define KEPT_BYTES            (192 * MB) /* optional snapshots are kept up to this */
 #define PRUNE_AT_BYTES        (224 * MB)
 #define PRUNE_AT_SNAPSHOTS    64
@@ -287,6 +286,41 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
     return r;
 }
 
+/* Another host may have led, so each epoch goes on from the stored count. An older schema has none. */
+static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct sync_problem *problem)
+{
+    _cleanup_(table_freep) struct table *t = NULL;
+
+    if (s->busiest_epoch == epoch)
+        return SYNC_OK;
+    if (store_run(s, false, FORMAT(256, FILES_BUSIEST_SQL, s->lease), &t, problem) == SYNC_RETRY)
+        return SYNC_RETRY;
+    const struct table_cell *cell = table_cell(t, 0, 0);
+
+    if (cell)
+        busiest_open(s->key, cell->data, cell->size, &s->busiest);
+    s->busiest_epoch = epoch;
+    return SYNC_OK;
+}
+
+/* For the report. A seed says nothing about which file changes. */
+static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
+                                          struct sync_problem *problem)
+{
+    const struct manifest *m = commit->manifest;
+    uint8_t sealed[BUSIEST_SEALED_MAX];
+    char hex[2 * sizeof sealed + 1] = "";
+    enum sync_result r = load_busiest(s, commit->epoch, problem);
+
+    if (r != SYNC_OK)
+        return r;
+    if (!commit->seeds)
+        busiest_count(&s->busiest, m, &s->ids, commit->head->stored_s);
+    format_hex(sealed, busiest_seal(&s->busiest, s->key, sealed), hex);
+    return store_run(s, false, FORMAT(1024, FILES_DESCRIBE_SQL, m->entry_count - (size_t)m->files, hex), NULL,
+                     problem);
+}
+
 static enum sync_result add_snapshot(struct batch *b, const struct store_commit *commit,
                                      struct sync_problem *problem)
 {
@@ -299,9 +333,11 @@ static enum sync_result add_snapshot(struct batch *b, const struct store_commit 
     if (r == SYNC_OK && !manifest_list_chunks(commit->manifest, &needed))
         r = sync_no_memory(problem);
     if (r == SYNC_OK &&
-        (s->table_bytes + new_bytes > QUOTA_BYTES - MB || s->snapshot_count + 8 > SYNC_SNAPSHOTS_MAX))
+        (s->table_bytes + new_bytes > SYNC_TABLES_MAX - MB || s->snapshot_count + 8 > SYNC_SNAPSHOTS_MAX))
         r = manifest_list_chunks(commit->manifest, &live) ? prune(b, commit->keep, &live, problem)
                                                           : sync_no_memory(problem);
+    if (r == SYNC_OK)
+        r = describe_snapshot(s, commit, problem);
     chunks_sort(&needed);
     return r == SYNC_OK ? add_missing_chunks(b, commit, &needed, problem) : r;
 }

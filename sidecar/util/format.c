@@ -89,5 +89,7 @@ const char *format_bytes(uint64_t bytes, char ret[FORMAT_BYTES_SIZE])
         return format_text(ret, FORMAT_BYTES_SIZE, "%" PRIu64 " B", bytes);
     if (bytes < 1 << 20)
         return format_text(ret, FORMAT_BYTES_SIZE, "%.1f KB", (double)bytes / 1024);
+    if (bytes >= 1 << 30)
+        return format_text(ret, FORMAT_BYTES_SIZE, "%.1f GB", (double)bytes / (1 << 30));
     return format_text(ret, FORMAT_BYTES_SIZE, "%.1f MB", (double)bytes / (1 << 20));
 }

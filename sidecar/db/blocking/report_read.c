@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <string.h>
 
+#include "db/sql/files_sql.h"
 #include "db/sql/pulse.h"
 #include "db/sql/version.h"
 #include "util/cleanup.h"
@@ -174,11 +175,11 @@ static bool read_members(struct blocking *db, const char *lease, struct files_su
 
 void files_summary_read(struct blocking *db, const char *lease, struct files_summary *ret)
 {
-    enum { SYNC, SNAPSHOT, PROVEN, AGE_S, FILES, BYTES, TORN, RESTORE_ASKED, OWNER };
+    enum { SYNC, SNAPSHOT, PROVEN, AGE_S, FILES, BYTES, TORN, RESTORE_ASKED, OWNER, TABLE_BYTES };
     _cleanup_(table_freep) struct table *t =
         blocking_query_or_null(db,
                                "SELECT sync, snapshot, proven, age_s, files, bytes, torn, restore_asked, "
-                               "owner FROM galera_lease.files WHERE lease = '%s'",
+                               "owner, table_bytes FROM galera_lease.files WHERE lease = '%s'",
                                lease);
 
     memset(ret, 0, sizeof *ret);
@@ -193,6 +194,10 @@ void files_summary_read(struct blocking *db, const char *lease, struct files_sum
     ret->torn = table_equals(t, 0, TORN, "1");
     ret->restore_asked = table_equals(t, 0, RESTORE_ASKED, "1");
     utf8_copy(ret->owner, sizeof ret->owner, table_text(t, 0, OWNER));
+    ret->usage.table_bytes = number_at(t, 0, TABLE_BYTES);
+    _cleanup_(table_freep) struct table *usage = blocking_query_or_null(db, FILES_USAGE_SQL, lease);
+
+    files_usage_decode(usage, &ret->usage);
 }
 
 /* ---- selftest ---- */

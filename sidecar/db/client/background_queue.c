@@ -56,8 +56,8 @@ static bool is_read(enum client_kind kind)
 
 static bool is_queued_only_once(enum client_kind kind)
 {
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_ABANDON_REQUESTS ||
-           is_read(kind);
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_FILES_REPORT ||
+           kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
 }
 
 /* Updates an unsent heartbeat or detail. The last heartbeat of a sidecar must say that it has ended. */

@@ -6,6 +6,15 @@
 #include "util/format.h"
 #include "util/macro.h"
 
+void files_usage_decode(const struct table *t, struct files_usage *u)
+{
+    enum { BYTES_PER_DAY, RATE_PERCENT, DIRECTORIES };
+
+    u->known =
+        table_u64(t, 0, BYTES_PER_DAY, &u->bytes_per_day) && table_u64(t, 0, RATE_PERCENT, &u->rate_percent);
+    u->has_directories = table_u64(t, 0, DIRECTORIES, &u->directories);
+}
+
 const struct files_member *files_summary_find(const struct files_summary *s, const char *name)
 {
     for (size_t i = 0; i < s->member_count; i++)

@@ -11,6 +11,9 @@
 /* A usual push ends much sooner. */
 #define FILES_SUMMARY_LATE_MS 10000
 
+/* An owner reports only the changes that have waited for this long. */
+#define FILES_SUMMARY_USUAL_MS 3000
+
 #define FILES_SUMMARY_SEED_ADVICE "run galera-lease files seed on the host that has the right files"
 #define FILES_SUMMARY_JOIN_ADVICE "copy /etc/galera-lease from the leader, and run galera-lease enable"
 
@@ -29,15 +32,28 @@ struct files_member {
     char problem[ROWS_TEXT_MAX + 1], remedy[ROWS_TEXT_MAX + 1]; /* empty: none */
 };
 
+/* What file sync costs. The view `files` explains the columns. */
+struct files_usage {
+    bool known; /* a schema before revision 13 has only table_bytes */
+    uint64_t table_bytes, bytes_per_day, rate_percent;
+    bool has_directories;
+    uint64_t directories;
+};
+
 struct files_summary {
     enum files_mode mode;
     uint64_t snapshot, proven; /* 0: none */
     uint64_t age_ms, files, bytes;
     bool torn, restore_asked;
     char owner[LEASE_NAME_MAX + 1];
-    size_t member_count; /* only those with a problem or with unstored changes */
+    struct files_usage usage;
+    char busiest[ROWS_TEXT_MAX + 1]; /* empty: none, or the reader has no key. HTTP never gets it */
+    size_t member_count;             /* only those with a problem or with unstored changes */
     struct files_member members[LEASE_MEMBERS_MAX];
 };
+
+/* Takes the answer to FILES_USAGE_SQL, or NULL. Leaves table_bytes alone. */
+void files_usage_decode(const struct table *table, struct files_usage *usage);
 
 /* Adds @member, or replaces the entry with its name. */
 void files_summary_set_member(struct files_summary *summary, const struct files_member *member);

@@ -11,11 +11,24 @@
     "galera_lease.file_head h ON h.lease = l.name LEFT JOIN galera_lease.file_snapshot s ON s.lease = "      \
     "l.name AND s.number = h.snapshot WHERE l.name = '%s'"
 
+/* The last column: a later snapshot has made the report obsolete. 0.3.0 names no snapshot in `number`. */
 #define FILES_REPORTS_SQL                                                                                    \
     "SELECT f.member, f.preference, f.epoch, f.number, f.problem, f.remedy, GREATEST(0, "                    \
-    "TIMESTAMPDIFF(SECOND, f.unstored_at, UTC_TIMESTAMP(3))) FROM galera_lease.file_member f JOIN "          \
-    "galera_lease.member m ON m.lease = f.lease AND m.name = f.member WHERE f.lease = '%s' ORDER BY "        \
-    "f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
+    "TIMESTAMPDIFF(MICROSECOND, f.unstored_at, UTC_TIMESTAMP(3)) DIV 1000), GREATEST(0, "                    \
+    "TIMESTAMPDIFF(MICROSECOND, f.unstored_at, m.seen_at) DIV 1000), s.number <> f.number AND s.stored_at "  \
+    "> f.unstored_at FROM galera_lease.file_member f JOIN galera_lease.member m ON m.lease = f.lease AND "   \
+    "m.name = f.member LEFT JOIN galera_lease.file_head h ON h.lease = f.lease LEFT JOIN "                   \
+    "galera_lease.file_snapshot s ON s.lease = h.lease AND s.number = h.snapshot WHERE f.lease = '%s' "      \
+    "ORDER BY f.preference DESC, f.epoch DESC, f.number DESC, f.member LIMIT %d"
+
+/* These two need revision 13. */
+#define FILES_USAGE_SQL                                                                                      \
+    "SELECT bytes_per_day, rate_percent, directories FROM galera_lease.files WHERE lease = '%s'"
+#define FILES_BUSIEST_SQL "SELECT busiest FROM galera_lease.file_head WHERE lease = '%s'"
+
+/* For the next files_write. An older schema ignores it. */
+#define FILES_DESCRIBE_SQL                                                                                   \
+    "SET @galera_lease_directories = %zu, @galera_lease_busiest = NULLIF(UNHEX('%s'), '')"
 
 #define FILES_VERSIONS_SQL                                                                                   \
     "SELECT sidecar, MIN(name) FROM galera_lease.member WHERE lease = '%s' AND name <> '%s' GROUP BY "       \
@@ -33,8 +46,6 @@
 
 #define FILES_ASK_RESTORE_SQL                                                                                \
     "CALL galera_lease.files_ask_restore('%s', %" PRIu64 ", %" PRIu64 ", x'%s', %" PRIu64 ")"
-
-#define FILES_REPORT_PREFIX "CALL galera_lease.files_report('%s', '%s', %d, %" PRIu64 ", %" PRIu64 ", "
 
 #define FILES_WRITE_PREFIX "CALL galera_lease.files_write('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %d, "
 

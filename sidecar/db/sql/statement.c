@@ -390,8 +390,9 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     strbuf_add(
         &s,
         "INSERT IGNORE INTO galera_lease.event (lease, epoch, member, what, reason, at, alarm, origin, "
-        "number%s) VALUES ('%s', %" PRIu64 ", '%s', ",
-        event->clock_offset_ms != 0 ? ", clock_offset_ms" : "", lease, event->epoch, member);
+        "number%s%s) VALUES ('%s', %" PRIu64 ", '%s', ",
+        event->clock_offset_ms != 0 ? ", clock_offset_ms" : "",
+        event->files_age_ms != 0 ? ", files_age_ms" : "", lease, event->epoch, member);
     statement_add_quoted(&s, event->what, ROWS_WORD_MAX);
     strbuf_add(&s, ", ");
     statement_add_quoted(&s, event->reason, ROWS_TEXT_MAX);
@@ -402,6 +403,29 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     strbuf_add(&s, ", %" PRIu64, event->number);
     if (event->clock_offset_ms != 0)
         strbuf_add(&s, ", %" PRId64, event->clock_offset_ms);
+    if (event->files_age_ms != 0)
+        strbuf_add(&s, ", %" PRIu64, event->files_age_ms);
+    strbuf_add(&s, ")");
+    return statement_end(&s);
+}
+
+int statement_report_files(char *buffer, size_t size, const char *lease, const char *member,
+                           const struct statement_files_report *report)
+{
+    struct strbuf s;
+
+    if (!rows_name_ok(lease) || !rows_name_ok(member))
+        return -EINVAL;
+    strbuf_init(&s, buffer, size);
+    strbuf_add(&s, "CALL galera_lease.files_report('%s', '%s', %u, %" PRIu64 ", %" PRIu64 ", ", lease, member,
+               report->preference, report->epoch, report->number);
+    if (report->unstored)
+        strbuf_add(&s, "%" PRIu64 ", ", report->unstored_ms);
+    else
+        strbuf_add(&s, "NULL, ");
+    statement_add_quoted(&s, report->problem, ROWS_TEXT_MAX);
+    strbuf_add(&s, ", ");
+    statement_add_quoted(&s, report->remedy, ROWS_TEXT_MAX);
     strbuf_add(&s, ")");
     return statement_end(&s);
 }

@@ -46,7 +46,17 @@ struct statement_event {
     uint64_t epoch;
     const char *what; /* short word: "acquired", "released", "fenced" ... */
     const char *reason;
-    bool alarm; /* stays open until an operator acknowledges it */
+    bool alarm;            /* stays open until an operator acknowledges it */
+    uint64_t files_age_ms; /* 0: none. Needs revision 13 */
+};
+
+/* What a member has not stored, and why: a row of file_member. */
+struct statement_files_report {
+    unsigned preference;
+    uint64_t epoch, number;
+    bool unstored;
+    uint64_t unstored_ms;
+    const char *problem, *remedy;
 };
 
 /*
@@ -111,3 +121,6 @@ int statement_prune_events(char *buffer, size_t size, enum server server, const 
  * - event: the newest history entries
  */
 int statement_read_history(char *buffer, size_t size, const char *lease);
+
+int statement_report_files(char *buffer, size_t size, const char *lease, const char *member,
+                           const struct statement_files_report *report);

@@ -1,0 +1,88 @@
+/* The view `files` has the same rules, in loss_s and limit_percent. */
+#include "report/files_cost.h"
+
+#include <inttypes.h>
+
+#include "sync/types.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/strbuf.h"
+
+#define NOTHING_STORED "Above it nothing is stored, and a failover loses all later changes"
+#define SHRINK_REMEDY  "move files out of the synced paths, or leave them out with sync_exclude"
+
+static const struct {
+    const char *name, *limit, *effect, *remedy;
+} limits[FILES_LIMITS] = {
+    [FILES_LIMIT_BYTES] = {"bytes", "64 MB", NOTHING_STORED, SHRINK_REMEDY},
+    [FILES_LIMIT_FILES] = {"files", "10,000 files", NOTHING_STORED, SHRINK_REMEDY},
+    [FILES_LIMIT_DIRECTORIES] = {"directories", "10,000 directories", NOTHING_STORED, SHRINK_REMEDY},
+    [FILES_LIMIT_RATE] =
+        {"rate", "128 KB/s, over about ten minutes",
+         "Above it changes are stored later, and a failover can lose minutes",
+         "leave out logs and caches with sync_exclude. galera-lease files names the busiest file"},
+    [FILES_LIMIT_TABLES] =
+        {"tables", "320 MB in the database", NOTHING_STORED,
+         "the leader deletes old snapshots after its next push. If this lasts, " SHRINK_REMEDY},
+};
+
+const char *files_limit_name(enum files_limit limit)
+{
+    return limits[limit].name;
+}
+
+bool files_limit_percent(const struct files_summary *s, enum files_limit limit, uint64_t *ret)
+{
+    const struct files_usage *u = &s->usage;
+    const uint64_t percents[FILES_LIMITS] = {
+        [FILES_LIMIT_BYTES] = 100 * s->bytes / SYNC_BYTES_MAX,
+        [FILES_LIMIT_FILES] = 100 * s->files / SYNC_ENTRIES_MAX,
+        [FILES_LIMIT_DIRECTORIES] = 100 * u->directories / SYNC_ENTRIES_MAX,
+        [FILES_LIMIT_RATE] = u->rate_percent,
+        [FILES_LIMIT_TABLES] = 100 * u->table_bytes / SYNC_TABLES_MAX,
+    };
+
+    *ret = percents[limit];
+    return s->mode == FILES_ON && s->snapshot != 0 && (limit != FILES_LIMIT_RATE || u->known) &&
+           (limit != FILES_LIMIT_DIRECTORIES || u->has_directories);
+}
+
+/*
+ * The owner does not report the changes that wait for the next routine snapshot. They are no older than the
+ * last one, whose age has whole seconds. In a write stall it can report nothing.
+ */
+uint64_t files_cost_loss_ms(const struct files_summary *s, const struct lease_row *row, uint64_t stall_ms)
+{
+    const struct files_member *m = files_summary_unstored(s, row);
+
+    if (m)
+        return max_u64(1, m->unstored_ms);
+    return max_u64(stall_ms, s->snapshot != 0 && s->age_ms < FILES_SUMMARY_USUAL_MS ? s->age_ms + 1000 : 0);
+}
+
+const char *files_cost_describe(const struct files_summary *s, const struct lease_row *row, uint64_t stall_ms,
+                                char ret[FILES_SUMMARY_TEXT_SIZE])
+{
+    uint64_t loss_ms = files_cost_loss_ms(s, row, stall_ms);
+    char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE];
+
+    format_text(ret, FILES_SUMMARY_TEXT_SIZE, "a failover now loses %s",
+                loss_ms == 0 ? "no known change"
+                             : FORMAT(64, "up to %s of changes", format_age(max_u64(100, loss_ms), age)));
+    if (s->usage.known)
+        strbuf_append_or_cut(ret, FILES_SUMMARY_TEXT_SIZE, "; %s a day go to the database%s%s",
+                             format_bytes(s->usage.bytes_per_day, size),
+                             s->busiest[0] ? "; the busiest file is " : "", s->busiest);
+    return ret;
+}
+
+void files_cost_check_limits(const struct files_summary *s, struct lease_report *report)
+{
+    uint64_t percent;
+
+    for (enum files_limit i = 0; i < FILES_LIMITS; i++)
+        if (files_limit_percent(s, i, &percent) && percent >= FILES_COST_WARN_PERCENT)
+            report_add(report, REPORT_FILES_NEAR_LIMIT, NULL, limits[i].remedy,
+                       "the synced files are at %" PRIu64 " %% of the limit of %s. %s", percent,
+                       limits[i].limit, limits[i].effect);
+}
