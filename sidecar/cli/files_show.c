@@ -1,11 +1,16 @@
 /* files show: gathers everything as JSON, and prints that or a text. Only the names of files need the key. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <libsmartcols.h>
 
 #include "cli/listing.h"
 #include "cli/verb_files.h"
 #include "db/sql/files_sql.h"
+#include "db/blocking/report_read.h"
+#include "doctor/lease_facts.h"
 #include "doctor/status_file.h"
+#include "report/files_cost.h"
+#include "report/view_json.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"
@@ -79,6 +84,25 @@ static int read_rows(struct blocking *db, const struct column *columns, const ch
     return r;
 }
 
+/* The loss, the cost and the near limits, as `list` has them. */
+static int read_cost(struct blocking *db, const struct config *c, const struct lease_row *row, json_t *report)
+{
+    static struct files_summary summary;
+    static struct lease_report findings;
+    char text[FILES_SUMMARY_TEXT_SIZE];
+    uint64_t stall_ms = freshness_read(db, c->name, row, c->timing.ttl_ns / LEASE_NS_PER_MS).stale_ms;
+
+    lease_facts_read_files(db, c, &summary);
+    findings.count = 0;
+    files_cost_check_limits(&summary, &findings);
+    view_json_add_files_cost(report, &summary, row, stall_ms);
+    view_json_add_report(report, &findings, REPORT_FINDINGS_MAX);
+    files_cost_describe(&summary, row, stall_ms, text);
+    text[0] = (char)toupper((unsigned char)text[0]);
+    json_object_set_new(report, "cost", text_json(summary.mode == FILES_ON ? text : NULL));
+    return session_require_reads(db, "cannot read the files");
+}
+
 static int read_views(const struct files *f, json_t *report, struct lease_row *ret_row)
 {
     const char *lease = f->config->name;
@@ -94,6 +118,8 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
         r = read_rows(db, snapshot_columns, FORMAT(512, FILES_SHOW_SNAPSHOTS_SQL, lease), snapshots);
     if (r == CLI_OK)
         r = read_rows(db, member_columns, FORMAT(1024, FILES_SHOW_MEMBERS_SQL, lease, lease), members);
+    if (r == CLI_OK)
+        r = read_cost(db, f->config, ret_row, report);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));
     json_object_update(report, json_array_get(heads, 0));
     json_object_set(report, "snapshots", snapshots);
@@ -246,6 +272,17 @@ static void print_member(const json_t *m)
         printf("      do: %s\n", remedy);
 }
 
+static void print_cost(const json_t *report)
+{
+    const json_t *warnings = json_object_get(report, "warnings");
+
+    if (status_file_text(report, "cost")[0])
+        puts(status_file_text(report, "cost"));
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        printf("WARN  %s\n      do: %s\n", status_file_text(json_array_get(warnings, i), "text"),
+               status_file_text(json_array_get(warnings, i), "action"));
+}
+
 static int print_report(const json_t *report, const struct config *c)
 {
     const json_t *snapshots = json_object_get(report, "snapshots"),
@@ -267,6 +304,7 @@ static int print_report(const json_t *report, const struct config *c)
                c->sync.count > 0 ? "files seed" : "enable --sync PATH");
     if (json_array_size(snapshots) > 0 && !print_snapshots(snapshots))
         return output_fail(CLI_FAILED, "the table cannot be printed");
+    print_cost(report);
     if (number_of(report, "restore_snapshot") != 0)
         printf("A restore is requested: the next start applies %ssnapshot %" PRIu64 "\n",
                is_set(report, "restore_partial") ? "a part of " : "", number_of(report, "restore_snapshot"));

@@ -74,7 +74,7 @@ static void publish_for_worker(struct node *n, const struct sync_problem *proble
     struct sync_child *c = &n->sync;
     struct sync_status status = c->report.status;
 
-    if (!status.owner)
+    if (!status.owner && (status.snapshot != 0 || !n->lease.row.syncs)) /* else no worker has read the head */
         return;
     status.problem = *problem;
     status.preference = SYNC_PREFER_UNSTORED;

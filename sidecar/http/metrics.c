@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "util/macro.h"
-
 #include "report/files_cost.h"
 #include "util/cleanup.h"
+#include "util/macro.h"
+
 #define PREFIX "galera_lease_"
 
 struct metrics {

@@ -9,7 +9,8 @@
 #include "util/strbuf.h"
 
 #define NOTHING_STORED "Above it nothing is stored, and a failover loses all later changes"
-#define SHRINK_REMEDY  "move files out of the synced paths, or leave them out with sync_exclude"
+#define EXCLUDE_REMEDY "leave out logs and caches with sync_exclude, but never a database's journal or WAL"
+#define SHRINK_REMEDY  "move files out of the synced paths. Or " EXCLUDE_REMEDY
 
 static const struct {
     const char *name, *limit, *effect, *remedy;
@@ -17,10 +18,9 @@ static const struct {
     [FILES_LIMIT_BYTES] = {"bytes", "64 MB", NOTHING_STORED, SHRINK_REMEDY},
     [FILES_LIMIT_FILES] = {"files", "10,000 files", NOTHING_STORED, SHRINK_REMEDY},
     [FILES_LIMIT_DIRECTORIES] = {"directories", "10,000 directories", NOTHING_STORED, SHRINK_REMEDY},
-    [FILES_LIMIT_RATE] =
-        {"rate", "128 KB/s, over about ten minutes",
-         "Above it changes are stored later, and a failover can lose minutes",
-         "leave out logs and caches with sync_exclude. galera-lease files names the busiest file"},
+    [FILES_LIMIT_RATE] = {"rate", "128 KB/s, over about ten minutes",
+                          "Above it changes are stored later, and a failover can lose minutes",
+                          EXCLUDE_REMEDY ". galera-lease files names the busiest file"},
     [FILES_LIMIT_TABLES] =
         {"tables", "320 MB in the database", NOTHING_STORED,
          "the leader deletes old snapshots after its next push. If this lasts, " SHRINK_REMEDY},

@@ -223,7 +223,7 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
         return (struct sync_step){.kind = SYNC_SET_ASIDE,
                                   .epoch = sync_lineage_end(&r->stored).epoch,
                                   .backup_all = newly_forked(p)};
-    p->unstored_since_ns = p->blocked_since_ns = 0;
+    p->unstored_since_ns = p->blocked_since_ns = p->scan.change_ns = 0;
     p->problem = (struct sync_problem){0};
     return NOTHING;
 }
