@@ -2,7 +2,8 @@
 cli_deps = [daemon_dep, doctor_dep, selftest_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
   'admin.c', 'all_leases.c', 'arguments.c', 'drill/drill.c', 'drill/drill_print.c', 'drill/verb_drill.c',
-  'files.c', 'files_check.c', 'files_diff.c', 'files_paths.c', 'files_restore.c', 'files_show.c',
+  'files.c', 'files_access.c', 'files_check.c', 'files_diff.c', 'files_paths.c', 'files_restore.c',
+  'files_show.c',
   'files_worker.c', 'hook_conf.c', 'listing.c', 'membership.c', 'outcome.c', 'output.c', 'print_config.c',
   'repair.c', 'restore.c', 'sandbox.c', 'service.c', 'session.c', 'setup/adopt.c', 'setup/ca_file.c',
   'setup/config_edit.c', 'setup/departure.c', 'setup/enable_config.c', 'setup/enable_databases.c',

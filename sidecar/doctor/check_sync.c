@@ -83,6 +83,23 @@ static void check_disk(const struct doctor_facts *facts, struct findings *f)
                      "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
 }
 
+/* The sidecar itself reports what keeps it from starting. */
+static void check_access(const struct review *review, struct findings *f)
+{
+    for (enum review_topic topic = 0; topic < REVIEW_TOPICS; topic++) {
+        const struct sync_problem *p = &review->topics[topic];
+
+        if (!p->reason[0] || topic == REVIEW_NO_START)
+            continue;
+        if (topic == REVIEW_UNKNOWN)
+            findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the access to the synced files is unknown: %s",
+                         p->reason);
+        else
+            findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_NOTICE : FINDING_WARN, TOPIC, NULL,
+                         p->remedy, "%s", p->reason);
+    }
+}
+
 static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
                           struct findings *f)
 {
@@ -119,6 +136,7 @@ void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
         return;
     check_disk(facts, f);
     check_packet_size(facts, f);
+    check_access(&facts->sync.access, f);
     describe_head(facts, doctor_add_report(facts, TOPIC, own_is_reported ? facts->config->member : NULL, f),
                   f);
 }

@@ -17,6 +17,7 @@
 #include "schema/survey.h"
 #include "db/link/worker.h"
 #include "sync/head.h"
+#include "sync/review.h"
 #include "util/unreadable.h"
 
 #define DOCTOR_VALUES_MAX           48
@@ -206,6 +207,7 @@ struct doctor_sync {
     struct sync_problem seed_problem, search_problem; /* empty: none */
     struct doctor_hazard hazards[DOCTOR_HAZARDS_MAX];
     size_t hazard_count;
+    struct review access;
 };
 
 struct doctor_facts {

@@ -9,6 +9,10 @@
 #include "util/format.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
+#include "util/utf8.h"
+
+#define NAMED_MAX 3
 
 /* ------------------------------------------------------------------ messages */
 
@@ -52,10 +56,33 @@ enum sync_result disk_fail(struct sync_problem *problem, int error, const char *
     if (error == DISK_LONG_ACL)
         return sync_fail(problem, "put its users into a group" OR_EXCLUDE,
                          "the ACL of %s is longer than %zu KB", SHORT_PATH(path), ACL_TEXT_SIZE >> 10);
+    if (error == DISK_MOUNT_BELOW)
+        return sync_fail(problem, "leave it out with sync_exclude",
+                         "another file system is mounted at %s, below a synced path", SHORT_PATH(path));
     if (error == DISK_NO_PROC)
         return sync_fail(problem, "mount /proc", "cannot %s %s without /proc", verb, SHORT_PATH(path));
     return sync_fail(problem, remedy_for(error), "cannot %s %s: %s", verb, SHORT_PATH(path),
                      error == -ESTALE ? "another program has just changed it" : strerror(-error));
+}
+
+enum sync_result disk_fail_locked(struct sync_problem *problem, const struct statx *st, const char *path)
+{
+    bool immutable = st->stx_attributes & STATX_ATTR_IMMUTABLE;
+
+    return sync_fail(problem,
+                     FORMAT(SYNC_TEXT_SIZE, "chattr -%c %s", immutable ? 'i' : 'a', SHORT_PATH(path)),
+                     "cannot write %s: it is %s", SHORT_PATH(path), immutable ? "immutable" : "append-only");
+}
+
+void disk_name_kept(struct disk_kept *kept, const char *path)
+{
+    char printable[SHORT_PATH_SIZE];
+    size_t length = utf8_copy(printable, sizeof printable, SHORT_PATH(path));
+
+    if (kept->named == NAMED_MAX ||
+        strlen(kept->names) + length + sizeof ",  and 20000000 more" > sizeof kept->names)
+        return;
+    strbuf_append_or_cut(kept->names, sizeof kept->names, "%s%s", kept->named++ > 0 ? ", " : "", printable);
 }
 
 /* ------------------------------------------------------------------ settings */

@@ -7,7 +7,7 @@
  * is read or written, but for our own directory.
  *
  * That directory has the *known* manifest: what was here, and is safe in a snapshot or a backup. Anything
- * else is copied to a backup before it is replaced.
+ * else is copied to a backup before it is replaced. If no copy can be made, it is moved aside.
  *
  * All calls block. They return SYNC_OK, or fill @ret_problem.
  */
@@ -102,8 +102,9 @@ enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *ma
 
 /* What went into a backup. */
 struct disk_kept {
-    size_t count;               /* files and links; 0: no backup was made */
-    size_t removed;             /* known files that were removed here, and that the manifest still has */
+    size_t count;   /* files, links and moved directories; 0: no backup was made */
+    size_t removed; /* known files that were removed here, and that the manifest still has */
+    size_t named;
     char names[SYNC_TEXT_SIZE]; /* the first few of both, printable: "/a, /b and 3 more" */
     char directory[SYNC_TEXT_SIZE];
 };
@@ -115,7 +116,7 @@ struct disk_backup {
 
 /*
  * Copies each file and link that is neither in @manifest nor known to a backup. Then all that is here counts
- * as known. Changes no synced path.
+ * as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it aside.
  */
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
                                 struct disk_kept *ret_kept, struct sync_problem *ret_problem);

@@ -186,15 +186,6 @@ static enum sync_result check_setgid(const struct checker *c)
 
 /* ------------------------------------------------------------------ the right to write */
 
-static enum sync_result fail_locked(struct sync_problem *problem, const struct statx *st, const char *path)
-{
-    bool immutable = st->stx_attributes & STATX_ATTR_IMMUTABLE;
-
-    return sync_fail(problem,
-                     FORMAT(SYNC_TEXT_SIZE, "chattr -%c %s", immutable ? 'i' : 'a', SHORT_PATH(path)),
-                     "cannot write %s: it is %s", SHORT_PATH(path), immutable ? "immutable" : "append-only");
-}
-
 static bool stays_a_directory(const struct checker *c, const struct place *place)
 {
     const struct manifest_entry *entry = manifest_find(c->manifest, place->path);
@@ -222,7 +213,7 @@ static enum sync_result check_writable(const struct checker *c, const struct pla
         return sync_fail(c->problem, "mount the directory that holds it instead",
                          "%s is a mount point, and cannot be replaced", SHORT_PATH(place->path));
     if (inside && (place->st.stx_attributes & STATX_ATTR_IMMUTABLE))
-        return fail_locked(c->problem, &place->st, place->path);
+        return disk_fail_locked(c->problem, &place->st, place->path);
     /* An apply makes a synced directory of our own writable for the time being. */
     if (faccessat(fd, ".", W_OK | X_OK, AT_EACCESS) < 0 &&
         !(errno == EACCES && inside && place->st.stx_uid == geteuid()))
@@ -250,7 +241,7 @@ static enum sync_result check_room(struct need need, struct need room, const cha
                                    struct sync_problem *problem)
 {
     if (need.bytes > room.bytes)
-        return sync_fail(problem, "free some space on that file system",
+        return sync_fail(problem, "free some space: enlarge that file system, or move files to another",
                          "the file system of %s has %" PRIu64 " KB free, and %s needs %" PRIu64 " KB",
                          SHORT_PATH(path), room.bytes >> 10, what, (need.bytes + 1023) >> 10);
     if (need.inodes > room.inodes)
@@ -352,13 +343,13 @@ static enum sync_result check_step(struct tree *tree, const struct plan *plan, c
     if (tree_enter(tree, path, &folder, &name) < 0) /* the apply makes that directory */
         return SYNC_OK;
     if (step->have && disk_stat(folder->fd, name, &st) == 0 && (st.stx_attributes & DISK_LOCKED))
-        return fail_locked(problem, &st, path);
+        return disk_fail_locked(problem, &st, path);
     if (wants_directory && step->have && step->have->kind == MANIFEST_DIRECTORY)
         return SYNC_OK;
     /* An append-only directory allows mkdir(), but not the rename() that gives a file its name. */
     if (folder->st.stx_attributes & (wants_directory && !step->have ? STATX_ATTR_IMMUTABLE : DISK_LOCKED))
-        return fail_locked(problem, &folder->st,
-                           FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
+        return disk_fail_locked(problem, &folder->st,
+                                FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path));
     /* The apply opens a directory of our own, and may take over one whose owner changes. */
     if (step->parent == STEP_NO_PARENT || folder->st.stx_uid == geteuid() ||
         faccessat(folder->fd, ".", W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES ||
@@ -379,8 +370,7 @@ enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, str
 
 /* ------------------------------------------------------------------ the backup */
 
-/* Opens the directory @path, or else the one in which it would be made. */
-static int open_nearest(const char *path)
+int disk_open_nearest(const char *path)
 {
     char nearest[PATH_MAX], *slash;
     int fd;
@@ -415,7 +405,7 @@ static uint64_t peak_bytes(const struct tree *tree, const struct plan *plan, uin
 
 struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan)
 {
-    _cleanup_(closep) int fd = open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
+    _cleanup_(closep) int fd = disk_open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
     struct need need = {0};
     struct statvfs fs;
     struct statx st;
@@ -436,7 +426,7 @@ struct need disk_backup_need(const struct disk *disk, const struct tree *tree, c
 static enum sync_result check_own_directory(const char *path, const char *verb, struct need need,
                                             struct sync_problem *problem)
 {
-    _cleanup_(closep) int fd = open_nearest(path);
+    _cleanup_(closep) int fd = disk_open_nearest(path);
     struct statvfs fs;
     struct statx st;
 

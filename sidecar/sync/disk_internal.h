@@ -55,7 +55,6 @@ struct dry_run {
     size_t entries;    /* that it has looked at */
     struct need local; /* this host's own files */
     bool settled;      /* they have not grown since the run before, as they do during a copy */
-    struct need backup;
     struct sync_problem problem;
 };
 
@@ -81,6 +80,12 @@ const char *disk_short_path(const char *path, char ret[SHORT_PATH_SIZE]);
 
 /* "cannot @verb @path", with a remedy for the negative errno @error. */
 enum sync_result disk_fail(struct sync_problem *problem, int error, const char *verb, const char *path);
+
+/* The same for an entry that is DISK_LOCKED. */
+enum sync_result disk_fail_locked(struct sync_problem *problem, const struct statx *st, const char *path);
+
+/* Adds @path to the names, unless there are enough. */
+void disk_name_kept(struct disk_kept *kept, const char *path);
 
 /* The position of @text; -1: none. */
 int disk_list_find(struct disk_list list, const char *text);
@@ -193,9 +198,10 @@ enum sync_result disk_refuse_database_in(const struct folder *folder, const char
 
 /* ------------------------------------------------------------------ disk_read.c */
 
-#define DISK_HARD_LINK (-EMLINK)    /* a hard link that we must not read */
-#define DISK_LONG_ACL  (-EMSGSIZE)  /* it does not fit into a snapshot */
-#define DISK_NO_PROC   (-ENOMEDIUM) /* /proc is not mounted */
+#define DISK_HARD_LINK   (-EMLINK)    /* a hard link that we must not read */
+#define DISK_LONG_ACL    (-EMSGSIZE)  /* it does not fit into a snapshot */
+#define DISK_MOUNT_BELOW (-EREMOTE)   /* a mount below a synced path */
+#define DISK_NO_PROC     (-ENOMEDIUM) /* /proc is not mounted */
 
 /* May we read this file? The user of @folder may have linked a file there that it cannot read itself. */
 bool disk_may_read(const struct folder *folder, const struct statx *st);
@@ -328,6 +334,9 @@ enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, con
 
 /* Would the kernel allow each step of @plan? */
 enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, struct sync_problem *problem);
+
+/* Opens the directory @path, or else the one in which it would be made. */
+int disk_open_nearest(const char *path);
 
 /* The least that the backup of @plan takes, with what the apply then adds to the same file system. */
 struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan);

@@ -2,14 +2,12 @@
 #include <errno.h>
 
 #include "sync/disk_access.h"
+#include "sync/disk_aside.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/hash.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
-#include "util/utf8.h"
-
-#define NAMED_MAX 3
 
 /* The pause between two dry runs, for each entry. An entry takes less than 10 microseconds. */
 #define DRY_PAUSE_NS       (100 * NS_PER_MS)
@@ -25,7 +23,8 @@ struct stage {
     struct known known;
     struct owners owners;
     struct plan plan;
-    struct need backup_need;
+    struct aside aside;
+    bool moves; /* no backup can take a copy of this host's files */
     struct parents_verdict parents;
     bool dry; /* nothing is fetched or written */
     struct sync_problem *problem;
@@ -69,6 +68,8 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
     s->disk = disk;
     s->manifest = manifest;
     s->problem = problem;
+    s->aside = (struct aside){
+        .disk = disk, .tree = &s->tree, .manifest = manifest, .local = &s->local, .plan = &s->plan};
     for (size_t i = 0; i < manifest->path_count; i++)
         if (disk_list_find(paths, manifest->paths[i]) >= 0 &&
             !manifest_add_path(&s->result, manifest->paths[i]))
@@ -182,6 +183,10 @@ static enum sync_result make_steps(struct stage *s)
                                      s->known.unfinished, s->dry, &s->local, s->problem);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
+    /* What a snapshot could not hold need not be read, and must not block the start. */
+    s->moves = r != SYNC_OK;
+    if (s->moves)
+        r = aside_survey(&s->aside, s->dry, s->problem);
     while (r == SYNC_OK && (i < m->entry_count || k < local->entry_count)) {
         int order = i == m->entry_count       ? 1
                     : k == local->entry_count ? -1
@@ -369,6 +374,8 @@ static bool needs_backup(const struct stage *s, const struct step *step, struct 
 {
     if (!step->have || step->have->kind == MANIFEST_DIRECTORY || step->covered)
         return false;
+    if (aside_is_unread(step->have))
+        return true;
     /* Each repeated try must not make another backup: that would push the first one out. */
     if ((backup.all && !s->known.backed_up) || (step->loses_lines && !s->known.unfinished))
         return true;
@@ -389,50 +396,54 @@ static bool was_removed_here(const struct stage *s, const struct step *step)
     return was && was->kind != MANIFEST_DIRECTORY;
 }
 
-static void name_kept(struct disk_kept *kept, size_t *named, const char *path)
+static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_kept *kept)
 {
-    char printable[SHORT_PATH_SIZE];
-    size_t length = utf8_copy(printable, sizeof printable, SHORT_PATH(path));
+    for (size_t i = 0; i < s->plan.count; i++) {
+        struct step *step = &s->plan.steps[i];
 
-    if (*named == NAMED_MAX || strlen(kept->names) + length + sizeof ",  and 20000 more" > sizeof kept->names)
-        return;
-    strbuf_append_or_cut(kept->names, sizeof kept->names, "%s%s", *named > 0 ? ", " : "", printable);
-    ++*named;
+        step->backed_up = needs_backup(s, step, backup);
+        if (step->backed_up)
+            kept->count++;
+        else if (was_removed_here(s, step))
+            kept->removed++;
+        else
+            continue;
+        disk_name_kept(kept, step->want.path);
+    }
 }
 
-static enum sync_result keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept)
+static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct disk_kept *kept)
 {
     const struct manifest *local = &s->local.manifest;
     _cleanup_(freep) bool *chosen = sync_array(local->entry_count, sizeof *chosen);
-    struct disk_kept kept = {0};
-    size_t named = 0;
+    enum sync_result r =
+        disk_check_backup(s->disk, disk_backup_need(s->disk, &s->tree, &s->plan), s->problem);
 
+    if (r != SYNC_OK || s->dry)
+        return r;
     if (!chosen)
         return sync_no_memory(s->problem);
-    for (size_t i = 0; i < s->plan.count; i++) {
-        const struct step *step = &s->plan.steps[i];
+    for (size_t i = 0; i < s->plan.count; i++)
+        if (s->plan.steps[i].backed_up)
+            chosen[s->plan.steps[i].have - local->entries] = true;
+    return backup_make(s->disk, &s->tree, local, chosen, epoch, kept, s->problem);
+}
 
-        if (needs_backup(s, step, backup)) {
-            chosen[step->have - local->entries] = true;
-            kept.count++;
-        } else if (was_removed_here(s, step)) {
-            kept.removed++;
-        } else {
-            continue;
-        }
-        name_kept(&kept, &named, step->want.path);
-    }
-    if (kept.count + kept.removed > named)
+/* Copies what would be lost, or else plans to move it aside. */
+static enum sync_result keep_changes(struct stage *s, struct disk_backup backup, struct disk_kept *ret_kept)
+{
+    struct disk_kept kept = {0};
+
+    choose_kept(s, backup, &kept);
+    if (!s->moves && kept.count > 0)
+        s->moves = copy_to_backup(s, backup.epoch, &kept) != SYNC_OK;
+    if (s->moves && aside_plan(&s->aside, backup.epoch, s->dry, &kept, s->problem) != SYNC_OK)
+        return SYNC_FAILED;
+    if (kept.count + kept.removed > kept.named)
         strbuf_append_or_cut(kept.names, sizeof kept.names, " and %zu more",
-                             kept.count + kept.removed - named);
-
-    enum sync_result r = SYNC_OK;
-
-    if (kept.count > 0)
-        r = backup_make(s->disk, &s->tree, local, chosen, backup.epoch, &kept, s->problem);
-    if (r == SYNC_OK)
-        *ret_kept = kept;
-    return r;
+                             kept.count + kept.removed - kept.named);
+    *ret_kept = kept;
+    return SYNC_OK;
 }
 
 /* ------------------------------------------------------------------ what is known */
@@ -505,6 +516,23 @@ static enum sync_result remember_local(struct stage *s, struct disk_backup backu
     return known_save(s->disk, &s->known, s->problem);
 }
 
+/* The moves are still to come. The try that makes them may no longer be told to keep all files. */
+static enum sync_result forget_lost_snapshot(struct stage *s, struct disk_backup backup)
+{
+    if (!backup.all || s->known.backed_up)
+        return SYNC_OK;
+    manifest_deinit(&s->known.here);
+    manifest_deinit(&s->known.staged);
+    return known_save(s->disk, &s->known, s->problem);
+}
+
+/* Only a start changes the synced paths. */
+static enum sync_result leave_in_place(struct stage *s, struct disk_backup backup, struct disk_kept *kept)
+{
+    strcpy(kept->directory, "place, until a start on this host moves them aside");
+    return forget_lost_snapshot(s, backup);
+}
+
 static enum sync_result remember_result(struct stage *s)
 {
     if (!add_wanted(&s->plan, &s->result) || !known_replace(s->disk, &s->known, &s->result))
@@ -529,11 +557,14 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
         r = sync_unknown(s);
     if (r == SYNC_OK)
         r = keep_changes(s, backup, ret_kept);
-    return r == SYNC_OK ? remember_local(s, backup, false) : r;
+    if (r != SYNC_OK)
+        return r;
+    return s->moves ? leave_in_place(s, backup, ret_kept) : remember_local(s, backup, false);
 }
 
 /* Makes the plan, and finds all that refuses it. A start and a follower's dry run share this (R18). */
-static enum sync_result prepare(struct stage *s, const struct chunk_source *source, struct disk_backup backup)
+static enum sync_result prepare(struct stage *s, const struct chunk_source *source, struct disk_backup backup,
+                                struct disk_kept *ret_kept)
 {
     enum sync_result r = disk_check_tree(s->disk, &s->tree, s->manifest, &s->owners, s->problem);
 
@@ -551,12 +582,11 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
         r = merge_lines(s);
     if (r == SYNC_OK)
         r = disk_check_plan(&s->tree, &s->plan, s->problem);
-    if (r != SYNC_OK)
-        return r;
-    for (size_t i = 0; i < s->plan.count; i++)
-        s->plan.steps[i].backed_up = needs_backup(s, &s->plan.steps[i], backup);
-    s->backup_need = disk_backup_need(s->disk, &s->tree, &s->plan);
-    return disk_check_backup(s->disk, s->backup_need, s->problem);
+    if (r == SYNC_OK)
+        r = disk_check_backup(s->disk, (struct need){0}, s->problem);
+    if (r == SYNC_OK && !s->dry)
+        r = sync_unknown(s);
+    return r == SYNC_OK ? keep_changes(s, backup, ret_kept) : r;
 }
 
 enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
@@ -575,17 +605,16 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     enum sync_result r = stage_new(disk, manifest, paths, &s, ret_problem);
 
     if (r == SYNC_OK)
-        r = prepare(s, source, backup);
-    if (r == SYNC_OK)
-        r = sync_unknown(s);
-    if (r == SYNC_OK)
-        r = keep_changes(s, backup, ret_kept);
+        r = prepare(s, source, backup, ret_kept);
     if (r != SYNC_OK)
         return r;
-    *ret_changes = s->local.leftover.entry_count + s->parents.changes;
+    *ret_changes = s->local.leftover.entry_count + s->parents.changes + s->moves;
     for (size_t i = 0; i < s->plan.count; i++)
         *ret_changes += s->plan.steps[i].changes;
-    r = *ret_changes > 0 ? remember_local(s, backup, true) : remember_result(s);
+    if (s->moves)
+        r = forget_lost_snapshot(s, backup);
+    else
+        r = *ret_changes > 0 ? remember_local(s, backup, true) : remember_result(s);
     tree_close(&s->tree);
     if (r == SYNC_OK && *ret_changes > 0)
         disk->stage = steal_ptr(s);
@@ -611,6 +640,8 @@ enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem)
         tree_close(&s->tree);
         r = r ?: open_tree(s);
     }
+    if (r == SYNC_OK && s->moves)
+        r = aside_run(&s->aside, ret_problem) ?: remember_local(s, (struct disk_backup){0}, true);
     if (r != SYNC_OK)
         return r;
     tree_remove_leftovers(&s->tree, &s->local.leftover);
@@ -642,13 +673,12 @@ enum sync_result disk_check_apply(struct disk *disk, const struct manifest *mani
     if (r != SYNC_OK)
         return r;
     s->dry = true;
-    r = prepare(s, NULL, (struct disk_backup){0});
-    disk->dry_run =
-        (struct dry_run){.inputs = hash_inputs(manifest, &s->tree),
-                         .entries = max_u64(manifest->entry_count,
-                                            s->local.manifest.entry_count + s->local.skipped.entry_count),
-                         .local = {.bytes = s->local.manifest.bytes, .inodes = s->local.manifest.entry_count},
-                         .backup = s->backup_need};
+    r = prepare(s, NULL, (struct disk_backup){0}, &(struct disk_kept){0});
+    disk->dry_run = (struct dry_run){
+        .inputs = hash_inputs(manifest, &s->tree),
+        .entries = max_u64(manifest->entry_count,
+                           s->local.manifest.entry_count + s->local.skipped.entry_count + s->aside.visits),
+        .local = {.bytes = s->local.manifest.bytes, .inodes = s->local.manifest.entry_count}};
     if (r != SYNC_OK)
         disk->dry_run.problem = *ret_problem;
     return r;
@@ -665,7 +695,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
            tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) == SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
-           disk_check_backup(disk, disk->dry_run.backup, &ignored) == SYNC_OK;
+           disk_check_backup(disk, (struct need){0}, &ignored) == SYNC_OK;
 }
 
 enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,

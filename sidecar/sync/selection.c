@@ -78,17 +78,29 @@ static bool copy_scope(struct manifest *into, const struct manifest *from)
         ok = manifest_add_path(into, from->paths[i]);
     for (size_t i = 0; ok && i < from->exclude_count; i++)
         ok = manifest_add_exclude(into, from->excludes[i]);
-    for (size_t i = 0; ok && i < from->parent_count; i++)
-        ok = manifest_add_parent(into, &from->parents[i]);
-    into->has_access = from->has_access;
     return ok;
+}
+
+/*
+ * The head lacks the parents of a path that it does not have. So the result does not claim all access, and
+ * its parents serve only to make a missing directory.
+ */
+static bool copy_parents(struct manifest *into, const struct manifest *from)
+{
+    for (size_t i = 0; i < from->parent_count; i++)
+        if (!manifest_add_parent(into, &from->parents[i]))
+            return false;
+    return true;
 }
 
 enum sync_result selection_merge(const struct sync_selection *s, const struct manifest *head,
                                  struct manifest *older, struct sync_problem *problem)
 {
     _cleanup_(manifest_deinit) struct manifest merged = {0};
-    enum sync_result r = copy_scope(&merged, head) ? SYNC_OK : sync_no_memory(problem);
+    enum sync_result r =
+        copy_scope(&merged, head) && copy_parents(&merged, head) && copy_parents(&merged, older)
+            ? SYNC_OK
+            : sync_no_memory(problem);
 
     for (size_t i = 0, k = 0; r == SYNC_OK && (i < older->entry_count || k < head->entry_count);) {
         int order = i == older->entry_count ? 1

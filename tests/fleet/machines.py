@@ -29,6 +29,7 @@ PACKAGES = (
     "mariadb-server",
     "galera-4",
     "rsync",
+    "libnss-systemd",
     "libpam-systemd",
     "libmariadb3",
     "libsystemd0",

@@ -31,23 +31,11 @@ def read_only(path):
 
 # Columns: the cause that check names, the damage, the repair.
 FORESEEN = {
-    "old_dump": ("old.dump (70 MB)", f"truncate -s 70M {PAGES}/en/old.dump", f"rm {PAGES}/en/old.dump"),
-    "many_files": (
-        "more than 10000 files",
-        f"mkdir {PAGES}/cache && cd {PAGES}/cache && seq 10001 | xargs touch",
-        f"rm -r {PAGES}/cache",
-    ),
     "immutable_file": (f"{PAGE}: it is immutable", f"chattr +i {PAGE}", f"chattr -i {PAGE}"),
     "read_only_files": ("Read-only file system", *read_only("/srv/site")),
     "mount_below": (f"mounted at {PAGES}/en", f"mount -t tmpfs none {PAGES}/en", f"umount -l {PAGES}/en"),
     "fifo_in_the_way": ("is in the way", f"mv {PAGE} /root/away && mkfifo {PAGE}", f"mv /root/away {PAGE}"),
     "copy_of_database": ("directory of a database", f"touch {PAGES}/en/ibdata1", f"rm {PAGES}/en/ibdata1"),
-    "no_room_for_backup": (
-        "a backup of this host's files needs",
-        f"mkdir -p {STATE}/files/backups && mount -t tmpfs -o size=1m none {STATE}/files/backups && "
-        f"head -c 2M /dev/urandom >{PAGES}/draft",
-        f"rm {PAGES}/draft && umount -l {STATE}/files/backups",
-    ),
     "no_user": ("the user editor", "usermod -l author editor", "usermod -l editor author"),
     "no_group": ("the group editors", "groupmod -n authors editors", "groupmod -n editors authors"),
     "other_key": ("another key", *edited("/etc/galera-lease/site.key", "y/01234567/12345670/", RESTART)),
@@ -106,6 +94,16 @@ FOUND_BY_A_START = {
 }
 # A start repairs these, or does not mind them. Columns: the damage, the repair.
 HARMLESS = {
+    "old_dump": (f"truncate -s 70M {SETTINGS}/old.dump", f"rm -f {SETTINGS}/old.dump"),
+    "many_files": (
+        f"mkdir {PAGES}/cache && cd {PAGES}/cache && seq 10001 | xargs touch",
+        f"rm -rf {PAGES}/cache",
+    ),
+    "no_room_for_backup": (
+        f"mkdir -p {STATE}/files/backups && mount -t tmpfs -o size=1m none {STATE}/files/backups && "
+        f"head -c 2M /dev/urandom >{PAGES}/draft",
+        f"rm -f {PAGES}/draft && umount -l {STATE}/files/backups",
+    ),
     "files_deleted": (f"rm -rf {SETTINGS}", "true"),
     "file_edited": (f"echo nonsense >{PAGE} && chmod 0 {PAGE}", "true"),
     "directory_for_file": (
@@ -114,7 +112,7 @@ HARMLESS = {
     ),
     "copy_of_hook": (f"echo nonsense >{HOOK}.bak", f"rm {HOOK}.bak"),
 }
-IN_CI = ("old_dump", "hook_not_executable", "config_lacks_address", "no_certificate")
+IN_CI = ("fifo_in_the_way", "hook_not_executable", "config_lacks_address", "no_certificate")
 
 
 def each_of(ways):

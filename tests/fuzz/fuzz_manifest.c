@@ -19,6 +19,18 @@ static enum sync_result fetch(void *userdata, const struct sync_id *ids, size_t 
     return SYNC_OK;
 }
 
+/* Equal rights must have only one text. */
+static void check_acl(const char *text)
+{
+    static struct acl_item items[ACL_TEXT_SIZE / 8];
+    char again[ACL_TEXT_SIZE];
+    size_t count = 0;
+
+    for (const char *rest = text; acl_next(&rest, &items[count]);)
+        count++;
+    FUZZ_ASSERT(acl_format(items, count, again) && strcmp(again, text) == 0);
+}
+
 static void check_entry(const struct manifest *manifest, size_t index)
 {
     const struct manifest_entry *entry = &manifest->entries[index];
@@ -27,6 +39,9 @@ static void check_entry(const struct manifest *manifest, size_t index)
     for (size_t i = 0; i < manifest->path_count; i++)
         places += sync_path_within(entry->path, manifest->paths[i]);
     FUZZ_ASSERT(places == 1);
+    FUZZ_ASSERT((acl_safe_mode(entry->acl, entry->mode) & ~entry->mode) == 0);
+    if (entry->acl)
+        check_acl(entry->acl);
     FUZZ_ASSERT(!strstr(entry->path, "//") && !strstr(entry->path, "/../") && !strstr(entry->path, "/./"));
     FUZZ_ASSERT(strcmp(strrchr(entry->path, '/'), "/..") != 0);
     for (size_t i = 0; i < index; i++)
@@ -48,6 +63,9 @@ static void load(struct chunks *store, const struct sync_id *root)
     FUZZ_ASSERT(manifest_load(&manifest.root, &(struct chunk_source){fetch, &manifest.pages}, NULL, &again,
                               &problem) == SYNC_OK);
     FUZZ_ASSERT(manifest_compare(&manifest, &again, NULL, NULL) == 0);
+    FUZZ_ASSERT(again.parent_count == manifest.parent_count);
+    FUZZ_ASSERT(manifest_use_old_form(&again, &key, &problem) == SYNC_OK);
+    FUZZ_ASSERT(!manifest_needs_new_form(&again) && manifest_same_files(&manifest, &again));
     manifest_deinit(&manifest);
     manifest_deinit(&again);
 }

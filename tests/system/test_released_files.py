@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 
 import pytest
 
@@ -137,3 +138,73 @@ def test_files_move_between_versions(group, pair, release):
     own = tree(new)
     start_leader(new)
     assert tree(new) == own and backups(new) == backups(old) == {} and file_alarms(new) == []
+
+
+def acl_of(path):
+    return subprocess.check_output(["getfacl", "-cp", path], text=True).split()
+
+
+def write_key(member, text):
+    path = write(member, "etc/key", text)
+    subprocess.run(["setfacl", "--set", "u::rw,u:daemon:r,g::-,o::-", path], check=True)
+    return acl_of(path)
+
+
+def stored_acl(member):
+    """Of the key, after a push."""
+    run_verb(member.group.leader(), "files", "push")
+    number = head(member)["snapshot"]
+    directory = member.dir / f"export{number}"
+    shutil.rmtree(directory, ignore_errors=True)
+    run_verb(member, "files", "export", str(number), directory)
+    return acl_of(directory / member.group.root.relative_to("/") / "etc/key")
+
+
+def test_acls_are_stored_once_all_members_can_read_them(group, pair, release):
+    old, new = pair
+    closed = ["user::rw-", "group::---", "other::---"]
+    acl = write_key(old, "the leader's")
+    write_key(new, "older")
+    install(new)
+    start_follower(new)
+    hand_over(new)
+    assert acl_of(new.root / "etc/key") == acl
+
+    assert old.terminate() == 0  # a member that is down still counts
+    assert stored_acl(old) == closed
+    assert f"etc/key while {old.name} has a version before" in new.cli("check").stdout
+
+    install(old)
+    start_follower(old)
+    wait_ready(old)
+    assert stored_acl(old) == acl
+    assert "has a version before" not in new.cli("check").stdout
+
+    assert old.terminate() == 0
+    install(old, release)
+    start_follower(old)
+    wait_state(old, "ready", 40)
+    wait_ready(old)
+    run_verb(old, "switchover", "--to", old.name, "--reason", "test")
+    assert group.wait_leader() is old and acl_of(old.root / "etc/key") == closed
+
+
+@pytest.mark.full
+def test_downgraded_owner_stores_and_prunes(group, pair, release):
+    owner, _ = pair
+    acl = write_key(owner, "secret")
+    assert owner.terminate() == 0
+    install(owner)
+    start_leader(owner)
+    assert stored_acl(owner) == acl
+    unreadable = head(owner)["snapshot"]
+    assert owner.terminate() == 0
+    install(owner, release)
+    start_leader(owner)
+    for number in range(66):
+        write(owner, "etc/a.cnf", f"a={number}\n")
+        run_verb(owner, "files", "push")
+    sql = "SELECT 1 FROM galera_lease.file_snapshot WHERE lease = %s AND number = %s"
+    wait_for("the prune", lambda: not owner.node.causal(sql, (group.lease, unreadable)), 10)
+    assert acl_of(owner.root / "etc/key") == acl
+    assert exported(owner, head(owner)["snapshot"]) == tree(owner)

@@ -288,18 +288,3 @@ def test_killed_worker_is_replaced_and_the_controller_runs_on(synced_pair):
     os.kill(worker_pid(first), signal.SIGKILL)
     write_and_store(first, "etc/b.cnf", "b\n")
     assert len(first.starts()) == 1 and sync_status(first)["may_lead"]
-
-
-@pytest.mark.deep
-def test_follower_with_too_much_of_its_own_is_not_elected(group):
-    first, second = (add_member(group, i) for i in (1, 2))
-    write(first, "etc/state", "new\n")
-    dump = write(second, "etc/old.dump", "")
-    os.truncate(dump, 70 << 20)
-    start_synced(first)
-    second.start()
-    wait_for("the warning", lambda: "old.dump (70 MB)" in first.cli("check").stdout, 15)
-    assert "only copy" in second.status()["action"]
-    dump.rename(second.root / "old.dump")
-    wait_ready(second)
-    switch_to(second)

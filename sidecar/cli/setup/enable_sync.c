@@ -21,7 +21,7 @@ void enable_sync_deinit(struct enable_sync *s)
 
 /* ------------------------------------------------------------------ refusals */
 
-static int check_paths(struct enable_sync *s)
+static int check_paths(struct enable_sync *s, struct blocking *db)
 {
     const struct config_list *given = &s->options->sync;
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
@@ -30,10 +30,14 @@ static int check_paths(struct enable_sync *s)
     enum sync_result r =
         files_scan(&s->files, false, files_are_on(&s->files) ? 0 : DISK_ACCEPT, &scan, &problem);
 
+    if (r != SYNC_OK && !s->seeds && files_would_be_replaced(&s->files))
+        return CLI_OK;
     for (size_t i = 0; r == SYNC_OK && s->seeds && i < given->count; i++)
         if (lstat(given->text[i], &st) < 0 && sqlite_stem_length(given->text[i], SQLITE_SUFFIXES) == 0)
             output_error("warning: %s does not exist here. So it is removed on each host that takes over",
                          given->text[i]);
+    if (r == SYNC_OK && s->seeds)
+        return files_warn_of_access(&s->files, s->lease->exists ? db : NULL, &scan.manifest);
     return files_report(r, &problem, UNCHANGED);
 }
 
@@ -137,8 +141,10 @@ int enable_sync_check(struct enable_sync *s, struct blocking *db, bool adopts)
         r = check_seed(s, db);
     if (r == CLI_OK)
         r = enable_sync_check_databases(s);
+    if (r == CLI_OK && !s->seeds && files_are_on(&s->files))
+        r = files_load_head(&s->files) ?: files_warn_of_access(&s->files, db, &s->files.head);
     if (r == CLI_OK && (s->seeds || s->edited))
-        r = check_paths(s);
+        r = check_paths(s, db);
     if (r == CLI_OK && adopts && !membership_other_holds(s->lease, c))
         r = check_adoption(s);
     s->files.store.db = blocking_close(s->files.store.db); /* init may follow */

@@ -93,21 +93,6 @@ static void test_user_without_privileges_syncs_its_files_as_root(void **state)
     assert_int_equal(status, 0);
 }
 
-/* False: the apply had fewer than @changes changes, and has finished. */
-static bool die_in_apply(const struct manifest *manifest, unsigned changes)
-{
-    pid_t child = fork();
-    int status;
-
-    if (child == 0) {
-        t.die_in = changes;
-        _exit(stage(manifest) != SYNC_OK || disk_apply(t.disk, &t.problem) != SYNC_OK);
-    }
-    assert_int_equal(waitpid(child, &status, 0), child);
-    assert_true(WIFEXITED(status) && WEXITSTATUS(status) != 1);
-    return WEXITSTATUS(status) != 0;
-}
-
 static void test_interrupted_apply_can_be_repeated_or_undone(void **state)
 {
     uint64_t old_tree, new_tree;
@@ -152,7 +137,7 @@ static void test_interrupted_apply_may_exceed_the_limits(void **state)
     assert_true(exists("live/old") && exists("live/new"));
     assert_ok(disk_set_aside(t.disk, snapshot, t.backup, &t.kept, &t.problem));
     apply(snapshot);
-    assert_false(exists("live/old"));
+    assert_false(exists("live/old") || exists("state/backups"));
 }
 
 static void test_configured_path_changes_its_kind_and_gets_parents(void **state)

@@ -59,12 +59,13 @@ static void assert_same_verdict(const struct damage *damage)
 static void test_dry_run_refuses_what_a_start_refuses(void **state)
 {
     static const struct damage rows[] = {
-        {"truncate -s 70M live/d/dump", "live/d/dump (70 MB)", "rm live/d/dump"},
-        {"mkdir live/m; cd live/m; seq 10001 | xargs touch", "more than 10000 files", "rm -r live/m"},
+        {"truncate -s 70M live/d/dump", NULL, "true"},
+        {"mkdir live/m; cd live/m; seq 10001 | xargs touch", NULL, "true"},
         {"touch live/d/ibdata1", "the directory of a database", "rm live/d/ibdata1"},
-        {"mkdir -p live/$(seq -s / 200)", "directories deep", "rm -r live/1"},
+        {"mkdir -p live/$(seq -s / 200)", NULL, "true"},
         {"rm live/d/file; mkfifo live/d/file", "is in the way", "rm live/d/file"},
-        {"touch state/backups", "cannot make a backup in", "rm state/backups"},
+        {"rm live/d/file; mkfifo live/d/file; truncate -s 70M live/dump", "is in the way", "rm live/d/file"},
+        {"touch state/backups", NULL, "rm state/backups"},
         {"rm live/d/file; touch state/backups", NULL, "rm state/backups"},
         {"rm live/d/file; mkdir live/d/file; mkfifo live/d/other", NULL, "true"},
         {"rm -r live/d; ln -s still live/d", NULL, "true"},
@@ -85,6 +86,7 @@ static void test_dry_run_finds_locked_files_as_root(void **state)
         {"chattr +a live/d", "live/d: it is append-only", unlock},
         {"chattr +i live/d/file", "live/d/file: it is immutable", unlock},
         {"touch live/log; chattr +a live/log", "live/log: it is append-only", unlock},
+        {"truncate -s 70M live/dump; chattr +i live/dump", "live/dump: it is immutable", unlock},
         {"rm live/d/file; chattr +i state", "state: Operation not permitted", unlock},
         {"chattr +i live/still live/still/file", NULL, unlock},
         {"rm -r live/d; chattr +a live", NULL, unlock},
@@ -119,7 +121,7 @@ static void test_dry_run_allows_for_own_lines_as_root(void **state)
 }
 
 /* The backup alone would fit, and so would the snapshot. */
-static void test_dry_run_finds_no_room_for_the_backup_as_root(void **state)
+static void test_backup_leaves_room_for_the_snapshot_as_root(void **state)
 {
     (void)state;
     shell("mkdir small");
@@ -133,10 +135,8 @@ static void test_dry_run_finds_no_room_for_the_backup_as_root(void **state)
 
     put_random("small/live/file", 350 << 10);
     shell("touch -d @1 small/live/file");
-    assert_fault(dry_run(snapshot), "a backup of this host's files needs");
-    assert_fault(stage(snapshot), "a backup of this host's files needs");
-    put_random("small/live/file", 200 << 10);
     apply(snapshot);
+    assert_has(t.kept.directory, "backups/moved.7");
 }
 
 static enum sync_result recheck_at(const struct manifest *snapshot, uint64_t seconds)
@@ -152,24 +152,24 @@ static void test_many_files_are_rechecked_rarely(void **state)
     shell("cd live/d; seq 990 | xargs touch");
     assert_ok(recheck_at(snapshot, 0));
     assert_ok(recheck_at(snapshot, 10));
-    shell("truncate -s 70M live/d/dump");
+    shell("touch live/d/ibdata1");
     assert_ok(recheck_at(snapshot, 100));
-    assert_fault(recheck_at(snapshot, 110), "d/dump");
-    assert_fault(recheck_at(snapshot, 110), "d/dump");
-    shell("rm live/d/dump");
+    assert_fault(recheck_at(snapshot, 110), "ibdata1");
+    assert_fault(recheck_at(snapshot, 110), "ibdata1");
+    shell("rm live/d/ibdata1");
     assert_ok(recheck_at(snapshot, 112));
     assert_ok(recheck_at(snapshot, 120));
 
-    shell("touch state/backups");
-    assert_fault(recheck_at(snapshot, 130), "cannot make a backup");
-    shell("rm state/backups");
+    shell("rmdir state; touch state");
+    assert_fault(recheck_at(snapshot, 130), "Not a directory");
+    shell("rm state");
     assert_ok(recheck_at(snapshot, 132));
 
     let_times_age();
     shell("truncate -s 1M live/dump"); /* a copy begins */
     assert_ok(recheck_at(snapshot, 140));
-    shell("truncate -s 70M live/dump");
-    assert_fault(recheck_at(snapshot, 150), "live/dump");
+    shell("touch live/d/ibdata1");
+    assert_fault(recheck_at(snapshot, 150), "ibdata1");
 }
 
 int dry_run_tests(void)
@@ -178,7 +178,7 @@ int dry_run_tests(void)
         TEST(test_dry_run_refuses_what_a_start_refuses),
         TEST(test_dry_run_finds_locked_files_as_root),
         TEST(test_dry_run_allows_for_own_lines_as_root),
-        TEST(test_dry_run_finds_no_room_for_the_backup_as_root),
+        TEST(test_backup_leaves_room_for_the_snapshot_as_root),
         TEST(test_many_files_are_rechecked_rarely),
     };
 

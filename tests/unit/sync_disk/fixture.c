@@ -4,6 +4,7 @@
 #include <ftw.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/wait.h>
 
 #include "util/clocks.h"
 #include "util/fsio.h"
@@ -303,19 +304,38 @@ enum sync_result stage(const struct manifest *manifest)
                       &t.problem);
 }
 
-void apply(const struct manifest *manifest)
+void apply_once(const struct manifest *manifest)
 {
-    struct disk_kept kept;
-    size_t changes;
-
     memset(synced, 0, sizeof synced);
     assert_ok(disk_check_apply(t.disk, manifest, &t.problem));
     assert_ok(stage(manifest));
     assert_ok(disk_apply(t.disk, &t.problem));
     assert_int_equal(t.unsynced_renames, 0);
+}
+
+void apply(const struct manifest *manifest)
+{
+    struct disk_kept kept;
+    size_t changes;
+
+    apply_once(manifest);
     t.syncs = 0;
     assert_ok(
         disk_stage(t.disk, manifest, t.settings.paths, &t.source, t.backup, &changes, &kept, &t.problem));
     assert_int_equal(changes + kept.count + kept.removed, 0);
     assert_int_equal(t.syncs, 0);
+}
+
+bool die_in_apply(const struct manifest *manifest, unsigned changes)
+{
+    pid_t child = fork();
+    int status;
+
+    if (child == 0) {
+        t.die_in = changes;
+        _exit(stage(manifest) != SYNC_OK || disk_apply(t.disk, &t.problem) != SYNC_OK);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status) && WEXITSTATUS(status) != 1);
+    return WEXITSTATUS(status) != 0;
 }

@@ -87,8 +87,14 @@ struct manifest *push(void);
 
 enum sync_result stage(const struct manifest *manifest);
 
-/* Stages and applies. A second stage must find nothing to do. t.changes and t.kept are those of the first. */
+/* Checks, stages and applies. */
+void apply_once(const struct manifest *manifest);
+
+/* The same, and a second stage must find nothing to do. t.changes and t.kept are those of the first. */
 void apply(const struct manifest *manifest);
+
+/* False: the apply had fewer than @changes changes, and has finished. */
+bool die_in_apply(const struct manifest *manifest, unsigned changes);
 
 #define assert_ok(call)        assert_string_equal((call) == SYNC_OK ? "ok" : t.problem.reason, "ok")
 #define assert_has(text, part) assert_string_equal(strstr(text, part) ? (part) : (text), part)
@@ -101,6 +107,8 @@ void apply(const struct manifest *manifest);
 int format_tests(void);
 int scan_tests(void);
 int guard_tests(void);
+int access_tests(void);
+int aside_tests(void);
 int apply_tests(void);
 int keep_tests(void);
 int dry_run_tests(void);

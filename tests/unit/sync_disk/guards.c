@@ -148,7 +148,7 @@ static void test_unreadable_hard_link_is_refused_as_root(void **state)
     assert_ok(scan(0)); /* only root can have made it */
     shell("chown %d:%d live", OTHER_ID, OTHER_ID);
     assert_fault(scan(0), "is a hard link");
-    assert_fault(stage(empty), "is a hard link");
+    assert_ok(stage(empty)); /* it plans to move the link, and copies nothing */
     assert_false(exists("state/backups"));
 
     shell("chmod 640 secret");
@@ -306,8 +306,7 @@ static void test_old_form_inherits_only_a_trusted_directorys_acl(void **state)
     shell("rm -r live/file live/open/*");
     assert_int_equal(setxattr("live", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);
     assert_int_equal(setxattr("live/open", "system.posix_acl_default", acl, sizeof acl - 1, 0), 0);
-    assert_ok(stage(snapshot));
-    assert_ok(disk_apply(t.disk, &t.problem));
+    apply_once(snapshot);
     assert_true(has_acl("live/file"));
     assert_false(has_acl("live/open/file"));
     assert_false(has_acl("live/open/d"));

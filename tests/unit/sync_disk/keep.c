@@ -37,35 +37,6 @@ static void test_unstored_changes_are_copied_before_they_are_replaced(void **sta
     assert_string_equal(text_of("live/d/changed"), "stored\n");
 }
 
-static void test_failed_backup_fails_the_stage(void **state)
-{
-    (void)state;
-
-    const struct manifest *empty = push();
-
-    put("live/file", "mine");
-    put("state/backups", "");
-    assert_fault(stage(empty), "cannot make a backup");
-    assert_int_equal(disk_apply(t.disk, &t.problem), SYNC_FAILED);
-    shell("rm state/backups");
-    apply(empty);
-    assert_string_equal(text_of(in_backup("7", "live/file")), "mine");
-}
-
-static void test_backup_on_a_full_disk_fails_the_stage_as_root(void **state)
-{
-    (void)state;
-    shell("mkdir state");
-    mount_tmpfs("state", "size=64k,mode=700");
-
-    const struct manifest *empty = push();
-
-    put_random("live/file", 100 << 10);
-    assert_fault(stage(empty), "needs 100 KB");
-    assert_fault(disk_set_aside(t.disk, empty, t.backup, &t.kept, &t.problem), "No space left");
-    shell("test -f live/file && test -z \"$(ls -A state/backups)\"");
-}
-
 static void test_change_after_the_stage_is_not_replaced(void **state)
 {
     (void)state;
@@ -288,8 +259,6 @@ int keep_tests(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_unstored_changes_are_copied_before_they_are_replaced),
-        TEST(test_failed_backup_fails_the_stage),
-        TEST(test_backup_on_a_full_disk_fails_the_stage_as_root),
         TEST(test_change_after_the_stage_is_not_replaced),
         TEST(test_change_with_the_old_time_is_not_replaced),
         TEST(test_lost_snapshot_is_copied_once),

@@ -1,0 +1,41 @@
+#pragma once
+/*
+ * Moves this host's own files out of the way of an apply, if no backup can take a copy (R18). They stay on
+ * their mount, so their size does not matter. Nothing ever removes them from there.
+ */
+
+#include "sync/disk_internal.h"
+
+#define ASIDE_NAME_SIZE 64
+
+/* The directory that gets the files of one place. */
+struct aside_home {
+    enum aside_site { ASIDE_UNUSED, ASIDE_IN_BACKUPS, ASIDE_BESIDE, ASIDE_INSIDE } site;
+    char name[ASIDE_NAME_SIZE];
+};
+
+/* The caller sets the first block. The rest begins as zero. */
+struct aside {
+    const struct disk *disk;
+    struct tree *tree;
+    const struct manifest *manifest;
+    struct survey *local;
+    const struct plan *plan;
+
+    bool partial;  /* @local has only what the manifest names, too. All else is *surplus*. */
+    size_t visits; /* entries that aside_plan() has looked at */
+    struct aside_home homes[SYNC_PATHS_MAX];
+};
+
+/* Takes the place of a disk_survey() that has failed. Its cost depends only on the manifest. */
+enum sync_result aside_survey(struct aside *aside, bool dry, struct sync_problem *problem);
+
+/* A file whose content that survey does not know. It is in no snapshot, whatever the known manifest says. */
+bool aside_is_unread(const struct manifest_entry *entry);
+
+/* Checks the moves of the surplus and of the steps that are `backed_up`. Adds to @kept. Writes nothing. */
+enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
+                            struct sync_problem *problem);
+
+/* Afterwards the plan can run. */
+enum sync_result aside_run(struct aside *aside, struct sync_problem *problem);

@@ -1,0 +1,322 @@
+/* R18: access is the same on the next host. getfacl(1) is the judge. */
+#include <sys/mount.h>
+#include <sys/xattr.h>
+
+#include "fixture.h"
+#include "sync/review.h"
+
+#define LIST_ACCESS "find %s ! -type l | sort | xargs getfacl -pn"
+
+static void note_access(const char *path)
+{
+    shell(LIST_ACCESS " >noted", path);
+}
+
+static void assert_noted_access(const char *path)
+{
+    shell(LIST_ACCESS " | diff noted -", path);
+}
+
+static unsigned mode_of(const char *path)
+{
+    return status_of(path).st_mode & 07777;
+}
+
+static const char *reviewed(const struct manifest *snapshot, const char *old_reader, enum review_topic topic)
+{
+    static struct review review;
+
+    review = (struct review){0};
+    review_access(&t.settings, snapshot, old_reader, &review);
+    return review.topics[topic].reason;
+}
+
+/* ------------------------------------------------------------------ ACLs */
+
+static void test_text_of_an_acl(void **state)
+{
+    static const char *const wrong[] = {
+        "user:a:r--",
+        "group::r--,",
+        "group::r",
+        "group::r--,user:a:r--",
+        "group::r--,group::r--",
+        "group::r--,mask::r--",
+        "group::r--,other:a:r--",
+        "default:group::r--",
+        "default:user::rwx,default:user:a:r--,default:group::---,default:other::---"};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++)
+        assert_false(acl_is_valid(wrong[i], true));
+    assert_true(acl_is_valid("user:a, b:r--,group::---", false));
+    assert_int_equal(acl_safe_mode("user:a:r--,group::---", 0640), 0600);
+    assert_int_equal(acl_safe_mode("user:a:rw-,group::r--", 0664), 0644);
+    assert_int_equal(acl_safe_mode("user:a:---,group::r--", 0644), 0600);
+    assert_int_equal(acl_safe_mode("group::r-x,group:a:---", 02755), 02750);
+}
+
+static struct manifest *push_key(void)
+{
+    shell("echo 1 >live/key; chmod 600 live/key; setfacl -m u:daemon:r live/key");
+    return push();
+}
+
+static void test_acls_move_with_the_files_as_root(void **state)
+{
+    (void)state;
+    shell("cd live; mkdir d plain; touch d/plain plain/file; setfacl -m g:bin:-,u:%d:rwx,d:u:bin:rx d;"
+          "chmod g+s d; touch d/inherits",
+          OTHER_ID);
+
+    const struct manifest *snapshot = push_key();
+
+    assert_string_equal(scanned("live/key")->acl, "user:daemon:r--,group::---");
+    note_access("live");
+    shell("rm -r live");
+    apply(snapshot);
+    assert_noted_access("live");
+
+    shell("rm -r live/plain live/d/plain; setfacl -b live/d; setfacl -Rm u:9:r,d:u:9:rwx live");
+    apply(snapshot);
+    assert_noted_access("live");
+}
+
+static void test_change_of_only_the_acl_is_seen_as_root(void **state)
+{
+    (void)state;
+    put("live/file", "1");
+    let_times_age();
+
+    const struct manifest *plain = push();
+
+    shell("setfacl -m u:daemon:r live/file");
+    assert_int_equal(manifest_compare(plain, push(), NULL, NULL), 1);
+    assert_ok(disk_set_aside(t.disk, plain, t.backup, &t.kept, &t.problem));
+    assert_int_equal(t.kept.count, 0);
+    shell("setfacl -m u:bin:r live/file");
+    apply(plain);
+    assert_int_equal(t.kept.count, 1);
+}
+
+static void test_old_form_gives_the_group_no_mask_as_root(void **state)
+{
+    struct manifest *snapshot = push_key();
+
+    (void)state;
+    note_access("live");
+    assert_has(reviewed(snapshot, "node3", REVIEW_OLD_ACL), "live/key while node3");
+    assert_string_equal(reviewed(snapshot, "", REVIEW_OLD_ACL), "");
+    assert_ok(manifest_use_old_form(snapshot, &t.key, &t.problem));
+    assert_false(manifest_needs_new_form(snapshot));
+    assert_true(manifest_same_files(snapshot, &t.scan.manifest));
+    put("live/key", "older");
+    apply(snapshot);
+    assert_noted_access("live");
+    shell("rm live/key");
+    apply_once(snapshot);
+    assert_int_equal(mode_of("live/key"), 0600);
+}
+
+static void test_impossible_acl_is_found_beforehand_as_root(void **state)
+{
+    struct manifest *snapshot = push_key();
+
+    (void)state;
+    become_another_host();
+    mount_tmpfs("live", "");
+    assert_int_equal(mount("none", "live", "ramfs", 0, NULL), 0);
+    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "cannot hold");
+    assert_has(reviewed(snapshot, "", REVIEW_NO_START), "cannot hold");
+    assert_ok(disk_export(snapshot, &t.source, "live/out", &t.problem));
+    assert_int_equal(mode_of(FORMAT(128, "live/out%s", at("live/key"))), 0600);
+    assert_int_equal(umount("live"), 0);
+    snapshot->entries[1].acl[strlen("user:")] = 'x';
+    assert_fault(disk_check_apply(t.disk, snapshot, &t.problem), "has an ACL for the user xaemon");
+}
+
+static void test_copies_inherit_no_acl_as_root(void **state)
+{
+    const struct manifest *snapshot = push_key();
+
+    (void)state;
+    note_access("live");
+    shell("mkdir out; setfacl -m d:u:bin:rwx out state; echo 2 >live/key");
+    assert_ok(disk_export(snapshot, &t.source, "out", &t.problem));
+    shell("(cd out$PWD; " LIST_ACCESS ") | diff noted -", "live");
+    apply(snapshot);
+    shell("getfacl -Rsp state/backups/7$PWD/live >found && ! grep . found");
+}
+
+/* ------------------------------------------------------------------ other attributes */
+
+static void test_replaced_file_keeps_its_label_as_root(void **state)
+{
+    static const char label[] = "system_u:object_r:cert_t:s0";
+    static const char *const changes[] = {"echo 2 >live/file", "truncate -s 70M live/file"};
+
+    (void)state;
+    put("live/file", "1");
+
+    const struct manifest *snapshot = push();
+
+    assert_int_equal(setxattr("live/file", "security.selinux", label, sizeof label, 0), 0);
+    assert_string_equal(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "");
+    for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
+        char found[sizeof label] = "";
+
+        shell("%s", changes[i]);
+        apply(snapshot);
+        getxattr("live/file", "security.selinux", found, sizeof found);
+        assert_string_equal(found, label);
+    }
+}
+
+static void test_what_is_not_kept_is_named_as_root(void **state)
+{
+    static const uint8_t bind_service[20] = {0, 0, 0, 2, 0, 4};
+
+    (void)state;
+    shell("cd live; touch a b c; chmod u+s a");
+    assert_int_equal(setxattr("live/b", "security.capability", bind_service, sizeof bind_service, 0), 0);
+    assert_int_equal(setxattr("live/c", "trusted.tag", "1", 1, 0), 0);
+
+    const struct manifest *snapshot = push();
+
+    assert_has(reviewed(snapshot, "", REVIEW_SETUID), "live/a has a setuid bit");
+    assert_has(reviewed(snapshot, "", REVIEW_CAPABILITIES), "live/b has file capabilities");
+    assert_has(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "live/c has the extended attribute trusted.tag");
+}
+
+/* ------------------------------------------------------------------ the directories above */
+
+static const struct manifest *push_below_closed_parents(void)
+{
+    shell("mkdir -p a/b/c/data; chown daemon:bin a; chmod 2750 a; chmod 700 a/b/c; setfacl -m u:bin:x a/b/c");
+    sync_paths(LIST("a/b/c/data"));
+    note_access("a");
+    return push();
+}
+
+static void test_parents_get_the_leaders_access_as_root(void **state)
+{
+    static const char *const hosts[] = {"true", "mkdir -p a/b/c/data", "mkdir -m 700 a a/b",
+                                        "mkdir a; setfacl -m d:u:9:rwx a"};
+    const struct manifest *snapshot = push_below_closed_parents();
+    bool died = true;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
+        shell("rm -r a; %s", hosts[i]);
+        assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+        apply(snapshot);
+        assert_noted_access("a");
+    }
+    for (unsigned changes = 1; died; changes++) {
+        shell("rm -r a");
+        died = die_in_apply(snapshot, changes);
+        apply(snapshot);
+        assert_noted_access("a");
+    }
+}
+
+static void test_shared_parent_is_only_reported_as_root(void **state)
+{
+    const struct manifest *snapshot = push_below_closed_parents();
+
+    (void)state;
+    shell("rm -r a; mkdir -p a/b/other");
+    apply(snapshot);
+    assert_int_equal(mode_of("a"), 0755);
+    assert_int_equal(mode_of("a/b/c"), 0710);
+    assert_has(reviewed(snapshot, "", REVIEW_PARENTS), "/a is root:root 0755 here, and daemon:bin 2750 in");
+}
+
+static void test_parents_behind_a_link_as_root(void **state)
+{
+    (void)state;
+    shell("mkdir -m 750 disk disk/real disk/real/data; ln -s disk/real app");
+    sync_paths(LIST("app/data"));
+
+    const struct manifest *snapshot = push();
+
+    shell("rm -r disk");
+    apply(snapshot);
+    assert_true(mode_of("disk") == 0750 && mode_of("disk/real") == 0750);
+    assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+    shell("rm -r disk app");
+    apply(snapshot);
+    assert_int_equal(mode_of("app"), 0750);
+    assert_has(reviewed(snapshot, "", REVIEW_PARENTS), at("disk"));
+}
+
+static void test_plain_files_keep_the_old_form_as_root(void **state)
+{
+    (void)state;
+    mount_tmpfs("/var", "mode=755");
+    shell("mkdir -p /var/lib/app");
+    sync_paths(LIST("/var/lib/app"));
+
+    const struct manifest *snapshot = push();
+
+    assert_true(snapshot->has_access && snapshot->exclude_count == 0 && !manifest_needs_new_form(snapshot));
+}
+
+/* ------------------------------------------------------------------ DynamicUser= */
+
+static void make_state_directory(unsigned id)
+{
+    shell("cd /var/lib; rm -rf app private; mkdir -m 700 private; mkdir private/app; ln -s private/app app;"
+          "echo %u >app/db; chown -R %u:%u private/app",
+          id, id, id);
+}
+
+static void test_dynamic_user_is_that_of_this_host_as_root(void **state)
+{
+    static const char *const paths[] = {"/var/lib/app", "/var/lib/app/db", "/var/lib/private/app"};
+
+    (void)state;
+    mount_tmpfs("/var", "mode=755");
+    shell("mkdir /var/lib");
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(paths); i++) {
+        unsigned leader = i % 2 ? 65534 : 62000, follower = i % 2 ? 63000 : 65534;
+
+        sync_paths(LIST(paths[i / 2]));
+        make_state_directory(leader);
+
+        const struct manifest *snapshot = push();
+
+        make_state_directory(follower);
+        apply(snapshot);
+        assert_true(status_of("/var/lib/app/db").st_uid == follower &&
+                    status_of("/var/lib/app/").st_gid == follower);
+        assert_true(sync_id_equal(&push()->root, &snapshot->root));
+
+        shell("rm -r /var/lib/app /var/lib/private; %s", i % 2 ? "mkdir /var/lib/app" : "");
+        assert_string_equal(reviewed(snapshot, "", REVIEW_PARENTS), "");
+        apply(snapshot);
+        assert_int_equal(mode_of("/var/lib/private"), 0700);
+        assert_string_equal(text_of("/var/lib/private/app/db"), FORMAT(16, "%u\n", leader));
+    }
+}
+
+int access_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_text_of_an_acl),
+        TEST(test_acls_move_with_the_files_as_root),
+        TEST(test_change_of_only_the_acl_is_seen_as_root),
+        TEST(test_old_form_gives_the_group_no_mask_as_root),
+        TEST(test_impossible_acl_is_found_beforehand_as_root),
+        TEST(test_copies_inherit_no_acl_as_root),
+        TEST(test_replaced_file_keeps_its_label_as_root),
+        TEST(test_what_is_not_kept_is_named_as_root),
+        TEST(test_parents_get_the_leaders_access_as_root),
+        TEST(test_shared_parent_is_only_reported_as_root),
+        TEST(test_parents_behind_a_link_as_root),
+        TEST(test_plain_files_keep_the_old_form_as_root),
+        TEST(test_dynamic_user_is_that_of_this_host_as_root),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
