@@ -357,6 +357,10 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 *files-regression* (ALARM)
 	The database has lost files that this host had stored.
 
+*files-torn* (ALARM)
+	The controller started on a torn snapshot, whose files may not fit together. The reason names the last
+	whole snapshot.
+
 *files-failed* (ALARM)
 	This host could not apply the stored files, restore a snapshot, or make a backup.
 

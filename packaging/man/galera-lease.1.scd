@@ -849,7 +849,8 @@ rows, from the database.
    (it would fail), applying, stored or unstored (the files of this host). _may_lead_; _owner_ (the last start
    was here); _problem_ and _remedy_; _unstored_ms_ (null: no change waits); _missed_flush_ (a planned stop
    left files unstored). The newest _snapshot_ with _stored_at_ (Unix time), _files_, _bytes_ and _torn_; the
-   _proven_ one. _done_bytes_ and _total_bytes_ of long work. _last_push_ is internal.
+   _proven_ one. _done_bytes_ and _total_bytes_ of long work. _last_push_ is internal. _pauses_ of the
+   controller: their _count_, _timeouts_, _total_us_ and _max_us_.
 |  *floating_ip*
 :  only with that option: _addresses_, each with _address_, _interface_ and _present_; _problem_ and _remedy_
 |  *failback*

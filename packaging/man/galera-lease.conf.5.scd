@@ -629,6 +629,14 @@ both.
 	The key that encrypts the stored files: one line of at least 32 characters, in a file as private as
 	*password_file*. All hosts need the same key. Without it the snapshots cannot be read.
 
+*sync_pause* (default true; reload)
+	If the synced files keep changing while they are read, the controller's cgroups are frozen for one
+	read: for at most 250 ms at a time, and 5 % of the time. So the snapshot shows one instant.
+
+	A pause can make calls such as *epoll_wait*(2) fail with EINTR, as SIGSTOP and SIGCONT do. Set false
+	if the controller cannot bear that, or the delay. Its snapshots can then be torn, and a database in
+	them can be damaged.
+
 *files* (default (); reload)
 	Controller files that should be the same on all hosts. They are only compared, and never copied. At
 	most 8 absolute paths, without ',' and ':'. A path may be a pattern (*glob*(7)) or a directory. A

@@ -96,6 +96,7 @@ struct config {
     struct config_list files, ignore_lines;
     bool require_match;
     struct config_list sync, sync_exclude;
+    bool sync_pause;
     char sync_key_file[CONFIG_PATH_MAX]; /* empty: see config_sync_key_file() */
     char state_dir[CONFIG_PATH_MAX], run_dir[CONFIG_PATH_MAX], libexec_dir[CONFIG_PATH_MAX];
     char cgroup[CONFIG_TEXT_MAX], log_level[CONFIG_TEXT_MAX];

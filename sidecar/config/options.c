@@ -113,6 +113,8 @@ const struct option_row option_rows[] = {
      CONFIG_LIST_MAX, "what stays on each host, as shell patterns for a name or a whole path"},
     {"sync_key_file", OPTION_PATH, OPTION_RELOADABLE, FIELD(sync_key_file), "", 0, 0,
      "the key that encrypts them, in a private file", "NAME.key beside this file"},
+    {"sync_pause", OPTION_BOOL, OPTION_RELOADABLE, FIELD(sync_pause), "true", 0, 0,
+     "pause the controller for up to 250 ms if its files keep changing while they are read"},
     {"files", OPTION_PATHS, OPTION_RELOADABLE, FIELD(files), NULL, 0, DRIFT_FILES_MAX,
      "files of the controller that should be the same on all hosts; a member that differs from the leader "
      "ranks last"},

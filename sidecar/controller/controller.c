@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "controller/freezer.h"
 #include "controller/process.h"
 #include "controller/unit.h"
 #include "util/clocks.h"
@@ -47,6 +48,7 @@ void controller_kill(const struct controller_ref *ref)
 {
     process_kill(ref); /* first, as in the probe */
     unit_kill(ref->run_dir);
+    freezer_thaw(ref->run_dir); /* R23: a frozen process dies, too, but a stop command would not run */
 }
 
 enum controller_state controller_kill_wait(const struct controller_ref *ref, uint64_t timeout_ns)

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controller/freezer.h"
 #include "daemon/confinement.h"
 #include "daemon/daemon.h"
 #include "daemon/directories.h"
@@ -181,6 +182,7 @@ static int prepare_node(struct node *n, struct lease_saved_state *saved)
     load_state(c, saved, &n->state_read_at);
     swap_incarnation(n, saved);
     saved->adopt = adoption_take_request(c->run_dir);
+    freezer_end(c->run_dir); /* R23: the last sidecar may have died in a pause */
     cgroups_init(&n->cgroups, c);
     saved->mid_promote = crash_cleanup_kill_promote(n);
     const struct sync_record record = load_sync_record(c);

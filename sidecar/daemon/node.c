@@ -48,6 +48,7 @@ static void step_core(struct node *n, struct lease_event *event)
     tracing_record_step(&n->tracing, &n->lease, event, &commands);
     sync_child_update(n); /* before a note finishes a request: its outcome tells of unstored files */
     execute_commands(n, &commands);
+    pauses_update(n);
 }
 
 /* Uses the earlier time of the two clocks. Long waits are split, because CLOCK_BOOTTIME may be slewed. */

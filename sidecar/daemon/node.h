@@ -27,6 +27,7 @@
 #include "daemon/members.h"
 #include "daemon/monitors.h"
 #include "daemon/notifications.h"
+#include "daemon/pauses.h"
 #include "daemon/reload.h"
 #include "daemon/report.h"
 #include "daemon/requests.h"
@@ -52,6 +53,7 @@ enum node_timer {
     NODE_TIMER_REQUESTS,
     NODE_TIMER_TICK,
     NODE_TIMER_GUARDIAN,
+    NODE_TIMER_PAUSE,
     NODE_TIMER_LEFTOVERS
 };
 
@@ -104,6 +106,7 @@ struct node {
     struct counters counters;
     struct http_child http_child;
     struct sync_child sync;
+    struct pauses pauses;
     struct tracing tracing;
 };
 

@@ -37,6 +37,7 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_KEPT] = "This host had changes that are in no snapshot. The leader lacks them",
     [SYNC_NOTE_UNSTORED] = "Files are not stored. A leader on another host would lack them",
     [SYNC_NOTE_REGRESSION] = "The stored files went back",
+    [SYNC_NOTE_TORN] = "The controller starts on files that may not fit together",
     [SYNC_NOTE_FAILED] = "The files could not be applied or backed up on this host",
     [SYNC_NOTE_OLD] = "The controller starts on old files: the last leader had changes that it did not store",
 };
@@ -251,9 +252,14 @@ static int start_process(struct node *n)
 
     if (r < 0)
         return r;
+    _cleanup_(closep) int pause_fd = pauses_connect(n);
+
+    if (pause_fd < 0)
+        return pause_fd;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
-    pid_t pid = spawn_self(SYNC_PROGRAM, (const int[]){config_fd, ends[1]}, SYNC_FD_END - SYNC_CONFIG_FD);
+    pid_t pid =
+        spawn_self(SYNC_PROGRAM, (const int[]){config_fd, ends[1], pause_fd}, SYNC_FD_END - SYNC_CONFIG_FD);
 
     close(ends[1]);
     c->socket_fd = ends[0];
@@ -298,7 +304,7 @@ static void start_if_due(struct node *n)
 
 void sync_child_init(struct node *n)
 {
-    n->sync.pidfd = n->sync.socket_fd = -1;
+    n->sync.pidfd = n->sync.socket_fd = n->pauses.socket_fd = -1;
     start_if_due(n);
 }
 
@@ -382,6 +388,7 @@ void sync_child_end(struct node *n)
 {
     struct sync_child *c = &n->sync;
 
+    pauses_disconnect(n);
     if (c->pid == 0)
         return;
     close_watched(n, &c->socket_fd);

@@ -17,6 +17,7 @@
 #include "config/running.h"
 #include "config/sync.h"
 #include "daemon/sync_messages.h"
+#include "daemon/sync_pause.h"
 #include "proc/priority.h"
 #include "sync/local.h"
 #include "sync/loss.h"
@@ -315,6 +316,16 @@ static void enter_process(struct sync_worker *w)
                         config_sync_digest(&w->config), (int)getpid());
 }
 
+static void on_pause(void *userdata, bool begin)
+{
+    struct sync_worker *w = userdata;
+
+    if (begin)
+        sync_pause_begin(w->config.run_dir, &w->steps.pause);
+    else
+        sync_pause_end(w->config.run_dir, &w->steps.pause);
+}
+
 static void load_seed(struct sync_worker *w)
 {
     struct sync_seed seed;
@@ -335,6 +346,7 @@ static void set_up(struct sync_worker *w)
     config_get_sync(c, &w->options);
     w->options.disk.key = &w->key;
     w->options.disk.progress = on_progress;
+    w->options.disk.pause = on_pause;
     w->options.disk.userdata = w;
     w->steps = (struct steps){
         .store = {.lease = c->name,

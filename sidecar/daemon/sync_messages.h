@@ -14,8 +14,12 @@
 enum {
     SYNC_CONFIG_FD = 3, /* a struct config */
     SYNC_SOCKET_FD,
+    SYNC_PAUSE_FD,
     SYNC_FD_END
 };
+
+/* The worker sends one of these bytes to SYNC_PAUSE_FD. The sidecar answers with a struct sync_pause. */
+enum { SYNC_PAUSE_BEGIN, SYNC_PAUSE_END };
 
 #define SYNC_REPORT_EVERY_NS (5 * LEASE_NS_PER_S) /* at least, between two steps */
 

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "controller/freezer.h"
 #include "controller/unit.h"
 #include "guardian/process.h"
 #include "guardian/orphan.h"
@@ -291,7 +292,7 @@ static bool fence_until_stopped(struct guardian *g, struct page_view *view, cons
 }
 
 /* Sleeps until something may be due. At most 90 % of the rest: CLOCK_BOOTTIME may be slewed. */
-static void wait_for_event(struct guardian *g, uint64_t until_fence_ns)
+static void wait_for_event(struct guardian *g, uint64_t until_due_ns)
 {
     struct pollfd fds[] = {{.fd = g->wake_fd, .events = POLLIN},
                            {.fd = g->parent_dead ? -1 : g->parent_fd, .events = POLLIN},
@@ -300,8 +301,8 @@ static void wait_for_event(struct guardian *g, uint64_t until_fence_ns)
     struct itimerspec at = {0};
     eventfd_t count;
 
-    if (until_fence_ns != UINT64_MAX)
-        at.it_value = clocks_timespec(max_u64(until_fence_ns / 10 * 9, SLEEP_MIN_NS));
+    if (until_due_ns != UINT64_MAX)
+        at.it_value = clocks_timespec(max_u64(until_due_ns / 10 * 9, SLEEP_MIN_NS));
     timerfd_settime(g->timer_fd, 0, &at, NULL);
     if (poll(fds, 4, -1) < 0)
         return;
@@ -326,9 +327,27 @@ static const char *fence_reason(const struct guardian *g, const struct page_view
     return view->until_fence_ns == 0 ? "deadline" : NULL;
 }
 
+/* R23: the sidecar ends a pause earlier, unless it hangs. Returns the time until the next thaw is due. */
+static uint64_t thaw_if_due(const struct guardian *g)
+{
+    uint64_t due_ns = atomic_load(&g->page->thaw_due_ns);
+    uint64_t left_ns = clocks_until_ns(due_ns);
+
+    if (due_ns == 0)
+        return UINT64_MAX;
+    if (left_ns > 0)
+        return left_ns;
+    if (!freezer_thaw(g->page->config.run_dir))
+        return RETRY_NS;
+    atomic_store(&g->page->thawed_ns, clocks_boot_ns());
+    atomic_compare_exchange_strong(&g->page->thaw_due_ns, &due_ns, 0);
+    return UINT64_MAX;
+}
+
 static void run_guardian(struct guardian *g)
 {
     for (;;) {
+        uint64_t until_thaw_ns = thaw_if_due(g);
         struct page_view view = page_read(g->page, &g->clock);
         const char *reason = fence_reason(g, &view);
 
@@ -348,7 +367,7 @@ static void run_guardian(struct guardian *g)
         if (g->parent_dead)
             return; /* nothing runs: exit, and release the flock */
         g->got_stop_signal = g->got_stop_signal && view.state == PAGE_STATE_ARMED;
-        wait_for_event(g, view.until_fence_ns);
+        wait_for_event(g, min_u64(view.until_fence_ns, until_thaw_ns));
     }
 }
 

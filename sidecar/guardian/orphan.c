@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "controller/controller.h"
+#include "controller/freezer.h"
 #include "controller/unit.h"
 #include "guardian/device.h"
 #include "net/owned.h"
@@ -56,6 +57,7 @@ int orphan_kill(const char *lease, const char *run_dir, const char *state_dir)
     int code = kill_controller(lease, run_dir);
     int r = unit_is_detached(run_dir) ? 0 : owned_remove_from_host(run_dir);
 
+    freezer_thaw(run_dir); /* R23: detached units are not killed */
     if (r < 0)
         log_warning("floating-ip", "A floating IP cannot be removed. It expires before the lease does", NULL,
                     "lease=%s error=\"%s\"", lease, strerror(-r));

@@ -90,6 +90,8 @@ struct page {
     /* That option, which a reload can change. The sidecar fills the unused copy, and then names it. */
     char extra_hooks[2][PAGE_PATH_MAX];
     _Atomic uint32_t extra_hooks_index;
+    /* R23, on CLOCK_BOOTTIME: when the guardian must end a pause (0: there is none), and when it last did. */
+    _Atomic uint64_t thaw_due_ns, thawed_ns;
 };
 
 int page_create(const struct page_config *config, struct page **ret_page, int *ret_fd);

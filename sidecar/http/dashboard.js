@@ -105,6 +105,7 @@ const ALARMS = {
   "files-unstored": "A leader on another host lacks those changes. Run galera-lease status on that member.",
   "files-old": "The last leader has the newer files. Copy from its backup what is still needed.",
   "files-regression": "Compare that member's files with the leader's.",
+  "files-torn": "Check the controller's data. If it is damaged, restore the last whole snapshot.",
   "files-failed": "Run galera-lease status on that member for the remedy.",
 };
 

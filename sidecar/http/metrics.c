@@ -226,6 +226,18 @@ static void render_floating_ips(struct metrics *m, const struct view_floating_ip
         add_sample(m, "address", f->list[i].address, f->list[i].present);
 }
 
+static void render_pauses(struct metrics *m, const struct counters *c)
+{
+    add_metric(m, "sync_pauses_total", "counter", c->pauses.count,
+               "Pauses of the controller for a snapshot.");
+    add_metric(m, "sync_pause_timeouts_total", "counter", c->pauses.timeouts,
+               "Pauses that ended before the files were read.");
+    add_family(m, "sync_paused_seconds_total", "counter", "The time of all pauses.");
+    begin_sample(m, "", NULL, NULL, NULL, NULL);
+    add_seconds(m->out, c->pauses.total_ns);
+    add_duration_gauge(m, "sync_pause_max_seconds", c->pauses.max_ns, "The longest pause.");
+}
+
 static void render_sync(struct metrics *m, const struct view *v, const struct view_now *now)
 {
     const struct sync_status *s = &v->details.sync;
@@ -247,6 +259,7 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
     add_metric(m, "sync_pushes_total", "counter", s->pushes, "Snapshots that this host stored.");
     add_metric(m, "sync_failures_total", "counter", s->failures, "Steps of file sync that failed.");
     add_metric(m, "sync_sent_bytes_total", "counter", s->sent_bytes, "Bytes of files sent to the database.");
+    render_pauses(m, &v->counters);
     if (s->snapshot == 0)
         return;
     add_metric(m, "sync_snapshot", "gauge", s->snapshot, "The number of the newest snapshot.");

@@ -134,6 +134,28 @@ bool cgroup_populated(const char *path)
     return strstr(text, "populated 1") != NULL;
 }
 
+int cgroup_set_frozen(const char *path, bool frozen)
+{
+    return fsio_write_kernel_file(FSIO_PATH(path, "cgroup.freeze"), frozen ? "1" : "0");
+}
+
+static bool file_has(const char *path, const char *file, const char *part)
+{
+    char text[256];
+
+    return fsio_read(FSIO_PATH(path, file), text, sizeof text, NULL) == 0 && strstr(text, part);
+}
+
+bool cgroup_freeze_is_set(const char *path)
+{
+    return file_has(path, "cgroup.freeze", "1");
+}
+
+bool cgroup_is_frozen(const char *path)
+{
+    return file_has(path, "cgroup.events", "frozen 1");
+}
+
 void cgroup_remove(const char *base)
 {
     _cleanup_(closedirp) DIR *dir = opendir(base);

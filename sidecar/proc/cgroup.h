@@ -34,5 +34,12 @@ void cgroup_kill(const char *path);
 /* True if a process is left below @path, or if that is unknown. A missing directory counts as empty. */
 bool cgroup_populated(const char *path);
 
+/* Freezes or thaws all processes in and below @path (Linux 5.2). Does not wait for them. */
+int cgroup_set_frozen(const char *path, bool frozen);
+bool cgroup_freeze_is_set(const char *path);
+
+/* Have all of them come to rest? A process in a system call such as fsync() first completes it. */
+bool cgroup_is_frozen(const char *path);
+
 /* Removes @base and its slots, if they are empty. */
 void cgroup_remove(const char *base);

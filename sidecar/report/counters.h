@@ -38,6 +38,9 @@ struct counters {
     uint64_t alarms[LEASE_NOTE_LAST + 1]; /* raised here */
     uint64_t sync_alarms[SYNC_NOTES];
     struct {
+        uint64_t count, timeouts, total_ns, max_ns;
+    } pauses; /* of the controller (R23) */
+    struct {
         struct histogram duration;
         uint64_t failures;
         uint64_t started_ns; /* 0: not running, or no start was counted */

@@ -160,6 +160,13 @@ static json_t *reload_json(const struct view_reload *r)
                      options);
 }
 
+static json_t *pauses_json(const struct counters *c)
+{
+    return json_pack("{s:o, s:o, s:o, s:o}", "count", u64_json(c->pauses.count), "timeouts",
+                     u64_json(c->pauses.timeouts), "total_us", u64_json(c->pauses.total_ns / 1000), "max_us",
+                     u64_json(c->pauses.max_ns / 1000));
+}
+
 static json_t *sync_json(const struct view *v)
 {
     const struct sync_status *s = &v->details.sync;
@@ -178,6 +185,7 @@ static json_t *sync_json(const struct view *v)
                                                   : json_null());
     json_object_set_new(o, "done_bytes", u64_json(s->done_bytes));
     json_object_set_new(o, "total_bytes", u64_json(s->total_bytes));
+    json_object_set_new(o, "pauses", pauses_json(&v->counters));
     /* `files push` waits for this. */
     json_object_set_new(o, "last_push",
                         json_pack("{s:o, s:b}", "boot_ns", u64_json(s->request_ns), "ok", s->request_ok));

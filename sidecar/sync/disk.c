@@ -172,6 +172,7 @@ struct disk *disk_free(struct disk *disk)
     stage_free(disk->stage);
     disk_stop_watching(disk);
     cache_deinit(&disk->cache);
+    owners_deinit(&disk->owners);
     for (size_t i = 0; i < disk->pattern_count; i++)
         regfree(&disk->patterns[i]);
     free(disk->patterns);

@@ -30,6 +30,7 @@ struct disk_settings {
     const char *directory;         /* for the known manifest and the backups; it is made when needed */
     const struct seal_key *key;
     void (*progress)(void *userdata, uint64_t done_bytes, uint64_t total_bytes); /* of writing; may be NULL */
+    void (*pause)(void *userdata, bool begin);                                   /* for DISK_PAUSE */
     void *userdata;
 };
 
@@ -42,17 +43,19 @@ struct disk *disk_free(struct disk *disk);
 /* ------------------------------------------------------------------ reading */
 
 enum disk_scan_flags {
-    DISK_DURABLE = 1 << 0, /* syncs changed files and directories to the disk, before it reads them */
+    DISK_DURABLE = 1 << 0, /* syncs changed files and directories to the disk */
     DISK_FINAL = 1 << 1,   /* also reads the files whose times cannot show a write through mmap() */
     DISK_WATCH = 1 << 2,   /* disk_take_changes() reports later changes */
     DISK_ACCEPT = 1 << 3,  /* a directory that has vanished, or a mount that has changed, is no fault */
+    DISK_INSTANT = 1 << 4, /* the scan shows one instant of all paths, unless it is unsteady */
+    DISK_PAUSE = 1 << 5,   /* with DISK_INSTANT: calls `pause` around the time in which nothing may change */
 };
 
 /* Begins as zero. */
 struct disk_scan {
     struct manifest manifest;
     struct chunks contents; /* with data: the chunks of its files that @stored lacks */
-    bool unsteady;          /* something kept changing while it was read */
+    bool unsteady;          /* something changed while it was read */
 };
 
 void disk_scan_deinit(struct disk_scan *scan);

@@ -58,12 +58,20 @@ struct dry_run {
     struct sync_problem problem;
 };
 
+/* Names of users and groups, each looked up once. Begins as zero. */
+struct owners {
+    struct owner *items;
+    size_t count;
+};
+
 struct disk {
     struct disk_settings settings;
     regex_t *patterns; /* of ignore_lines */
     size_t pattern_count;
     struct mount_mark scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
+    struct owners owners; /* of the last scan: a paused controller may be the one that knows the names */
+    uint64_t read_bytes;  /* by the last scan */
     struct watches watches;
     struct dry_run dry_run;
     uint64_t *without_acl; /* see disk_xattr.c */
@@ -100,12 +108,6 @@ bool disk_is_own_name(const char *name);
 
 /* Does one of @patterns match @path, or has it such a name? */
 bool disk_excludes(struct disk_list patterns, const char *path);
-
-/* Names of users and groups, each looked up once. Begins as zero. */
-struct owners {
-    struct owner *items;
-    size_t count;
-};
 
 enum owner_kind { OWNER_USER, OWNER_GROUP };
 

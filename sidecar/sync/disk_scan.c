@@ -5,11 +5,12 @@
 #include <time.h>
 
 #include "sync/disk_access.h"
+#include "sync/disk_instant.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-#define READ_TRIES        3
+#define READ_TRIES        3   /* in a survey */
 #define OPEN_TRIES        100 /* of an entry that is replaced between two system calls */
 #define LARGEST_NAMED     3
 #define UNFINISHED_FACTOR 4 /* of the limits: each interrupted apply may have left a snapshot */
@@ -25,7 +26,14 @@ struct large_file {
     char path[SHORT_PATH_SIZE];
 };
 
+/* A scan is one walk that reads. With DISK_INSTANT it is the other three, in their order. */
+enum walk { WALK_READ, WALK_COPY, WALK_COMPARE, WALK_SYNC };
+
 struct scanner {
+    enum walk walk;
+    struct instant instant;
+    bool needs_sync;
+    uint64_t read_bytes;
     struct disk *disk;
     unsigned flags;
     const struct chunks *stored, *old_contents; /* NULL: no contents are kept */
@@ -51,6 +59,8 @@ struct scanner {
 
 /* The entry has become something else: look at it again. It never leaves this file. */
 #define LOOK_AGAIN SYNC_RETRY
+/* Ends WALK_COMPARE. */
+#define DIFFERS SYNC_FAILED
 
 static enum sync_result fail(const struct scanner *s, int error)
 {
@@ -119,6 +129,11 @@ static enum sync_result fail_limit(const struct scanner *s)
 
 static enum sync_result add_entry(struct scanner *s, struct manifest_entry entry, const struct statx *st)
 {
+    entry.path = s->path;
+    if (s->walk == WALK_SYNC)
+        return SYNC_OK;
+    if (s->walk == WALK_COMPARE)
+        return instant_match(&s->instant, s->manifest, &entry, st) ? SYNC_OK : DIFFERS;
     if (!xattr_acl_fits(&s->acl, st))
         return LOOK_AGAIN;
     count(s, st);
@@ -136,7 +151,8 @@ static enum sync_result add_entry(struct scanner *s, struct manifest_entry entry
             return sync_no_memory(s->problem);
         s->survey->stamps[s->manifest->entry_count] = disk_stamp(st);
     }
-    entry.path = s->path;
+    if (s->walk == WALK_COPY && !instant_note(&s->instant, st))
+        return sync_no_memory(s->problem);
     entry.acl = s->acl.text;
     return manifest_add(s->manifest, &entry) ? SYNC_OK : sync_no_memory(s->problem);
 }
@@ -205,7 +221,7 @@ static bool take_from_cache(struct scanner *s, const struct statx *st)
     size_t id_count = manifest_chunk_count(st->stx_size);
 
     if (!cached || ((s->flags & DISK_DURABLE) && !cached->durable) ||
-        ((s->flags & DISK_FINAL) && !times_show_all_writes(s, cached)))
+        ((s->flags & (DISK_FINAL | DISK_INSTANT)) && !times_show_all_writes(s, cached)))
         return false;
     for (size_t i = 0; i < id_count; i++) {
         s->ids[i] = s->disk->cache.ids[cached->first_id + i];
@@ -230,6 +246,19 @@ static int wait_for_writes(int fd)
     return lseek(fd, 0, SEEK_DATA) > 0 && lseek(fd, 0, SEEK_SET) < 0 ? -errno : 0;
 }
 
+static bool name_and_keep(struct scanner *s, const uint8_t *data, size_t size, struct sync_id *ret)
+{
+    return seal_name_chunk(s->disk->settings.key, data, size, ret) &&
+           (!is_needed(s, ret) || chunks_add(&s->contents, ret, data, size));
+}
+
+static bool is_durable(const struct scanner *s, struct stamp stamp)
+{
+    const struct cached *cached = cache_find(&s->disk->cache, &stamp);
+
+    return cached && cached->durable;
+}
+
 /* Reads up to st->stx_size bytes, and lowers that size if the file ends earlier. */
 static int read_chunks(struct scanner *s, int fd, struct statx *st)
 {
@@ -242,8 +271,7 @@ static int read_chunks(struct scanner *s, int fd, struct statx *st)
             return (int)size;
         if ((size_t)size < wanted)
             st->stx_size = at + (size_t)size;
-        if (size > 0 && (!seal_name_chunk(s->disk->settings.key, s->buffer, (size_t)size, id) ||
-                         (is_needed(s, id) && !chunks_add(&s->contents, id, s->buffer, (size_t)size))))
+        if (size > 0 && !name_and_keep(s, s->buffer, (size_t)size, id))
             return -ENOMEM;
     }
     return 0;
@@ -273,6 +301,11 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
     struct stamp stamp = disk_stamp(&st);
     int r = wait_for_writes(fd);
 
+    s->read_bytes += st.stx_size;
+    if (r == 0 && s->walk == WALK_COPY) {
+        r = instant_copy(&s->instant, fd, &st);
+        return r < 0 ? fail(s, r) : add_entry(s, file_entry(s, &st), &st);
+    }
     if (r == 0 && (s->flags & DISK_DURABLE))
         r = disk_sync(fd);
     if (r == 0)
@@ -295,9 +328,31 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
     return add_entry(s, entry, &st);
 }
 
+static enum sync_result compare_file(struct scanner *s, const struct folder *folder, const char *name,
+                                     const struct statx *st)
+{
+    const struct sighting *seen =
+        instant_match(&s->instant, s->manifest, &(struct manifest_entry){.path = s->path}, st);
+
+    return seen && instant_same_bytes(seen, folder, name, s->buffer) ? SYNC_OK : DIFFERS;
+}
+
+static enum sync_result sync_file(const struct scanner *s, const struct folder *folder, const char *name)
+{
+    struct statx st;
+    _cleanup_(closep) int fd = disk_open_file(folder, name, &st);
+    int r = fd < 0 ? fd : disk_sync(fd);
+
+    return r < 0 ? look_again_or_fail(s, r) : SYNC_OK;
+}
+
 static enum sync_result scan_file(struct scanner *s, const struct folder *folder, const char *name,
                                   const struct statx *st, bool last_try)
 {
+    if (s->walk == WALK_COMPARE)
+        return compare_file(s, folder, name, st);
+    if (s->walk == WALK_SYNC)
+        return is_durable(s, disk_stamp(st)) ? SYNC_OK : sync_file(s, folder, name);
     if (!fits(s, st) || (disk_may_read(folder, st) && take_from_cache(s, st)))
         return add_entry(s, file_entry(s, st), st);
     return read_file(s, folder, name, last_try);
@@ -321,7 +376,10 @@ static int sync_directory(struct scanner *s, int fd)
     struct stamp stamp = disk_stamp(&st);
     bool durable = cache_find(&s->disk->cache, &stamp) != NULL;
 
-    if (!durable && (s->flags & DISK_DURABLE)) {
+    if (s->walk == WALK_COMPARE || s->walk == WALK_SYNC)
+        return durable || s->walk == WALK_COMPARE ? 0 : disk_sync(fd);
+    s->needs_sync = s->needs_sync || !durable;
+    if (!durable && (s->flags & DISK_DURABLE) && s->walk == WALK_READ) {
         r = disk_sync(fd);
         durable = r == 0 && cache_can_trust(&stamp, &read_at);
     }
@@ -412,7 +470,8 @@ static enum sync_result scan_entry(struct scanner *s, const struct folder *folde
 
         if (error < 0)
             return error == -ENOENT ? SYNC_OK : fail(s, error);
-        error = xattr_see_acl(s->disk, folder, name, &st, &s->owners, &s->acl);
+        if (s->walk <= WALK_COPY)
+            error = xattr_see_acl(s->disk, folder, name, &st, &s->owners, &s->acl);
         if (error < 0)
             r = look_again_or_fail(s, error);
         else if (depth > 0 && disk_is_mount_point(&st))
@@ -420,7 +479,7 @@ static enum sync_result scan_entry(struct scanner *s, const struct folder *folde
         else if (S_ISDIR(st.stx_mode))
             r = scan_directory(s, folder, name, depth);
         else if (S_ISREG(st.stx_mode))
-            r = scan_file(s, folder, name, &st, attempt >= READ_TRIES);
+            r = scan_file(s, folder, name, &st, !s->survey || attempt >= READ_TRIES);
         else if (S_ISLNK(st.stx_mode))
             r = depth > 0 ? scan_link(s, folder, name) : LOOK_AGAIN;
         else
@@ -456,7 +515,7 @@ static enum sync_result scan_place(struct scanner *s, const struct place *place)
     if (r != SYNC_OK || over_limit(s))
         return r;
     /* The checks have seen a directory, so its absence is no removal. */
-    if (place->exists && S_ISDIR(place->st.stx_mode) &&
+    if (s->walk <= WALK_COPY && place->exists && S_ISDIR(place->st.stx_mode) &&
         (first == s->manifest->entry_count || s->manifest->entries[first].kind != MANIFEST_DIRECTORY))
         return fail(s, -ESTALE);
 
@@ -475,22 +534,71 @@ static enum sync_result check_still_there(struct scanner *s, const struct place 
     return disk_fail(s->problem, -ESTALE, "read", place->path);
 }
 
-static enum sync_result scan_tree(struct scanner *s, const struct tree *tree)
+static enum sync_result walk_tree(struct scanner *s, const struct tree *tree, enum walk walk)
 {
-    struct disk *disk = s->disk;
     enum sync_result r = SYNC_OK;
 
+    s->walk = walk;
     if (s->flags & DISK_WATCH)
-        watches_begin(&disk->watches);
+        watches_begin(&s->disk->watches);
     for (size_t i = 0; r == SYNC_OK && i < tree->count; i++) {
         r = scan_place(s, &tree->places[i]);
         if (r == SYNC_OK)
             r = check_still_there(s, &tree->places[i]);
     }
     if (s->flags & DISK_WATCH)
-        watches_end(&disk->watches, r == SYNC_OK);
-    if (r == SYNC_OK && over_limit(s))
-        r = fail_limit(s);
+        watches_end(&s->disk->watches, r == SYNC_OK);
+    s->flags &= ~(unsigned)DISK_WATCH;
+    return r == SYNC_OK && over_limit(s) ? fail_limit(s) : r;
+}
+
+static enum sync_result hash_copy(struct scanner *s, const struct sighting *seen, struct manifest_entry *file)
+{
+    for (size_t i = 0; i < file->chunk_count; i++) {
+        const uint8_t *data = seen->copy + i * MANIFEST_CHUNK_SIZE;
+
+        instant_release(&s->instant, data);
+        if (!name_and_keep(s, data, manifest_chunk_size(file, i), &file->chunks[i]))
+            return sync_no_memory(s->problem);
+    }
+    if (!is_durable(s, seen->stamp))
+        s->needs_sync = true;
+    else if (!s->unsteady)
+        cache_add(&s->cache, &seen->stamp, true, file->chunks, file->chunk_count);
+    return SYNC_OK;
+}
+
+/* The comparison is made in a pause, too: that may end early, and it does not stop other writers. */
+static enum sync_result read_instant(struct scanner *s, const struct tree *tree)
+{
+    const struct disk_settings *settings = &s->disk->settings;
+
+    if (!instant_init(&s->instant, s->disk->read_bytes))
+        return sync_no_memory(s->problem);
+    if (s->flags & DISK_PAUSE) {
+        s->owners = s->disk->owners;
+        s->disk->owners = (struct owners){0};
+        settings->pause(settings->userdata, true);
+    }
+    enum sync_result r = walk_tree(s, tree, WALK_COPY);
+
+    if (r == SYNC_OK &&
+        (walk_tree(s, tree, WALK_COMPARE) != SYNC_OK || s->instant.compared != s->instant.count))
+        s->unsteady = true;
+    if (s->flags & DISK_PAUSE)
+        settings->pause(settings->userdata, false);
+    for (size_t i = 0; r == SYNC_OK && i < s->instant.count; i++)
+        if (s->instant.sightings[i].copy)
+            r = hash_copy(s, &s->instant.sightings[i], &s->manifest->entries[i]);
+    return r == SYNC_OK && s->needs_sync && (s->flags & DISK_DURABLE) ? walk_tree(s, tree, WALK_SYNC) : r;
+}
+
+static enum sync_result scan_tree(struct scanner *s, const struct tree *tree)
+{
+    struct disk *disk = s->disk;
+    enum sync_result r = s->flags & DISK_INSTANT ? read_instant(s, tree) : walk_tree(s, tree, WALK_READ);
+
+    disk->read_bytes = s->read_bytes;
     if (r == SYNC_OK || s->dry || s->cache.count > disk->cache.count) {
         struct stat_cache old = disk->cache;
 
@@ -509,7 +617,9 @@ static void scanner_freep(struct scanner **s)
         return;
     chunks_deinit(&(*s)->contents);
     cache_deinit(&(*s)->cache);
-    owners_deinit(&(*s)->owners);
+    instant_deinit(&(*s)->instant);
+    owners_deinit(&(*s)->disk->owners);
+    (*s)->disk->owners = (*s)->owners;
     free(*s);
 }
 
@@ -546,30 +656,6 @@ void disk_scan_deinit(struct disk_scan *scan)
     scan->unsteady = false;
 }
 
-/* A file that was read twice has left the chunks of its first reading. */
-static bool drop_unlisted(struct chunks *contents, const struct manifest *manifest)
-{
-    _cleanup_(chunks_deinit) struct chunks listed = {0};
-    _cleanup_(chunks_deinit) struct chunks kept = {0};
-    const struct chunk *chunk = NULL;
-
-    if (contents->count == 0)
-        return true;
-    if (!manifest_list_chunks(manifest, &listed))
-        return false;
-    while ((chunk = chunks_next(contents, chunk)) && chunks_find(&listed, &chunk->id))
-        ;
-    if (!chunk)
-        return true;
-    for (chunk = NULL; (chunk = chunks_next(contents, chunk));)
-        if (chunks_find(&listed, &chunk->id) && !chunks_add(&kept, &chunk->id, chunk->data, chunk->size))
-            return false;
-    chunks_deinit(contents);
-    *contents = kept;
-    kept = (struct chunks){0};
-    return true;
-}
-
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
                            unsigned flags, struct disk_scan *scan, struct sync_problem *ret_problem)
 {
@@ -598,8 +684,6 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
         r = parents_scan(&tree, &s->owners, &manifest, ret_problem);
     if (r == SYNC_OK)
         r = manifest_encode(&manifest, disk->settings.key, ret_problem);
-    if (r == SYNC_OK && !drop_unlisted(&s->contents, &manifest))
-        r = sync_no_memory(ret_problem);
     if (r != SYNC_OK)
         return r;
     disk_scan_deinit(scan);

@@ -38,6 +38,14 @@ bool sync_lineage_contains(const struct sync_lineage *l, struct sync_position po
     return position.epoch == 0 || position.epoch < l->floor;
 }
 
+uint64_t sync_lineage_inherited(const struct sync_lineage *lineage)
+{
+    for (uint32_t i = lineage->count; i > 0; i--)
+        if (lineage->last[i - 1].writer != sync_lineage_end(lineage).writer)
+            return lineage->last[i - 1].number;
+    return 0;
+}
+
 bool sync_restore_pending(const struct sync_stored *s)
 {
     return s->state == SYNC_HEAD_VALID && !s->closed && s->restore.number != 0 &&

@@ -85,6 +85,9 @@ uint32_t sync_writer_of(struct sync_id host);
 void sync_lineage_extend(struct sync_lineage *lineage, struct sync_position position);
 bool sync_lineage_contains(const struct sync_lineage *lineage, struct sync_position position);
 
+/* The snapshot that the last owner took over from another host; 0: none is listed. */
+uint64_t sync_lineage_inherited(const struct sync_lineage *lineage);
+
 bool sync_restore_pending(const struct sync_stored *stored);
 
 /* Is this host the owner, with a record that is neither behind the head nor ahead of it? */

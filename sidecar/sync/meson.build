@@ -2,7 +2,7 @@
 libsync_disk = static_library('sync_disk',
   'chunks.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'seal.c', 'selection.c', 'disk_database.c',
   'disk.c', 'disk_backup.c', 'disk_cache.c', 'disk_check.c', 'disk_known.c', 'disk_lines.c', 'disk_path.c',
-  'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c', 'disk_write.c',
+  'disk_instant.c', 'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c', 'disk_write.c',
   'acl.c', 'busiest.c', 'disk_aside.c', 'disk_dynamic.c', 'disk_parents.c', 'disk_xattr.c', 'review.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])
 sync_disk_dep = declare_dependency(link_with: libsync_disk, include_directories: inc_sidecar,

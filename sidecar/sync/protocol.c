@@ -66,7 +66,7 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
         position.number =
             max_u64(position.number, max_u64(r->sent.number, sync_lineage_end(&r->stored).number)) + 1;
         step.head.root = p->scan.root;
-        step.head.torn = !p->scan.steady;
+        step.head.torn = !p->scan.whole;
     }
     step.head.owner = r->host;
     sync_lineage_extend(&step.head.lineage, position);
@@ -114,10 +114,18 @@ static struct sync_step stage(const struct sync_protocol *p)
 static struct sync_step store_rest(struct sync_protocol *p)
 {
     if (p->start.phase != SYNC_START_SCANNED)
-        return (struct sync_step){.kind = SYNC_SCAN, .paths = SYNC_PATHS_OF_HEAD, .final = true};
+        return (struct sync_step){
+            .kind = SYNC_SCAN, .paths = SYNC_PATHS_OF_HEAD, .instant = true, .final = true};
     bool differs = !sync_id_equal(&p->scan.root, &p->stored.head.root) || p->scan.new_bytes != 0;
 
     return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, differs));
+}
+
+static void allow_start(struct sync_protocol *p)
+{
+    if (p->stored.head.torn && p->start.torn.reason[0])
+        protocol_alarm(p, SYNC_NOTE_TORN, &p->start.torn);
+    answer_order(p, true);
 }
 
 /* An older snapshot may lack some paths. So the head is applied first, unless it is damaged. */
@@ -143,7 +151,7 @@ static struct sync_step plan_start(struct sync_protocol *p)
     else if (t->plan == SYNC_PLAN_SEED || t->plan == SYNC_PLAN_RESEED)
         t->phase = SYNC_START_READY;
     else
-        answer_order(p, true);
+        allow_start(p);
     return NOTHING;
 }
 
@@ -163,6 +171,7 @@ static struct sync_step finish_start(struct sync_protocol *p)
                                   .paths = own_files ? SYNC_PATHS_CONFIGURED : stage(p).paths,
                                   .seeds = t->plan == SYNC_PLAN_SEED || t->restoring,
                                   .verify = own_files || t->head_damaged,
+                                  .instant = true,
                                   .final = true};
     struct sync_step step = protocol_make_commit(p, t->plan, own_files || t->restoring);
 

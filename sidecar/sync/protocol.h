@@ -16,6 +16,7 @@
 #include "core/message.h"
 #include "sync/head.h"
 #include "sync/pace.h"
+#include "sync/pause.h"
 #include "sync/status.h"
 
 enum sync_step_kind {
@@ -48,6 +49,8 @@ struct sync_step {
     struct sync_id root;   /* STAGE */
     enum sync_paths paths; /* STAGE, SCAN */
     bool final;            /* SCAN: it must miss nothing */
+    bool instant;          /* SCAN: find out whether it shows one instant */
+    bool pause;            /* SCAN: ask for a pause of the controller */
     bool verify;           /* SCAN: first find the damaged chunks, so that they are stored again */
     bool seeds;            /* SCAN: accept what has vanished. COMMIT: may open a closed head */
     bool snapshot;         /* COMMIT */
@@ -60,11 +63,12 @@ struct sync_step {
 
 struct sync_outcome {
     enum sync_result result;
-    struct sync_problem problem; /* unless SYNC_OK */
+    struct sync_problem problem; /* unless SYNC_OK. After the STAGE of a torn head: its alarm */
     struct sync_stored stored;   /* READ */
     bool changes;                /* STAGE: APPLY has work */
     struct sync_id root;         /* SCAN */
-    bool unsteady;               /* SCAN: something kept changing */
+    bool unsteady;               /* SCAN: something changed meanwhile */
+    struct sync_pause pause;     /* SCAN */
     bool watched;                /* SCAN: later changes will be passed on */
     uint64_t new_bytes;          /* SCAN: what a commit would send */
     bool wants_prune;            /* COMMIT */
@@ -92,18 +96,29 @@ struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
     bool restoring, restore_failed, head_damaged;
+    struct sync_problem torn;       /* the alarm for a start on the staged snapshot */
     bool storing_rest, rest_stored; /* the files that a partial restore keeps */
+};
+
+/* The scans of one push that looked for an instant. */
+struct sync_tries {
+    unsigned all, unsteady; /* unsteady: in a row */
+    unsigned missed_pauses, held_pauses;
+    enum sync_pause_result last_pause;
 };
 
 struct sync_scan {
     uint64_t due_ns, began_ns, rested_ns; /* rested: no change causes a scan before */
     uint64_t change_ns; /* the first change that was passed on since the last scan; 0: none */
-    uint64_t first_ns;  /* the first scan of this push; 0: none */
+    uint64_t first_ns;  /* since when this push looks for an instant; 0: it does not */
     struct sync_id root;
     uint64_t new_bytes;
     bool has_all_paths;
-    bool fresh;  /* it has not been acted on */
-    bool steady; /* the scan before it found the same */
+    bool fresh;   /* it has not been acted on */
+    bool whole;   /* it shows one instant */
+    bool settled; /* the scan before it found the same */
+    struct sync_tries tries;
+    uint64_t pause_allowed_ns;
 };
 
 /* The check whether a start would work. */

@@ -67,6 +67,7 @@ struct sync_step protocol_make_commit(const struct sync_protocol *p, enum sync_p
 struct sync_step protocol_send_commit(struct sync_protocol *p, struct sync_step step);
 
 /* protocol_push.c */
+void protocol_count_try(struct sync_protocol *p, const struct sync_step *scan, const struct sync_outcome *o);
 struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, bool allowed);
 struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch);
 struct sync_step protocol_take_over_if_equal(struct sync_protocol *p);

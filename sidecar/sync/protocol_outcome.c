@@ -228,7 +228,7 @@ static void apply_scan(struct sync_protocol *p, const struct sync_step *step, co
     uint64_t took_ns = p->now_ns - began_ns;
     uint64_t every_ns = o->watched ? max_u64(2 * SYNC_S, 400 * took_ns) : max_u64(SYNC_S / 2, 50 * took_ns);
 
-    c->steady = !o->unsteady && (preparing(p) || sync_id_equal(&c->root, &o->root));
+    protocol_count_try(p, step, o);
     c->root = o->root;
     c->new_bytes = o->new_bytes;
     c->has_all_paths = step->paths == SYNC_PATHS_CONFIGURED;
@@ -302,7 +302,10 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         apply_check(p, &no_problem);
         p->start.phase = preparing(p) ? SYNC_START_READY : SYNC_START_PLAN;
         break;
-    case SYNC_STAGE: p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY; break;
+    case SYNC_STAGE:
+        p->start.torn = o->problem;
+        p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY;
+        break;
     case SYNC_APPLY:
         p->start.phase = SYNC_START_READY;
         p->notes |= p->start.restoring ? 0 : 1u << SYNC_NOTE_APPLIED;
@@ -374,6 +377,8 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 
     p->step_began_ns = began_ns;
     p->now_ns = now_ns;
+    if (o->result != SYNC_OK) /* the time of an outage is no time in which the files kept changing */
+        p->scan.first_ns = 0;
     if (o->result == SYNC_OK) {
         apply_success(p, step, o, began_ns);
     } else if (o->result == SYNC_RETRY || step->kind == SYNC_READ) {

@@ -2,7 +2,12 @@
 #include "sync/protocol_internal.h"
 #include "util/macro.h"
 
-#define TORN_AFTER_NS SYNC_S
+#define TORN_AFTER_NS       SYNC_S
+#define TRIES_TO_SETTLE     2
+#define TRIES_WITHOUT_PAUSE 3
+#define HELD_PAUSES_MAX     2               /* then the writer is not the controller */
+#define MISSED_PAUSES_MAX   3               /* then the operator is told */
+#define TRY_EVERY_NS        (500 * SYNC_MS) /* while a pause must wait */
 
 static const struct sync_problem foreign_files = {
     "The controller runs here on files that differ from the stored ones, so nothing is stored",
@@ -11,6 +16,21 @@ static const struct sync_problem too_fast = {
     "The synced files change faster than 128 KB/s, so pushes are delayed",
     "Exclude logs and caches with sync_exclude, never a database's journal or WAL. galera-lease files shows "
     "what changes"};
+static const struct sync_problem too_slow = {
+    "The synced files keep changing, and were not read within a pause of the controller, so pushes are "
+    "delayed",
+    "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};
+
+/* The controller has stopped before a task. So the sidecar says at once that nothing can be paused. */
+static uint64_t pause_allowed_ns(const struct sync_protocol *p)
+{
+    return task_open(p) ? 0 : p->scan.pause_allowed_ns;
+}
+
+static bool needs_pause(const struct sync_scan *c)
+{
+    return c->first_ns != 0 && c->tries.unsteady >= TRIES_WITHOUT_PAUSE;
+}
 
 static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_plan plan)
 {
@@ -22,6 +42,8 @@ static struct sync_step scan_if_due(const struct sync_protocol *p, enum sync_pla
                               .paths = all ? SYNC_PATHS_CONFIGURED : SYNC_PATHS_OF_HEAD,
                               .seeds = plan == SYNC_PLAN_SEED,
                               .verify = p->verify || (plan != SYNC_PLAN_KEEP && p->scan.first_ns == 0),
+                              .instant = p->scan.first_ns != 0,
+                              .pause = needs_pause(&p->scan) && p->now_ns >= pause_allowed_ns(p),
                               .final = p->flush_ns != 0};
 }
 
@@ -32,6 +54,58 @@ static struct sync_step scan_again(struct sync_protocol *p, uint64_t at_ns)
     return NOTHING;
 }
 
+void protocol_count_try(struct sync_protocol *p, const struct sync_step *scan, const struct sync_outcome *o)
+{
+    struct sync_scan *c = &p->scan;
+    struct sync_tries *t = &c->tries;
+
+    c->whole = scan->instant && !o->unsteady;
+    c->settled = sync_id_equal(&c->root, &o->root);
+    t->all++;
+    t->unsteady = o->unsteady ? t->unsteady + 1 : 0;
+    t->missed_pauses += o->pause.result == SYNC_PAUSE_MISSED;
+    t->held_pauses += o->pause.result == SYNC_PAUSE_HELD;
+    t->last_pause = o->pause.result;
+    if (o->pause.length_ns != 0)
+        c->pause_allowed_ns = p->now_ns + sync_pause_gap_ns(o->pause.length_ns);
+}
+
+/* A whole older head is better than a torn new one, as long as a later pause may help (R23). */
+static bool is_worth_storing(const struct sync_protocol *p)
+{
+    const struct sync_scan *c = &p->scan;
+
+    if (c->whole) /* an edit of several steps may be about to end */
+        return c->settled || c->tries.all >= TRIES_TO_SETTLE;
+    if (c->tries.last_pause == SYNC_PAUSE_HELD)
+        return c->tries.held_pauses >= HELD_PAUSES_MAX && p->now_ns - c->first_ns >= TORN_AFTER_NS;
+    return c->tries.last_pause == SYNC_PAUSE_IMPOSSIBLE && p->now_ns - c->first_ns >= TORN_AFTER_NS;
+}
+
+static struct sync_step try_again(struct sync_protocol *p)
+{
+    struct sync_scan *c = &p->scan;
+
+    if (c->tries.last_pause == SYNC_PAUSE_MISSED && c->tries.missed_pauses >= MISSED_PAUSES_MAX) {
+        protocol_mark_blocked(p, &too_slow);
+        p->rate_limited = true; /* a planned stop would store them */
+        if (!task_open(p))
+            protocol_end_flush(p, false);
+    }
+    if (needs_pause(c) && pause_allowed_ns(p) > p->now_ns) {
+        c->rested_ns = min_u64(pause_allowed_ns(p), p->now_ns + TRY_EVERY_NS);
+        return scan_again(p, c->rested_ns);
+    }
+    return scan_again(p, p->flush_ns != 0 ? p->now_ns : p->now_ns + SETTLE_NS);
+}
+
+/* Equal files make our own torn snapshot whole. They prove nothing if we have written them from it. */
+static bool head_may_become_whole(const struct sync_protocol *p)
+{
+    return p->stored.head.torn && head_position(p).number != sync_lineage_inherited(&p->stored.head.lineage);
+}
+
+/* The first scan finds a change, and its cost. Once the pace allows that, later scans look for an instant. */
 struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, bool allowed)
 {
     struct sync_scan *c = &p->scan;
@@ -40,18 +114,21 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
 
     if (!c->fresh)
         return scan_if_due(p, plan);
-    if (same && !(p->stored.head.torn && c->steady && allowed)) {
+    if (same && !(head_may_become_whole(p) && allowed)) {
         protocol_mark_stored(p);
         return NOTHING;
     }
     if (!same && p->unstored_since_ns == 0)
         p->unstored_since_ns = c->began_ns;
-    if (!allowed)
+    if (!allowed) {
+        c->first_ns = 0;
+        if (!p->order.stalled) /* a busy start must not keep us busy, too */
+            c->rested_ns = p->now_ns + SYNC_S;
         return scan_again(p, LEASE_NEVER);
-    if (c->first_ns == 0)
-        c->first_ns = c->began_ns;
-    if (!c->steady && p->now_ns - c->first_ns < TORN_AFTER_NS)
-        return scan_again(p, p->flush_ns != 0 ? p->now_ns : p->now_ns + SETTLE_NS);
+    }
+    if (c->first_ns != 0)
+        return is_worth_storing(p) ? protocol_send_commit(p, protocol_make_commit(p, plan, true))
+                                   : try_again(p);
     uint64_t allowed_ns = pace_allowed_ns(&p->pace, c->new_bytes, p->now_ns);
 
     if (!urgent && allowed_ns > p->now_ns) {
@@ -60,7 +137,9 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
         c->due_ns = c->rested_ns = allowed_ns;
         return scan_again(p, c->rested_ns);
     }
-    return protocol_send_commit(p, protocol_make_commit(p, plan, true));
+    c->first_ns = c->began_ns;
+    c->tries = (struct sync_tries){0};
+    return try_again(p);
 }
 
 static struct sync_step prove_snapshot(struct sync_protocol *p)

@@ -13,6 +13,9 @@ struct sync_snapshot {
 
 enum retention { RETENTION_DROP, RETENTION_IF_ROOM, RETENTION_KEEP };
 
+/* The number of the newest whole snapshot up to @number; 0: none. @snapshots: the newest first. */
+uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t count, uint64_t number);
+
 /*
  * Always keeps the head, the proven snapshot, a requested one and @candidate. Wants the newest ten, and the
  * newest of each of the last 24 hours and 7 days in which there was one. @snapshots: the newest first.

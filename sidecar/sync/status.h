@@ -33,6 +33,7 @@ enum sync_note {
     SYNC_NOTE_REGRESSION,
     SYNC_NOTE_FAILED,
     SYNC_NOTE_OLD,
+    SYNC_NOTE_TORN,
     SYNC_NOTES
 };
 
@@ -81,7 +82,7 @@ static inline const char *sync_note_name(enum sync_note note)
 {
     static const char *const names[SYNC_NOTES] = {"files-applied", "files-seeded",   "files-restored",
                                                   "files-kept",    "files-unstored", "files-regression",
-                                                  "files-failed",  "files-old"};
+                                                  "files-failed",  "files-old",      "files-torn"};
 
     return names[note];
 }

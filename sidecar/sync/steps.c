@@ -1,5 +1,6 @@
 #include "sync/steps.h"
 
+#include <inttypes.h>
 #include <time.h>
 
 #include "sync/local.h"
@@ -7,6 +8,7 @@
 #include "sync/selection.h"
 #include "sync/store_internal.h"
 #include "util/clocks.h"
+#include "util/format.h"
 
 /* The paths of a step. */
 struct path_list {
@@ -94,10 +96,11 @@ static enum sync_result list_sound_chunks(struct steps *s, struct sync_problem *
     return SYNC_OK;
 }
 
-static enum sync_result scan_once(struct steps *s, const struct sync_step *step, struct sync_problem *problem)
+static enum sync_result scan_once(struct steps *s, const struct sync_step *step, unsigned more_flags,
+                                  struct sync_problem *problem)
 {
-    unsigned flags =
-        DISK_DURABLE | DISK_WATCH | (step->final ? DISK_FINAL : 0) | (step->seeds ? DISK_ACCEPT : 0);
+    unsigned flags = DISK_DURABLE | DISK_WATCH | (step->final ? DISK_FINAL : 0) |
+                     (step->seeds ? DISK_ACCEPT : 0) | more_flags;
     struct path_list paths;
     enum sync_result r = choose_paths(s, step->paths, &paths, problem);
 
@@ -133,18 +136,20 @@ static enum sync_result scan(struct steps *s, const struct sync_step *step, cons
                              struct sync_outcome *o)
 {
     const struct manifest *m = &s->scan.manifest;
-    enum sync_result r = scan_once(s, step, &o->problem);
+    unsigned instant = (step->instant ? DISK_INSTANT : 0) | (step->pause ? DISK_PAUSE : 0);
+    enum sync_result r = scan_once(s, step, step->verify ? 0 : instant, &o->problem);
 
     if (r == SYNC_OK && step->verify)
         r = store_verify(&s->store, m, &s->damaged, &o->problem);
-    if (r == SYNC_OK && step->verify && s->damaged.count > 0)
-        r = scan_once(s, step, &o->problem);
+    if (r == SYNC_OK && step->verify && (s->damaged.count > 0 || instant))
+        r = scan_once(s, step, instant, &o->problem);
     if (r == SYNC_OK)
         r = take_head_if_equal(s, step, record, &o->problem);
     if (r != SYNC_OK)
         return r;
     o->root = m->root;
     o->unsteady = s->scan.unsteady;
+    o->pause = step->pause ? s->pause : (struct sync_pause){0};
     o->watched = disk_watches_all(s->disk);
     o->new_bytes = s->scan.contents.bytes + s->scan.contents.count * STORE_ROW_BYTES;
     for (const struct chunk *c = NULL; (c = chunks_next(&m->pages, c));)
@@ -190,6 +195,28 @@ static enum sync_result check_head(struct steps *s, struct sync_problem *problem
     return r == SYNC_OK ? disk_recheck_apply(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
+static enum sync_result describe_torn_head(struct steps *s, struct sync_problem *ret)
+{
+    static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
+    uint64_t head = sync_lineage_end(&s->store.stored.head.lineage).number;
+    size_t count;
+    enum sync_result r = store_list_snapshots(&s->store, list, &count, ret);
+
+    if (r != SYNC_OK)
+        return r;
+    uint64_t whole = retention_last_whole(list, count, head);
+
+    if (whole == 0)
+        sync_fail(ret, "Check the controller's data",
+                  "Snapshot %" PRIu64 " is torn, and no whole one is stored", head);
+    else
+        sync_fail(ret,
+                  FORMAT(SYNC_TEXT_SIZE,
+                         "If the controller's data is damaged: galera-lease files restore %" PRIu64, whole),
+                  "Snapshot %" PRIu64 " is torn. The last whole snapshot is %" PRIu64, head, whole);
+    return SYNC_OK;
+}
+
 static enum sync_result stage(struct steps *s, const struct sync_step *step, struct sync_outcome *o)
 {
     const struct chunk_source source = store_source(&s->store);
@@ -210,6 +237,8 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
                        (struct disk_backup){step->epoch, step->backup_all}, &changes, &s->kept, &o->problem);
     s->remembered = (struct sync_id){0};
     o->changes = changes > 0;
+    if (r == SYNC_OK && is_head && s->store.stored.head.torn)
+        r = describe_torn_head(s, &o->problem);
     return r;
 }
 

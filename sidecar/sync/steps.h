@@ -13,7 +13,8 @@ struct steps {
     const char *state_dir;
     uint64_t seed_id; /* of the seed that the protocol has */
 
-    struct disk_kept kept; /* of the last step */
+    struct disk_kept kept;   /* of the last step */
+    struct sync_pause pause; /* the disk's function `pause` sets it */
 
     struct manifest head, staged;
     struct disk_scan scan;

@@ -151,6 +151,17 @@ int manager_get_active_state(struct manager *m, const char *unit, char ret[MANAG
     return r < 0 ? r : 0;
 }
 
+int manager_has_frozen(struct manager *m, const char *unit)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    const char *state = "";
+    int r = get_property(m, unit, "FreezerState", &reply);
+
+    if (r >= 0)
+        r = sd_bus_message_read(reply, "v", "s", &state);
+    return r < 0 ? r : strcmp(state, "frozen") == 0 || strcmp(state, "freezing") == 0;
+}
+
 int manager_has_job(struct manager *m, const char *unit)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;

@@ -35,6 +35,9 @@ unsigned manager_get_version(struct manager *manager);
 
 int manager_get_active_state(struct manager *manager, const char *unit, char ret[MANAGER_STATE_SIZE]);
 
+/* 1: `systemctl freeze` applies to @unit. */
+int manager_has_frozen(struct manager *manager, const char *unit);
+
 /* 1: a job of @unit is queued or runs. */
 int manager_has_job(struct manager *manager, const char *unit);
 

@@ -58,9 +58,11 @@ def verdict(kind, directory):
         return str(error)
 
 
-def sqlite_commits(directory, megabytes):
+def sqlite_commits(directory, megabytes, rate):
     db = sqlite3.connect(directory / "app.db", isolation_level=None)
     db.execute("PRAGMA wal_autocheckpoint = 50")  # only a checkpoint changes both files
+    if rate > 1000:  # more than most disks can sync
+        db.execute("PRAGMA synchronous = OFF")
     while True:
         db.execute("UPDATE job SET due = random() WHERE id = ?", [random.randint(1, megabytes * ROWS_PER_MB)])
         yield
@@ -82,7 +84,10 @@ def run(kind, directory, megabytes, rate, report):
     if not any(directory.glob("*")):
         create(kind, directory, megabytes)
     print("found", verdict(kind, directory), file=report, flush=True)
-    work = sqlite_commits(directory, megabytes) if kind in SQLITE else pair_commits(directory, kind == "mmap")
+    if kind in SQLITE:
+        work = sqlite_commits(directory, megabytes, rate)
+    else:
+        work = pair_commits(directory, kind == "mmap")
     count, gap = 0, 0.0
     last = reported = due = time.monotonic()
     for _ in work:

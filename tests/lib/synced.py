@@ -106,12 +106,13 @@ def mark_as_seed(member):
     (member.state / "files/seed").write_text("new 0\n")
 
 
-def start_synced(first, *others):
-    """`first` seeds and leads. The others could take over."""
+def start_synced(first, *others, busy=False):
+    """`first` seeds and leads. The others could take over. `busy` files are never all stored."""
     first.group.init()
     mark_as_seed(first)
     start_leader(first)
-    wait_state(first, "stored")
+    if not busy:
+        wait_state(first, "stored")
     for m in others:
         start_follower(m)
     for m in others:

@@ -143,6 +143,12 @@ static bool scan(struct world *w, struct host *h, unsigned phase)
         k->outcome.new_bytes += must_send(k, &k->seen, i) ? 4096 : 0;
     }
     k->outcome.root = tree_root(&k->scanned);
+    k->outcome.unsteady = k->step.instant && k->scanned_generation != f->disk.generation;
+    if (k->step.pause) /* the writer goes on, so each answer is tried with and without a change */
+        k->outcome.pause =
+            k->protocol.order.task != LEASE_FILES_NONE || h->index % 2 == 0
+                ? (struct sync_pause){.result = SYNC_PAUSE_IMPOSSIBLE}
+                : (struct sync_pause){random_chance(w, 20) ? SYNC_PAUSE_MISSED : SYNC_PAUSE_HELD, 10 * MS};
     k->outcome.watched = k->watches;
     if (!k->step.seeds && k->outcome.new_bytes == 0 &&
         sync_id_equal(&k->outcome.root, &k->read.row.head.root))

@@ -122,6 +122,8 @@ static void test_retention(void **state)
 
 /* ------------------------------------------------------------------ one host */
 
+#define BUSY_NS (10 * MS) /* such a writer disturbs each scan */
+
 static struct host {
     struct sync_protocol p;
     struct sync_stored db;
@@ -129,6 +131,9 @@ static struct host {
     uint64_t now_ns, change_every_ns, changed_ns, new_bytes, sent_bytes;
     unsigned commits, scans, backups;
     bool unreachable, backup_fails;
+    struct sync_pause pause; /* the answer to a request */
+    unsigned pauses, torn_commits;
+    bool outside_writer;
 } t;
 
 static void change(void)
@@ -152,8 +157,15 @@ static void perform(const struct sync_step *step)
         t.db.state = SYNC_HEAD_VALID;
         t.sent_bytes += step->snapshot ? t.new_bytes : 0;
         t.commits++;
+        t.torn_commits += step->snapshot && step->head.torn;
     } else if (step->kind == SYNC_STAGE) {
         t.disk = step->root;
+        o.problem = t.db.head.torn ? (struct sync_problem){"torn", "restore"} : o.problem;
+    } else if (step->kind == SYNC_SCAN) {
+        o.pause = step->pause ? t.pause : o.pause;
+        o.unsteady = t.change_every_ns == BUSY_NS && (o.pause.result != SYNC_PAUSE_HELD || t.outside_writer);
+        t.pauses += step->pause;
+        t.now_ns += o.pause.length_ns;
     }
     o.new_bytes = sync_id_equal(&t.disk, &t.db.head.root) ? 0 : t.new_bytes;
     t.scans += step->kind == SYNC_SCAN;
@@ -194,6 +206,7 @@ static int lead(void **state)
 {
     (void)state;
     t = (struct host){.db = {.epoch = 5}, .disk = {{1}}, .now_ns = S, .new_bytes = 100};
+    t.pause.result = SYNC_PAUSE_IMPOSSIBLE;
     protocol_init(&t.p, &(struct sync_record){.host = {{1}}}, 60 * S);
     protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .epoch = 4});
     order(LEASE_FILES_PREPARE, 5, false);
@@ -212,20 +225,20 @@ static void other_leads(uint64_t epoch)
                         (struct sync_position){epoch, head_number() + 1, sync_writer_of(t.db.head.owner)});
 }
 
-static void test_snapshot_needs_two_identical_scans(void **state)
+static void test_single_change_needs_two_scans_and_no_pause(void **state)
 {
     (void)state;
     change();
     run(100 * MS);
     assert_true(t.scans == 1 && t.commits == 0);
     run(100 * MS);
-    assert_true(t.scans == 2 && t.commits == 1 && !t.db.head.torn);
+    assert_true(t.scans == 2 && t.commits == 1 && t.pauses == 0 && !t.db.head.torn);
 }
 
 static void test_constant_change_is_stored_as_torn_after_a_second(void **state)
 {
     (void)state;
-    t.change_every_ns = 10 * MS;
+    t.change_every_ns = BUSY_NS;
     run(S);
     assert_int_equal(t.commits, 0);
     run(250 * MS);
@@ -300,6 +313,94 @@ static void test_fast_writer_raises_one_alarm(void **state)
     assert_int_equal(count_alarms(100), 1);
 }
 
+static void test_no_pause_while_reading_again_helps(void **state)
+{
+    (void)state;
+    t.change_every_ns = 30 * MS;
+    run(20 * S);
+    assert_true(t.commits >= 10 && t.torn_commits == 0 && t.pauses == 0);
+}
+
+static void test_pauses_take_a_twentieth_of_the_time(void **state)
+{
+    (void)state;
+    t.change_every_ns = BUSY_NS;
+    t.pause = (struct sync_pause){SYNC_PAUSE_HELD, 150 * MS};
+    run(30 * S);
+    assert_in_range(t.pauses, 9, 10);
+    assert_true(t.commits >= 9 && t.torn_commits == 0);
+}
+
+static void test_delayed_push_gets_all_its_tries(void **state)
+{
+    (void)state;
+    t.new_bytes = 8 << 20;
+    t.change_every_ns = BUSY_NS;
+    t.pause = (struct sync_pause){SYNC_PAUSE_HELD, 10 * MS};
+    run(600 * S);
+    assert_int_equal(t.torn_commits, 0);
+    assert_int_equal(t.pauses, head_number() - 1);
+}
+
+static void test_missed_pause_keeps_the_whole_head(void **state)
+{
+    struct sync_status status;
+
+    (void)state;
+    t.change_every_ns = BUSY_NS;
+    t.pause = (struct sync_pause){SYNC_PAUSE_MISSED, 200 * MS};
+    assert_int_equal(count_alarms(100), 1);
+    assert_int_equal(head_number(), 1);
+    protocol_status(&t.p, &status);
+    assert_true(status.state == SYNC_STATE_UNSTORED && !status.push_fails);
+    t.pause.result = SYNC_PAUSE_HELD;
+    run(5 * S);
+    assert_true(head_number() > 1 && t.torn_commits == 0);
+}
+
+static void test_outside_writer_gives_a_torn_snapshot(void **state)
+{
+    (void)state;
+    t.change_every_ns = BUSY_NS;
+    t.outside_writer = true;
+    t.pause = (struct sync_pause){SYNC_PAUSE_HELD, 100 * MS};
+    run(3 * S);
+    assert_true(t.pauses == 2 && t.torn_commits == 1);
+}
+
+static void test_applied_torn_snapshot_stays_torn(void **state)
+{
+    (void)state;
+    order(LEASE_FILES_NONE, 0, false);
+    other_leads(6);
+    t.db.head.torn = true;
+    t.db.epoch = 7;
+    t.db.other_holder = false;
+    order(LEASE_FILES_PREPARE, 7, false);
+    assert_true(t.p.answered_ok && (t.p.notes >> SYNC_NOTE_TORN & 1));
+    order(LEASE_FILES_NONE, 7, true);
+    run(200 * S);
+    assert_true(head_number() == 2 && t.db.head.torn && t.db.head.proven == 0);
+}
+
+/* Another host took over snapshot 20. Only 4, 5, 21 and 22 are whole. */
+static void test_last_whole_snapshots_are_kept(void **state)
+{
+    static struct sync_snapshot list[40];
+    struct sync_stored stored = {.state = SYNC_HEAD_VALID};
+    enum retention kept[40];
+
+    (void)state;
+    sync_lineage_extend(&stored.head.lineage, (struct sync_position){1, 20, 1});
+    sync_lineage_extend(&stored.head.lineage, (struct sync_position){2, 30, 2});
+    sync_lineage_extend(&stored.head.lineage, (struct sync_position){3, 40, 2});
+    for (uint64_t n = 1; n <= 40; n++)
+        list[40 - n] = (struct sync_snapshot){n, true, {.torn = n != 4 && n != 5 && n != 21 && n != 22}};
+    retention_choose(list, 40, &stored, 0, kept);
+    for (uint64_t n = 1; n <= 40; n++)
+        assert_int_equal(kept[40 - n] == RETENTION_KEEP, n == 5 || n == 22 || n == 40);
+}
+
 /* On a node that lags, a prune would take the head's chunks for unused ones. */
 static void test_new_connection_begins_with_a_causal_read(void **state)
 {
@@ -317,7 +418,7 @@ static void test_whole_snapshot_is_proven_by_a_healthy_minute(void **state)
     run(50 * S);
     order(LEASE_FILES_NONE, 5, false);
     order(LEASE_FILES_NONE, 5, true);
-    t.change_every_ns = 10 * MS;
+    t.change_every_ns = BUSY_NS;
     run(55 * S);
     assert_int_equal(t.db.head.proven, 0);
     run(10 * S);
@@ -470,12 +571,19 @@ int main(void)
         cmocka_unit_test(test_lineage_forgets_the_oldest_starts),
         cmocka_unit_test(test_interrupted_apply_is_an_unfinished_start),
         cmocka_unit_test(test_retention),
-        cmocka_unit_test_setup(test_snapshot_needs_two_identical_scans, lead),
+        cmocka_unit_test_setup(test_single_change_needs_two_scans_and_no_pause, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
         cmocka_unit_test_setup(test_rate_is_limited_but_not_for_a_flush, lead),
         cmocka_unit_test_setup(test_change_is_stored_as_soon_as_a_stall_ends, lead),
         cmocka_unit_test_setup(test_snapshot_above_the_burst_is_stored, lead),
         cmocka_unit_test_setup(test_fast_writer_raises_one_alarm, lead),
+        cmocka_unit_test_setup(test_no_pause_while_reading_again_helps, lead),
+        cmocka_unit_test_setup(test_pauses_take_a_twentieth_of_the_time, lead),
+        cmocka_unit_test_setup(test_delayed_push_gets_all_its_tries, lead),
+        cmocka_unit_test_setup(test_missed_pause_keeps_the_whole_head, lead),
+        cmocka_unit_test_setup(test_outside_writer_gives_a_torn_snapshot, lead),
+        cmocka_unit_test_setup(test_applied_torn_snapshot_stays_torn, lead),
+        cmocka_unit_test_setup(test_last_whole_snapshots_are_kept, lead),
         cmocka_unit_test_setup(test_new_connection_begins_with_a_causal_read, lead),
         cmocka_unit_test_setup(test_whole_snapshot_is_proven_by_a_healthy_minute, lead),
         cmocka_unit_test_setup(test_lost_snapshot_does_not_become_the_proven_one, lead),

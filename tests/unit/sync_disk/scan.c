@@ -141,23 +141,127 @@ static void rewrite(int fd)
     }
 }
 
-static void test_file_that_changes_is_read_again(void **state)
+static void test_file_that_changes_is_unsteady(void **state)
 {
     (void)state;
     put("live/file", "1");
     put("live/vanishes", "2");
     t.on_sync = rewrite;
-    rewrites_left = 2;
-    assert_ok(scan(DISK_DURABLE));
-    assert_false(t.scan.unsteady);
-    assert_int_equal(scanned("live/file")->size, 3);
-    assert_null(scanned("live/vanishes"));
-    assert_int_equal(t.scan.contents.count, 1);
-
-    put("live/file", "1");
-    rewrites_left = 1000;
+    rewrites_left = 1;
     assert_ok(scan(DISK_DURABLE));
     assert_true(t.scan.unsteady);
+    assert_null(scanned("live/vanishes"));
+}
+
+/* Runs once, when the first walk has copied the last file, live/z. */
+static void (*after_copy)(void);
+static const char *disturbance;
+static char *mapped;
+
+int __real_instant_copy(void *instant, int fd, struct statx *st);
+int __wrap_instant_copy(void *instant, int fd, struct statx *st);
+
+int __wrap_instant_copy(void *instant, int fd, struct statx *st)
+{
+    int r = __real_instant_copy(instant, fd, st);
+
+    if (after_copy && st->stx_ino == status_of("live/z").st_ino) {
+        after_copy();
+        after_copy = NULL;
+    }
+    return r;
+}
+
+static void run_disturbance(void)
+{
+    shell("%s", disturbance);
+}
+
+static bool instant_survives(void (*action)(void))
+{
+    put("live/z", "changed");
+    after_copy = action;
+    assert_ok(scan(DISK_INSTANT | DISK_DURABLE));
+    assert_true(!after_copy);
+    return !t.scan.unsteady;
+}
+
+static void test_instant_covers_the_whole_tree(void **state)
+{
+    static const char *const changes[] = {"echo 2 >live/a",
+                                          "chmod 600 live/a",
+                                          "touch live/d/new",
+                                          "rm live/d/new",
+                                          "touch live/d/brief; rm live/d/brief",
+                                          "ln -sf b live/link",
+                                          "touch first",
+                                          "rm first",
+                                          "echo >>live/z"};
+
+    (void)state;
+    shell("echo 1 >live/a; mkdir live/d; ln -s a live/link; touch live/a.log");
+    t.settings.excludes = LIST("*.log");
+    sync_paths(LIST("first", "live"));
+    for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
+        let_times_age();
+        assert_ok(scan(DISK_DURABLE));
+        disturbance = "echo >>live/a.log";
+        assert_true(instant_survives(run_disturbance));
+        disturbance = changes[i];
+        assert_false(instant_survives(run_disturbance));
+    }
+}
+
+static void write_mapped(void)
+{
+    mapped[0]++;
+}
+
+/* On tmpfs no time shows these writes. Coarse times hide a write() in the same way. */
+static void test_instant_does_not_rely_on_times(void **state)
+{
+    (void)state;
+    mount_tmpfs("live", "size=1m");
+    put("live/a", "one");
+
+    _cleanup_(closep) int fd = open("live/a", O_RDWR | O_CLOEXEC);
+
+    mapped = mmap(NULL, 3, PROT_WRITE, MAP_SHARED, fd, 0);
+    write_mapped();
+    let_times_age();
+    assert_ok(scan(DISK_DURABLE));
+    assert_true(instant_survives(NULL));
+    assert_false(instant_survives(write_mapped));
+    munmap(mapped, 3);
+}
+
+static void count_pause(void *userdata, bool begin)
+{
+    unsigned *calls = userdata;
+
+    assert_int_equal(begin, (*calls)++ == 0);
+    assert_int_equal(t.syncs, 0);
+}
+
+static void test_instant_is_synced_after_its_pause(void **state)
+{
+    unsigned calls = 0;
+
+    (void)state;
+    put_random("live/large", (size_t)5 << 20);
+    put("live/empty", "");
+    put("live/small", "1");
+    t.settings.pause = count_pause;
+    t.settings.userdata = &calls;
+    restart();
+    t.syncs = 0;
+    assert_ok(scan(DISK_INSTANT | DISK_PAUSE | DISK_DURABLE));
+    assert_true(calls == 2 && t.syncs >= 5); /* with two directories */
+
+    struct sync_id root = t.scan.manifest.root;
+
+    assert_ok(scan(0));
+    assert_true(sync_id_equal(&root, &t.scan.manifest.root));
 }
 
 static void test_limits_name_the_largest_files(void **state)
@@ -279,7 +383,10 @@ int scan_tests(void)
         TEST(test_change_with_the_same_size_and_time_is_seen),
         TEST(test_final_scan_sees_a_write_through_mmap),
         TEST(test_scan_waits_for_a_write_that_has_begun),
-        TEST(test_file_that_changes_is_read_again),
+        TEST(test_file_that_changes_is_unsteady),
+        TEST(test_instant_covers_the_whole_tree),
+        TEST(test_instant_does_not_rely_on_times),
+        TEST(test_instant_is_synced_after_its_pause),
         TEST(test_limits_name_the_largest_files),
         TEST(test_deepest_tree_can_be_stored),
         TEST(test_vanished_directory_is_no_deletion),
