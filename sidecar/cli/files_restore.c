@@ -22,6 +22,7 @@ struct restore {
     uint64_t request;    /* the restart; 0: none */
     struct sync_selection only;
     bool restored, ended_backoff;
+    char refusal[ROWS_TEXT_MAX + 1];                          /* of the restart; empty: none */
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
 
@@ -176,7 +177,7 @@ static void read_event(struct restore *t)
     utf8_copy(t->text, sizeof t->text, table_text(rows, 0, 2));
 }
 
-static bool restart_was_refused(const struct restore *t)
+static bool restart_was_refused(struct restore *t)
 {
     const struct files *f = &t->job->files;
     char member[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
@@ -186,7 +187,7 @@ static bool restart_was_refused(const struct restore *t)
             0 ||
         !starts_with(outcome, "refused"))
         return false;
-    output_error("the restart was %s", outcome);
+    strcpy(t->refusal, outcome);
     return true;
 }
 
@@ -197,7 +198,7 @@ static int await_restore(struct restore *t)
     const struct cli_options *o = f->options;
     uint64_t until_ns =
         clocks_boot_ns() + o->timeout_ns + (o->timeout_given ? 0 : session_stop_time_ns(f->config));
-    bool pending = true, refused = false;
+    bool pending = true;
 
     for (; clocks_boot_ns() < until_ns; poll(NULL, 0, POLL_MS)) {
         if (files_read(f) != CLI_OK ||
@@ -213,11 +214,13 @@ static int await_restore(struct restore *t)
         if (!pending && t->member[0])
             return output_fail(CLI_FAILED, "the snapshot could not be restored on %s: %s", t->member,
                                t->text);
-        if (pending && t->request != 0 && !refused && (refused = restart_was_refused(t)))
+        if (pending && t->request != 0 && !t->refusal[0] && restart_was_refused(t))
             until_ns = min_u64(until_ns, clocks_boot_ns() + f->config->timing.ttl_ns);
     }
     if (f->store.db)
         session_require_reads(f->store.db, "cannot read the history");
+    if (t->refusal[0])
+        output_error("the restart was %s", t->refusal);
     if (t->member[0])
         output_error("%s could not apply the files: %s", t->member, t->text);
     return output_fail(CLI_TIMEOUT, "%s",

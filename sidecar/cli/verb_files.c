@@ -340,7 +340,7 @@ static int parse_operands(const struct files_action *action, char *const *words,
     const char *extra = count > action->max_operands ? words[action->max_operands] : NULL;
 
     if (extra)
-        return refuse_word(extra, action->max_paths > 0
+        return refuse_word(extra, action->max_paths > 0 && extra[strspn(extra, "0123456789")]
                                       ? "is one argument too many: each path needs its own --path"
                                       : "is one argument too many");
     if (count < action->min_operands)

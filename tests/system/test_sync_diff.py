@@ -193,6 +193,21 @@ def test_partial_restore_waits_for_a_start_on_another_host(synced_pair):
     assert texts(second) == {"a.cnf": "a=1\n", "state": "newest\n"}
 
 
+@pytest.mark.deep
+def test_restore_outlasts_an_old_sandbox(group):
+    """The first sidecar sees its files read-only. tests/fleet has the same under systemd."""
+    first, second = add_member(group, 1), add_member(group, 2)
+    first.prefix += ["sh", "-c", 'mount -o remount,bind,ro "$0" && exec "$@"', group.root]
+    write(first, "etc/a.cnf", "a=1\n")
+    start_synced(first, second)
+    (first.run / "restart-as-follower").touch()
+    write(first, "etc/a.cnf", "a=2\n")
+    write(first, "etc/state", "newest\n")
+    assert files(second, "restore", 1, *only(first, "a.cnf"))["member"] == second.name
+    assert texts(second) == {"a.cnf": "a=1\n", "state": "newest\n"}
+    assert first.process.wait(10) == 1 and not alarms(second, "files-failed")
+
+
 @pytest.mark.full
 def test_partial_restore_ends_if_the_rest_cannot_be_stored(synced_pair):
     first, _ = synced_pair
