@@ -108,7 +108,8 @@ def test_running_lease_gets_sync_without_a_restart(install):
     assert_files_move(lease, first, "two")
 
 
-@pytest.mark.parametrize("case", ["one_file", pytest.param("whole", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("case", ["one_file", "whole"])
 def test_restore_works_in_the_old_sandbox(install, case):
     """The leader's sidecar may not write /etc. For one file, no other host has the option yet."""
     lease = install(app("early")).set_up(options="")

@@ -37,6 +37,7 @@ def assert_accepted(member, given):
     assert code == 0 and "galera-lease check has" not in output, output
 
 
+@pytest.mark.deep
 def test_enable_keeps_sqlite_with_its_journals(group):
     m = add_member(group, 1, paths=())
     use_sockets(m)

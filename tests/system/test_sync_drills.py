@@ -96,6 +96,7 @@ def test_export_and_restore(site, tmp_path):
 
 
 @drill("recover-files.md: Take back one file")
+@pytest.mark.full
 def test_restore_of_one_file(site):
     leader, second, _ = site.start_synced()
     write_and_store(leader, "etc/a.cnf", "a=2\n")
