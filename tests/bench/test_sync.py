@@ -37,6 +37,7 @@ USUAL = (100, MB) if SHORT else (1000, 10 * MB)
 LIMITS = (400, 4 * MB) if SHORT else (10_000, 64 * MB)
 GROWTH_RUNS = max(1, RUNS // 5)
 LARGE_PUSHES = 1 if SHORT else 4  # the fourth makes it prune
+FOLLOWER_IDLE_S = 0.2 if SHORT else 180
 FILES_PER_DIRECTORY = 50
 RSYNC_PORT = 8873
 TRANSACTION_MAX = 256 << 10
@@ -101,7 +102,7 @@ def time_change_ms(leader, follower, files):
             cursor.execute(sql, (leader.group.lease,))
             return cursor.fetchone()[0]
 
-        time.sleep(random.uniform(0.5, 1))
+        time.sleep(0.5 if SHORT else random.uniform(2, 2.5))  # sooner, it would be steady change
         before, began = snapshot(), time.monotonic()
         with open(file_path(leader.root / "etc", random.randrange(files)), "r+b") as file:
             file.write(random.randbytes(100))
@@ -146,7 +147,7 @@ def time_empty_start_ms(leader, follower):
 def test_time_to_store_a_small_change(group):
     first, second = start_pair(group)
     found = [time_change_ms(first, second, USUAL[0]) for _ in range(QUICK_RUNS)]
-    row_with_aim("sync: a small change is stored after", found, "ms", 1000)
+    row_with_aim("sync: a small change is stored after", found, "ms", 300)
 
 
 def test_handover_time_without_a_change(group):
@@ -239,10 +240,23 @@ def test_cost_of_sync_at_rest(group):
         assert not any(worker_pid(m) for m in unsynced), "a worker runs without sync"
         for i, role in enumerate(("leader", "follower")):
             what = f"sync at rest: the {role}'s added"
-            row_with_aim(f"{what} CPU", [cpu[i] - cpu[i + 2]], "% of a core", 0.5)
+            row_with_aim(f"{what} CPU", [cpu[i] - cpu[i + 2]], "% of a core", (0.5, 0.1)[i])
             resident_mb = memory_mb(worker_pid(synced[i]))[0]
             remark = f"the worker has {resident_mb:.0f} MB resident"
             row_with_aim(f"{what} private memory", [memory[i] - memory[i + 2]], "MB", 10, remark=remark)
+
+
+@pytest.mark.parametrize("size", [USUAL] if SHORT else [USUAL, LIMITS], ids=lambda size: str(size[0]))
+def test_cost_of_a_follower_that_has_the_files(group, size):
+    """It has led, so it looks at its own copies. That is rare, and needs a long measurement."""
+    first, second = start_pair(group, size)
+    switch_to(second)
+    wait_ready(first)
+    time.sleep(0 if SHORT else TTL_S)
+    before = exact_cpu_s(worker_pid(first))
+    time.sleep(FOLLOWER_IDLE_S)
+    cpu = 100 * (exact_cpu_s(worker_pid(first)) - before) / FOLLOWER_IDLE_S
+    row_with_aim(f"sync at rest: the worker of a follower with {size[0]} files", [cpu], "% of a core", 0.1)
 
 
 def peak_memory_mb(member):
