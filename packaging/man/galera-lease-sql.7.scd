@@ -57,7 +57,11 @@ on any node and with any client. Times are UTC and only for display: no decision
 	  age_s, files, bytes, and torn (the files kept changing while they were read);
 	- proven: the last snapshot after which the controller was healthy for a minute;
 	- restore_asked (1 while a restore of an older snapshot waits), and table_bytes;
-	- as the owner reports them: unstored_s, problem and remedy.
+	- as the owner reports them: unstored_s, problem and remedy;
+	- loss_s: a failover would now lose the changes of up to this time. It does not count a write stall;
+	- directories (NULL if 0.3.0 stored the snapshot), and bytes_per_day (written to the database);
+	- rate_percent and limit_percent: the use of the rate limit, and of the nearest of all limits. The
+	  report warns at 80.
 
 	A high age_s only means that nothing has changed. unstored_s is the age of the oldest change that is
 	not stored. It is NULL for the first 3 s, and if the owner cannot write to the database. The table
@@ -353,6 +357,11 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 *files-unstored* (ALARM)
 	Storing the changed files has failed for 30 s, or a planned stop could not store all files. The reason
 	says why.
+
+*files-old* (ALARM)
+	The controller started on a snapshot that is known to lack changes of the last leader. The reason has
+	their age and the cause. The table _event_ has that age in files_age_ms, with the epoch of the start.
+	When the last leader returns, it keeps its files in a backup: see *files-kept*.
 
 *files-regression* (ALARM)
 	The database has lost files that this host had stored.

@@ -689,6 +689,8 @@ these meanings:
 	_new_paths_ are those of the owner's _sync_ that the head lacks. _restore_snapshot_ is the requested
 	one; it is null without a request, or without the key.
 	_restore_partial_ is true if that request has *--path*.
+	_loss_ms_, _bytes_per_day_, _busiest_file_ and _limit_percent_ are as in _sync_ of *list*, and _cost_
+	is their sentence. _warnings_ has the limits that are near.
 
 *files* [*show*] _N_
 	Lists the entries of that snapshot, with times in UTC. In JSON, _entries_ have _path_, _kind_, _mode_,
@@ -773,7 +775,9 @@ these meanings:
 |  *sync*
 :  only with synced files. _state_: "on", "off" or "unseeded". The _snapshot_ with _age_ms_, _files_, _bytes_
    and _torn_; the _proven_ one. _unstored_on_ (a member) and _unstored_ms_ are null unless changes are known
-   to be unstored; _problem_ and _remedy_ say why.
+   to be unstored; _problem_ and _remedy_ say why. _loss_ms_: a failover would now lose the changes of up to
+   this time. _bytes_per_day_ go to the database, most for _busiest_file_ (null without the key).
+   _limit_percent_ has _bytes_, _files_, _directories_, _rate_ and _tables_. What is not known is null.
 |  *last_start*
 :  of each member: _result_ (never, good or failed), _at_, and for a failure _cause_, _log_ and
    _acknowledged_. null: its sidecar or the schema is older than 0.4.0

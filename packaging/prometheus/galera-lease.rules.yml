@@ -210,6 +210,13 @@ groups:
         {{ with printf "galera_lease_sync_problem_info{lease='%s',instance='%s'}" $labels.lease
         $labels.instance | query }}{{ . | first | label "problem" }}. {{ . | first | label "remedy" }}.
         {{ end }}Run "galera-lease status --lease {{ $labels.lease }}" on that host.
+  - alert: GaleraLeaseFilesNearLimit
+    expr: max by (lease) (galera_lease_finding{code="files-near-limit"})
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The synced files of {{ $labels.lease }} are near a limit. Above it a failover loses changes"
+      action: Run "galera-lease files --lease {{ $labels.lease }}". It names the limit and the busiest file.
   - alert: GaleraLeaseFilesNotReady
     expr: galera_lease_sync_may_lead == 0
     for: 5m

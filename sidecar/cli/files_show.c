@@ -278,6 +278,8 @@ static void print_cost(const json_t *report)
 
     if (status_file_text(report, "cost")[0])
         puts(status_file_text(report, "cost"));
+    if (status_file_text(report, "busiest_file")[0])
+        printf("The busiest file is %s\n", status_file_text(report, "busiest_file"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
         printf("WARN  %s\n      do: %s\n", status_file_text(json_array_get(warnings, i), "text"),
                status_file_text(json_array_get(warnings, i), "action"));

@@ -252,6 +252,8 @@ void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
     if (l->facts->files && l->facts->files->mode == FILES_ON)
         fprintf(f, "Files: %s\n       %s\n", files_summary_describe(l->facts->files, files),
                 files_cost_describe(l->facts->files, l->row, l->facts->context.freshness.stale_ms, cost));
+    if (l->facts->files && l->facts->files->busiest[0])
+        fprintf(f, "       the busiest file is %s\n", l->facts->files->busiest);
     print_findings(l->report, long_list, f);
     for (size_t i = 0; i < shown_alarm_count(l); i++) {
         copy_row(l->alarms, i, text);

@@ -5,6 +5,7 @@
 #include "doctor/check.h"
 #include "report/files_cost.h"
 #include "util/format.h"
+#include "util/strbuf.h"
 
 #define TOPIC      "sync"
 #define PACKET_MIN (1 << 20)
@@ -104,22 +105,25 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
                           struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    char text[FILES_SUMMARY_TEXT_SIZE], cost[FILES_SUMMARY_TEXT_SIZE];
+    char text[FILES_SUMMARY_TEXT_SIZE], cost[2 * FILES_SUMMARY_TEXT_SIZE];
 
     if (d->files.mode != FILES_ON)
         return;
     files_summary_describe(&d->files, text);
+    files_cost_describe(&d->files, &d->row, doctor_member_context(facts).freshness.stale_ms, cost);
+    if (d->files.busiest[0])
+        strbuf_append_or_cut(cost, sizeof cost, "; the busiest file is %s", d->files.busiest);
+    bool healthy = !d->files.torn && !report_has(report, REPORT_FILES_UNSTORED);
+
     if (d->files.torn)
         findings_add(f, FINDING_NOTICE, TOPIC, NULL,
                      "if this lasts, stop the other programs that write there, or leave out logs and caches "
                      "with sync_exclude. Never exclude a database's journal or WAL",
                      "%s. The files kept changing while they were read, so they may not fit together", text);
-    else if (!report_has(report, REPORT_FILES_UNSTORED))
-        findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s", text);
-    uint64_t stall_ms = doctor_member_context(facts).freshness.stale_ms;
-
-    findings_add(f, stall_ms > 0 || report_has(report, REPORT_FILES_UNSTORED) ? FINDING_NOTE : FINDING_OK,
-                 TOPIC, NULL, NULL, "%s", files_cost_describe(&d->files, &d->row, stall_ms, cost));
+    if (healthy)
+        findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s; %s", text, cost);
+    else if (d->files.usage.known) /* else it adds nothing to the warning */
+        findings_add(f, FINDING_NOTE, TOPIC, NULL, NULL, "%s", cost);
 }
 
 void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)

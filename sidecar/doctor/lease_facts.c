@@ -54,7 +54,7 @@ static void read_busiest_file(struct blocking *db, const struct config *c, struc
     struct busiest busiest;
     struct seal_key key;
 
-    if (c->sync.count == 0 || !summary->usage.known)
+    if (c->sync.count == 0 || summary->mode != FILES_ON || !summary->usage.known)
         return;
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, FILES_BUSIEST_SQL, c->name);
     const struct table_cell *cell = table_cell(t, 0, 0);

@@ -70,9 +70,8 @@ const char *files_cost_describe(const struct files_summary *s, const struct leas
                 loss_ms == 0 ? "no known change"
                              : FORMAT(64, "up to %s of changes", format_age(max_u64(100, loss_ms), age)));
     if (s->usage.known)
-        strbuf_append_or_cut(ret, FILES_SUMMARY_TEXT_SIZE, "; %s a day go to the database%s%s",
-                             format_bytes(s->usage.bytes_per_day, size),
-                             s->busiest[0] ? "; the busiest file is " : "", s->busiest);
+        strbuf_append_or_cut(ret, FILES_SUMMARY_TEXT_SIZE, "; %s a day go to the database",
+                             format_bytes(s->usage.bytes_per_day, size));
     return ret;
 }
 

@@ -9,13 +9,14 @@
 #define COMMIT_BYTES     2048 /* besides the chunks */
 
 /*
- * Each snapshot of a growing log sends its last chunk and a page of the manifest again. So a larger snapshot
- * gets a longer gap, which keeps that below 2 GB a day. The longest gap keeps the loss below 3 s.
+ * Each snapshot of a growing log sends its last chunk and a page of the manifest again, and other nodes log
+ * both once more when they are deleted. So a larger snapshot gets a longer gap, which keeps that below 2 GB a
+ * day. The longest gap keeps the loss below 3 s.
  */
-#define GAP_BYTES_PER_S (16 * UINT64_C(1024))
+#define GAP_BYTES_PER_S (8 * UINT64_C(1024))
 #define GAP_MIN_NS      (1100 * LEASE_NS_PER_MS)
-#define GAP_MAX_NS      (2 * LEASE_NS_PER_S)
-#define GAP_CREDIT_NS   (2 * GAP_MIN_NS) /* three small edits in a row do not wait */
+#define GAP_MAX_NS      (2200 * LEASE_NS_PER_MS)
+#define GAP_CREDIT_NS   GAP_MAX_NS /* two edits in a row do not wait, or three small ones */
 
 static uint64_t paid_until_after_commit_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns)
 {

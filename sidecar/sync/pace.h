@@ -12,5 +12,5 @@ struct sync_pace {
 uint64_t pace_allowed_ns(const struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 void pace_note_commit(struct sync_pace *pace, uint64_t bytes, uint64_t now_ns);
 
-/* A routine snapshot of @bytes, whose scan began at @scan_ns, is stored. Returns when the next may begin. */
+/* A routine snapshot of @bytes, first scanned at @scan_ns, is stored. Returns when the next may begin. */
 uint64_t pace_next_scan_ns(struct sync_pace *pace, uint64_t bytes, uint64_t scan_ns);

@@ -242,14 +242,14 @@ static void apply_scan(struct sync_protocol *p, const struct sync_step *step, co
         p->start.phase = SYNC_START_SCANNED;
 }
 
-/* The scan waits, and not the commit: so each snapshot needs one read, which is as late as possible. */
+/* The scan waits, and not the commit: so nothing is read or paused between two snapshots. */
 static void rest_after_snapshot(struct sync_protocol *p)
 {
     struct sync_scan *c = &p->scan;
 
     if (p->flush_ns != 0 || preparing(p))
         return;
-    c->rested_ns = max_u64(c->rested_ns, pace_next_scan_ns(&p->pace, c->new_bytes, c->began_ns));
+    c->rested_ns = max_u64(c->rested_ns, pace_next_scan_ns(&p->pace, c->new_bytes, c->first_ns));
     c->due_ns = max_u64(c->due_ns, c->rested_ns);
 }
 

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from check_report import CheckReport, use_sockets
-from member_http import HTTP_PORT, metrics, read_dashboard
+from member_http import HTTP_PORT, fetch, metrics, read_dashboard
 from sidecars import wait_for, wait_value
 from synced import (
     add_member,
@@ -76,6 +76,7 @@ def assert_no_alarm(member):
     assert "event=files-old" not in member.log_text() and alarms(member, "files-old") == []
 
 
+@pytest.mark.any_server
 def test_every_host_shows_the_loss_and_the_next_start_raises_an_alarm(pair):
     first, second = pair
     began = exceed_the_limit(first)
@@ -195,6 +196,7 @@ def test_ordinary_failover_raises_no_alarm(pair, report):
 
 
 @pytest.mark.deep
+@pytest.mark.any_server
 def test_cost_is_shown_and_only_the_key_names_the_busiest_file(pair):
     first, second = pair
     assert head(first)["bytes_per_day"] == 0, "a seed is no daily cost"
@@ -216,7 +218,8 @@ def test_cost_is_shown_and_only_the_key_names_the_busiest_file(pair):
         assert is_true(read_dashboard(m)["sync"]["bytes_per_day"])
         assert "secret-name" not in str([read_dashboard(m), metrics(m), m.status()])
     for verb in "list", "files", "check":
-        assert re.search(r"KB a day .*busiest file is \S+/secret-name", first.cli(verb, inside=True).stdout)
+        text = first.cli(verb, inside=True).stdout
+        assert "KB a day" in text and re.search(r"busiest file is \S+/secret-name", text)
     assert "secret-name" not in str(first.node.query("SELECT * FROM galera_lease.file_head"))
     first.key.write_text("f" * 64)
     assert as_json(first, "list")["sync"]["busiest_file"] is None
@@ -257,6 +260,7 @@ def test_each_limit_warns_at_80_percent(pair):
         wait_for("the dashboard", lambda m=m: near(read_dashboard(m)) == texts, 10)
         assert [metrics(m)[f'galera_lease_sync_limit_ratio{{limit="{n}"}}'] for n in LIMITS] == [0.9] * 5
     report, files = CheckReport(second, inside=True), second.cli("files").stdout
+    assert fetch(second, "/metrics").body.count('code="files-near-limit"') == 1
     assert len(texts) == 5 and all(report.has_finding("WARN", "sync", t) and t in files for t in texts)
 
 

@@ -70,6 +70,7 @@ unit_tests = {
   'sightings': {'deps': [report_dep]},
   'strbuf': {'deps': [util_dep]},
   'subprocess': {'deps': [util_dep]},
+  'sync_busiest': {'deps': [sync_disk_dep]},
   'sync_disk': {'deps': [sync_disk_dep],
     'sources': ['sync_disk/main.c', 'sync_disk/fixture.c', 'sync_disk/format.c', 'sync_disk/scan.c',
       'sync_disk/access.c', 'sync_disk/aside.c',

@@ -248,6 +248,65 @@ static void test_constant_change_is_stored_as_torn_after_a_second(void **state)
     assert_false(t.db.head.torn);
 }
 
+static void test_steady_change_is_paced(void **state)
+{
+    (void)state;
+    t.change_every_ns = 20 * MS;
+    run(50 * S);
+    assert_in_range(t.commits, 40, 50);
+    assert_in_range(t.scans, 0, 3 * (t.commits + 1));
+    t.change_every_ns = 0;
+    run(5 * S);
+    for (unsigned i = 0; i < 3; i++) { /* single changes do not wait */
+        change();
+        run(300 * MS);
+        assert_true(sync_id_equal(&t.disk, &t.db.head.root));
+    }
+    change();
+    protocol_request_push(&t.p, t.now_ns);
+    run(20 * MS);
+    assert_true(sync_id_equal(&t.disk, &t.db.head.root));
+}
+
+/* Three chunks a second and the manifest of 30 MB, with the burst spent. */
+static void test_age_of_steady_change_is_true_and_below_3_s(void **state)
+{
+    struct sync_status status;
+    uint64_t oldest_ns = 0;
+
+    (void)state;
+    t.p.pace.paid_until_ns = t.now_ns + 580 * S;
+    for (unsigned tick = 0; tick < 10000; tick++) {
+        if (tick % 100 == 0) {
+            t.new_bytes = (oldest_ns != 0 ? t.new_bytes : 16 << 10) + (96 << 10);
+            oldest_ns = oldest_ns != 0 ? oldest_ns : t.now_ns;
+            change();
+        }
+        run(10 * MS);
+        oldest_ns = sync_id_equal(&t.disk, &t.db.head.root) ? 0 : oldest_ns;
+        protocol_status(&t.p, &status);
+        assert_int_equal(status.unstored_since_ns, oldest_ns);
+        assert_in_range(sync_unstored_ns(&status, t.now_ns), 0, 3 * S);
+    }
+}
+
+static void test_change_during_a_long_push_is_as_old_as_that(void **state)
+{
+    struct sync_status status;
+    struct sync_step step;
+
+    (void)state;
+    change();
+    for (; (step = protocol_next(&t.p, t.now_ns)).kind != SYNC_COMMIT; t.now_ns += MS)
+        if (step.kind != SYNC_WAIT)
+            perform(&step);
+    t.now_ns += 12 * S;
+    perform(&step);
+    change();
+    protocol_status(&t.p, &status);
+    assert_in_range(sync_unstored_ns(&status, t.now_ns), 12 * S, 13 * S);
+}
+
 static void test_rate_is_limited_but_not_for_a_flush(void **state)
 {
     (void)state;
@@ -573,6 +632,9 @@ int main(void)
         cmocka_unit_test(test_retention),
         cmocka_unit_test_setup(test_single_change_needs_two_scans_and_no_pause, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
+        cmocka_unit_test_setup(test_steady_change_is_paced, lead),
+        cmocka_unit_test_setup(test_age_of_steady_change_is_true_and_below_3_s, lead),
+        cmocka_unit_test_setup(test_change_during_a_long_push_is_as_old_as_that, lead),
         cmocka_unit_test_setup(test_rate_is_limited_but_not_for_a_flush, lead),
         cmocka_unit_test_setup(test_change_is_stored_as_soon_as_a_stall_ends, lead),
         cmocka_unit_test_setup(test_snapshot_above_the_burst_is_stored, lead),
