@@ -180,8 +180,23 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     start_repeated BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'the start before it had no success either',
     acked_start_at DATETIME(3) NULL COMMENT 'equal to start_at: the failure is acknowledged',
     down_since     DATETIME(3) NULL COMMENT 'shared time: a controller worked last, before its failure',
+    edited_files   VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'its next start would replace them',
+    edited_digest  BIGINT UNSIGNED NOT NULL DEFAULT 0,
+    acked_digest   BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'equal to edited_digest: acknowledged',
+    suspects_since BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the snapshot of the last good start',
+    suspect_files  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'changed between that and its failed start',
+    suspect_paths  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the settings among them, for a restore',
     PRIMARY KEY (lease, member)
 ) ENGINE = InnoDB;
+
+ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    edited_files   VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'its next start would replace them',
+    edited_digest  BIGINT UNSIGNED NOT NULL DEFAULT 0,
+    acked_digest   BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'equal to edited_digest: acknowledged',
+    suspects_since BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the snapshot of the last good start',
+    suspect_files  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'changed between that and its failed start',
+    suspect_paths  VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'the settings among them, for a restore'
+);
 
 -- Operators' requests. The leader claims a request before it acts, so none runs twice.
 CREATE TABLE IF NOT EXISTS galera_lease.request (
@@ -259,6 +274,16 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_snapshot (
     torn      BOOLEAN NOT NULL COMMENT 'the files kept changing while they were read',
     sealed    VARBINARY(1024) NOT NULL,
     PRIMARY KEY (lease, number)
+) ENGINE = InnoDB;
+
+-- The last good start, and the snapshot with which it began (R24). If it crashes early, the previous one counts.
+CREATE TABLE IF NOT EXISTS galera_lease.file_start (
+    lease             VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
+    epoch             BIGINT UNSIGNED NOT NULL,
+    snapshot          BIGINT UNSIGNED NOT NULL COMMENT '0: not known',
+    previous_epoch    BIGINT UNSIGNED NOT NULL,
+    previous_snapshot BIGINT UNSIGNED NOT NULL,
+    PRIMARY KEY (lease)
 ) ENGINE = InnoDB;
 
 CREATE TABLE IF NOT EXISTS galera_lease.file_chunk (

@@ -313,10 +313,10 @@ CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.alarm_ack(IN lease_name TEXT, IN reason TEXT)
     MODIFIES SQL DATA
     SQL SECURITY DEFINER
-    COMMENT 'acknowledges the alarms and the failed starts of a lease'
+    COMMENT 'acknowledges the alarms, the failed starts and the edits on followers'
 BEGIN
     DECLARE request_id BIGINT UNSIGNED;
-    DECLARE acknowledged, failed_starts INT UNSIGNED;
+    DECLARE acknowledged, failed_starts, edits INT UNSIGNED;
     DECLARE ack_time DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE tries INT;
     -- In the column's character set. With another one no index is used, and the UPDATE locks every event.
@@ -326,6 +326,8 @@ BEGIN
     SET request_id = LAST_INSERT_ID(), lease_key = lease_name;
     SELECT COUNT(*) INTO failed_starts FROM galera_lease.member_detail
         WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
+    SELECT COUNT(*) INTO edits FROM galera_lease.member_detail
+        WHERE lease = lease_key AND edited_files <> '' AND acked_digest <> edited_digest;
     CALL galera_lease.count_tries(tries);
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
@@ -333,14 +335,17 @@ BEGIN
             ack_reason = reason WHERE lease = lease_key AND alarm = 1 AND acked_at IS NULL;
         UPDATE galera_lease.member_detail SET acked_start_at = start_at
             WHERE lease = lease_key AND start_result = 'failed' AND NOT (acked_start_at <=> start_at);
+        UPDATE galera_lease.member_detail SET acked_digest = edited_digest
+            WHERE lease = lease_key AND edited_files <> '' AND acked_digest <> edited_digest;
         LEAVE attempt;
     END; END LOOP;
     SELECT COUNT(*) INTO acknowledged FROM galera_lease.event
         WHERE lease = lease_key AND alarm = 1 AND acked_at = ack_time;
     UPDATE galera_lease.request SET claimed_at = asked_at, finished_at = UTC_TIMESTAMP(3),
-        outcome = IF(acknowledged + failed_starts > 0,
+        outcome = IF(acknowledged + failed_starts + edits > 0,
                      CONCAT('done: ', acknowledged, ' alarm(s) acknowledged',
-                            IF(failed_starts > 0, CONCAT(', and ', failed_starts, ' failed start(s)'), '')),
+                            IF(failed_starts > 0, CONCAT(', and ', failed_starts, ' failed start(s)'), ''),
+                            IF(edits > 0, CONCAT(', and edited files on ', edits, ' member(s)'), '')),
                      'refused: there is no open alarm')
         WHERE id = request_id;
 END$$

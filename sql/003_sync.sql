@@ -152,6 +152,29 @@ BEGIN
     END IF;
 END$$
 
+-- Records the last good start, unless one after lease_epoch is recorded already.
+CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
+PROCEDURE galera_lease.files_record_start(
+        IN lease_key VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin, IN lease_epoch BIGINT UNSIGNED,
+        IN good_epoch BIGINT UNSIGNED, IN good_number BIGINT UNSIGNED, IN earlier_epoch BIGINT UNSIGNED,
+        IN earlier_number BIGINT UNSIGNED)
+    MODIFIES SQL DATA
+    SQL SECURITY DEFINER
+    COMMENT 'for sidecars'
+BEGIN
+    DECLARE heads INT;
+
+    SELECT COUNT(*) INTO heads FROM galera_lease.file_head WHERE lease = lease_key;
+    IF heads > 0 THEN
+        INSERT INTO galera_lease.file_start (lease, epoch, snapshot, previous_epoch, previous_snapshot)
+            VALUES (lease_key, good_epoch, good_number, earlier_epoch, earlier_number)
+            ON DUPLICATE KEY UPDATE snapshot = IF(epoch > lease_epoch, snapshot, good_number),
+                previous_epoch = IF(epoch > lease_epoch, previous_epoch, earlier_epoch),
+                previous_snapshot = IF(epoch > lease_epoch, previous_snapshot, earlier_number),
+                epoch = IF(epoch > lease_epoch, epoch, good_epoch);
+    END IF;
+END$$
+
 -- Asks the next start to apply an older snapshot. The token proves that no prune has come in between.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.files_ask_restore(
@@ -236,6 +259,7 @@ ORDER BY l.name;
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.file_snapshots AS
 SELECT s.lease, s.number AS snapshot, s.epoch, s.member, s.stored_at, s.files, s.bytes, s.torn,
-       s.number = h.snapshot AS head, s.number = h.proven AS proven
+       s.number = h.snapshot AS head, s.number = h.proven AS proven, s.number <=> g.snapshot AS started
 FROM galera_lease.file_snapshot s JOIN galera_lease.file_head h ON h.lease = s.lease
+LEFT JOIN galera_lease.file_start g ON g.lease = s.lease
 ORDER BY s.lease, s.number DESC;

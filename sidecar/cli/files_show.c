@@ -103,6 +103,24 @@ static int read_cost(struct blocking *db, const struct config *c, const struct l
     return session_require_reads(db, "cannot read the files");
 }
 
+/* A schema before 0.4.0 lacks the table. */
+static int mark_started(struct blocking *db, const char *lease, json_t *snapshots)
+{
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, FILES_SHOW_STARTED_SQL, lease);
+    uint64_t started = 0;
+
+    if (t)
+        table_u64(t, 0, 0, &started);
+    for (size_t i = 0; i < json_array_size(snapshots); i++) {
+        json_t *s = json_array_get(snapshots, i);
+
+        json_object_set_new(
+            s, "started",
+            json_boolean(json_integer_value(json_object_get(s, "snapshot")) == (json_int_t)started));
+    }
+    return session_require_reads(db, "cannot read the files");
+}
+
 static int read_views(const struct files *f, json_t *report, struct lease_row *ret_row)
 {
     const char *lease = f->config->name;
@@ -116,6 +134,8 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
         r = read_rows(db, head_columns, FORMAT(512, FILES_SHOW_HEAD_SQL, lease), heads);
     if (r == CLI_OK)
         r = read_rows(db, snapshot_columns, FORMAT(512, FILES_SHOW_SNAPSHOTS_SQL, lease), snapshots);
+    if (r == CLI_OK)
+        r = mark_started(db, lease, snapshots);
     if (r == CLI_OK)
         r = read_rows(db, member_columns, FORMAT(1024, FILES_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
@@ -210,7 +230,7 @@ static const char *format_seconds(uint64_t seconds, char ret[FORMAT_AGE_SIZE])
 
 static bool add_line(struct libscols_table *t, const json_t *s)
 {
-    static const char *const marks[] = {"head", "proven", "torn"};
+    static const char *const marks[] = {"head", "proven", "torn", "started"};
     char age[FORMAT_AGE_SIZE], size[FORMAT_BYTES_SIZE], comment[32] = "";
     const char *cells[] = {FORMAT(24, "%" PRIu64, number_of(s, "snapshot")),
                            FORMAT(24, "%.19s", status_file_text(s, "stored_at")),

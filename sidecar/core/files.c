@@ -5,6 +5,7 @@
 #include "core/internal.h"
 
 #define UNPLANNED_FLUSH_NS (1 * LEASE_NS_PER_S) /* a failed controller must be replaced soon */
+#define RESTART_FLUSH_NS   (5 * LEASE_NS_PER_S) /* this host keeps what is left (R24) */
 
 static void begin_task(struct lease *l, enum lease_files_task task, uint64_t budget_ns)
 {
@@ -13,6 +14,7 @@ static void begin_task(struct lease *l, enum lease_files_task task, uint64_t bud
     l->files.epoch = l->own.epoch;
     l->files.until_fast_ns = from_now(l, budget_ns);
     l->files.answered = l->files.ok = false;
+    l->files.corrected = l->files.corrected && task != LEASE_FILES_PREPARE;
 }
 
 static bool task_pending(const struct lease *l)
@@ -23,6 +25,7 @@ static bool task_pending(const struct lease *l)
 void files_apply_event(struct lease *l, const struct lease_event *e)
 {
     memcpy(l->files.preferred, e->files.preferred, sizeof l->files.preferred);
+    l->files.corrected = l->files.corrected || e->files.corrected;
     if (task_pending(l) && e->files.id == l->files.id) {
         l->files.answered = true;
         l->files.ok = e->files.ok;
@@ -49,11 +52,32 @@ bool files_drive_flush(struct lease *l)
 {
     if (!l->config.syncs || !l->files.used)
         return true;
-    if (l->files.task == LEASE_FILES_NONE && stop_is_planned(l))
+    if (l->files.task != LEASE_FILES_FLUSH && stop_is_planned(l))
         begin_task(l, LEASE_FILES_FLUSH, LEASE_FLUSH_NS);
     else if (l->files.task == LEASE_FILES_NONE)
         begin_task(l, LEASE_FILES_CATCH_UP, UNPLANNED_FLUSH_NS);
     return !task_pending(l);
+}
+
+/*
+ * The same before a restart on this host. If that start fails, the next host needs what the controller wrote
+ * when it stopped. What it wrote in a crash may be the cause, so that restart stores nothing.
+ */
+bool files_drive_restart(struct lease *l)
+{
+    if (!l->config.syncs || !l->files.used || l->reason != LEASE_REASON_RESTART)
+        return true;
+    if (l->files.task == LEASE_FILES_NONE)
+        begin_task(l, LEASE_FILES_CATCH_UP, RESTART_FLUSH_NS);
+    return !task_pending(l);
+}
+
+/* R24: call in the role FOLLOWER. The edit may have removed the cause of our failed start. */
+void files_end_backoff_if_corrected(struct lease *l)
+{
+    if (l->files.corrected && !watch_stepped_down(l))
+        l->election.backoff_until_fast_ns = 0;
+    l->files.corrected = false;
 }
 
 /* Does the last push of a planned stop still need the lease? */
@@ -103,10 +127,17 @@ struct lease_files_order lease_files_order(const struct lease *l)
     /* No controller runs during a task. So it goes on while commits are only slow. */
     bool nothing_commits =
         lease_stalled(l) && l->now.fast_ns - l->stall.confirmed_fast_ns >= l->config.timing.ttl_ns;
+    struct lease_files_order order = {.epoch = running ? l->own.epoch : 0,
+                                      .healthy = controller_healthy(l),
+                                      .stalled = lease_stalled(l),
+                                      .stopped = !running && l->controller.stopped,
+                                      .crashed = !running && l->reason == LEASE_REASON_UNHEALTHY};
 
-    if (task_pending(l))
-        return (struct lease_files_order){
-            .task = l->files.task, .id = l->files.id, .epoch = l->files.epoch, .stalled = nothing_commits};
-    return (struct lease_files_order){
-        .epoch = running ? l->own.epoch : 0, .healthy = controller_healthy(l), .stalled = lease_stalled(l)};
+    if (task_pending(l)) {
+        order.task = l->files.task;
+        order.id = l->files.id;
+        order.epoch = l->files.epoch;
+        order.stalled = nothing_commits;
+    }
+    return order;
 }

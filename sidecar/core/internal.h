@@ -159,6 +159,7 @@ void follow_decide(struct lease *l, struct lease_commands *out);
 
 /* watch.c */
 bool watch_demands_sync(const struct lease *l);
+bool watch_stepped_down(const struct lease *l);
 bool watch_barred(const struct lease *l);
 bool watch_only_we_may_claim(const struct lease *l);
 uint64_t watch_lost_commit_wait_ns(const struct lease *l);
@@ -178,6 +179,8 @@ void files_apply_event(struct lease *l, const struct lease_event *e);
 bool files_drive_prepare(struct lease *l);
 bool files_prepare_failed(const struct lease *l);
 bool files_drive_flush(struct lease *l);
+bool files_drive_restart(struct lease *l);
+void files_end_backoff_if_corrected(struct lease *l);
 bool files_flush_pending(const struct lease *l);
 void files_pause_flush(struct lease *l, uint64_t pause_ns);
 bool files_forbid_handover(const struct lease *l);

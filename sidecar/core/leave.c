@@ -185,7 +185,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         cancel_handover(l);
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */
-        if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0) {
+        if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0 || !files_drive_restart(l)) {
             send_renewal_if_due(l, out);
             return;
         }

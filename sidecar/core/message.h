@@ -215,7 +215,7 @@ enum lease_files_task {
     LEASE_FILES_NONE,
     LEASE_FILES_PREPARE,  /* before the promote hook: make the files ready */
     LEASE_FILES_FLUSH,    /* after a planned stop: store all of them */
-    LEASE_FILES_CATCH_UP, /* after any other stop: the same, if this start has been healthy */
+    LEASE_FILES_CATCH_UP, /* after any other stop, or in a restart: the same, if it has been healthy */
 };
 
 struct lease_files_order {
@@ -224,7 +224,16 @@ struct lease_files_order {
     uint64_t epoch;             /* of the task, or of the controller that runs here; 0: neither */
     bool healthy;               /* that controller answers well */
     bool stalled;               /* writes would only wait (R15) */
+    bool stopped;               /* no controller runs here: that is confirmed */
+    bool crashed;               /* the last one has failed while we led */
 };
+
+static inline bool lease_files_order_equal(const struct lease_files_order *a,
+                                           const struct lease_files_order *b)
+{
+    return a->task == b->task && a->id == b->id && a->epoch == b->epoch && a->healthy == b->healthy &&
+           a->stalled == b->stalled && a->stopped == b->stopped && a->crashed == b->crashed;
+}
 
 /* One row of the member table, as read through the background queue. */
 struct lease_member {
@@ -321,6 +330,7 @@ struct lease_event {
         struct {
             uint32_t id; /* of the last order that it has answered; 0: none */
             bool ok;
+            bool corrected; /* starts have failed, and the files on this host were edited just now */
             char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1]; /* have files that the store lacks */
         } files;
     };

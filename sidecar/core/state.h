@@ -269,6 +269,7 @@ struct lease_files {
     bool answered, ok;
     bool used;                    /* a controller has run here since we took the lease */
     bool check_good, health_good; /* each has answered well since we began to lead */
+    bool corrected;               /* no start has tried the edit, and it has not ended a back-off yet */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
 };
 

@@ -105,7 +105,7 @@ static bool row_advanced(const struct lease *l, const struct lease_row *row)
 }
 
 /* True if this member backs off because an operator asked for another leader. */
-static bool stepped_down(const struct lease *l)
+bool watch_stepped_down(const struct lease *l)
 {
     return l->role == LEASE_FOLLOWER &&
            (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER);
@@ -146,7 +146,7 @@ static void update_election(struct lease *l, const struct lease_row *row)
         /* The handover may end before the next planned read. */
         l->election.next_poll_fast_ns = min_u64(l->election.next_poll_fast_ns, from_now(l, QUICK_POLL_NS));
     }
-    if (stepped_down(l) && other_member_led(l, row))
+    if (watch_stepped_down(l) && other_member_led(l, row))
         l->election.backoff_until_fast_ns = 0; /* we compete again if the new leader fails or releases */
     /* An operator has named us. Or we have, because no other member could lead. */
     if (l->role == LEASE_FOLLOWER && row->version.epoch >= l->epoch_seen && is_our_name(l, row->target))

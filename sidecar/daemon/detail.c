@@ -74,6 +74,21 @@ static void describe_sync(const struct config *c, struct member_setting *ret)
     member_setting_set(ret, items, c->sync.count);
 }
 
+static void describe_files(const struct node *n, struct member_files *ret)
+{
+    const struct sync_status *s = &n->sync.report.status;
+
+    if (s->edited.count > 0 && n->config->priority != 0) {
+        strcpy(ret->edited, s->edited.text);
+        ret->edited_digest = s->edited_digest;
+    }
+    if (n->starts.last.result == START_FAILED && n->starts.promote_ran) {
+        ret->suspects_since = s->suspects.since;
+        strcpy(ret->suspects, s->suspects.names.text);
+        strcpy(ret->suspect_paths, s->suspects.settings);
+    }
+}
+
 void detail_list_extra_hooks(const char *path, struct member_setting *ret)
 {
     const char *names[HOOK_PARTS_MAX] = {0};
@@ -114,6 +129,8 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
 
     for (size_t i = 0; i < SETTINGS; i++)
         hash = add_text(hash + d->settings[i].known, d->settings[i].text);
+    hash = add_text(hash + d->files.edited_digest, d->files.edited);
+    hash = add_text(hash + d->files.suspects_since, d->files.suspects);
     return add_text(add_text(hash, d->start.cause), d->start.log);
 }
 
@@ -132,6 +149,7 @@ void detail_publish(struct node *n)
     describe_controller(c, &d.settings[SETTING_CONTROLLER]);
     describe_addresses(c, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
+    describe_files(n, &d.files);
     d.digest = digest_of(&d, down_since_ns);
     bool is_stored = stored && stored->detail.digest == d.digest;
     bool is_under_way = now_ns - n->detail.sent_ns < 2 * lease_timing_heartbeat_ns(&c->timing);

@@ -64,13 +64,16 @@ void starts_record_hook(struct node *n, const struct hook_run *run, enum hook_ou
     const char *path = run && run->current_part < run->part_count ? run->parts[run->current_part] : NULL;
     const char *extra = n->config->extra_hooks;
     char *text = n->hooks.kind == LEASE_HOOK_PROMOTE ? n->starts.start_failure : n->starts.stop_failure;
+    bool is_extra = path && extra[0] && config_paths_overlap(extra, path);
 
     text[0] = '\0';
+    if (n->hooks.kind == LEASE_HOOK_PROMOTE)
+        n->starts.promote_ran = outcome == HOOK_OK || (path && !is_extra && outcome != HOOK_NOT_RUN);
     if (outcome == HOOK_OK)
         return;
     if (path) {
-        snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ",
-                 extra[0] && config_paths_overlap(extra, path) ? "extra" : hook_kind_name(run->kind), path);
+        snprintf(text, DETAIL_TEXT_SIZE, "the %s hook %s ", is_extra ? "extra" : hook_kind_name(run->kind),
+                 path);
         if (outcome == HOOK_FAILED)
             strbuf_append_or_cut(text, DETAIL_TEXT_SIZE, "failed with exit status %d", run->code);
         else
@@ -155,6 +158,8 @@ static void record_failure(struct node *n, uint64_t epoch, enum lease_reason rea
     set_result(s, START_FAILED, epoch);
     s->last.repeated = epoch > s->up_epoch + 1;
     s->down_since_ns = s->up_ns;
+    s->promote_ran =
+        s->promote_ran && (reason == LEASE_REASON_PROMOTE_FAILED || reason == LEASE_REASON_UNHEALTHY);
     s->awaits_exit_status = true;
     utf8_copy(s->last.cause, sizeof s->last.cause, find_cause(n, reason));
     name_sidecar_log(n, s->last.log);

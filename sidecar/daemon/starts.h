@@ -16,6 +16,7 @@ struct starts {
     uint64_t down_since_ns;   /* up_ns at the last failure; 0: there was none */
     uint64_t open_epoch;      /* of the start that has no result yet; 0: none */
     bool resumed;             /* ... an earlier sidecar has made that start */
+    bool promote_ran;         /* else the last start has failed before a controller could read its files */
     bool awaits_exit_status;  /* of the last start; it is known once the stop is confirmed */
 
     /* How the promote and the demote hook have failed, until the stop is confirmed. Empty: they have not. */

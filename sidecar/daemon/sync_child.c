@@ -34,6 +34,8 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_APPLIED] = "The stored files were written to this host",
     [SYNC_NOTE_SEEDED] = "This host's files were stored, and now move with the lease",
     [SYNC_NOTE_RESTORED] = "An older snapshot of the files was restored",
+    [SYNC_NOTE_CORRECTED] =
+        "Starts have failed, and the files on this host were edited. This start uses them",
     [SYNC_NOTE_KEPT] = "This host had changes that are in no snapshot. The leader lacks them",
     [SYNC_NOTE_UNSTORED] = "Files are not stored. A leader on another host would lack them",
     [SYNC_NOTE_REGRESSION] = "The stored files went back",
@@ -124,6 +126,10 @@ static void accept_status(struct node *n, const struct sync_status *s)
     if ((s->problem.remedy[0] || old->problem.remedy[0]) &&
         strcmp(s->problem.reason, old->problem.reason) != 0)
         log_status(n, s);
+    if (s->edited.count > 0 && strcmp(s->edited.text, old->edited.text) != 0)
+        log_warning("sync", "Synced files were changed on this follower. Its next start replaces them",
+                    "To keep a change, make it on the leader, too", "lease=%s member=%s files=%s",
+                    n->config->name, n->config->member, LOG_QUOTE(s->edited.text));
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c): padding is harmless */
     n->status_due = n->status_due || memcmp(s, old, sizeof *s) != 0;
     if (s->state != SYNC_STATE_UNKNOWN && s->pushes != old->pushes)
@@ -136,6 +142,8 @@ static void accept_report(struct node *n, const struct sync_report *r)
     struct sync_child *c = &n->sync;
     struct lease_event e = {.type = LEASE_EVENT_FILES, .files = {.id = r->answered_id, .ok = r->answered_ok}};
 
+    e.files.corrected = r->corrected && !c->report.corrected;
+    c->report.corrected = r->corrected;
     c->heard_ns = clocks_boot_ns();
     c->silent = false;
     c->report.unstored = r->unstored;
@@ -150,7 +158,7 @@ static void accept_report(struct node *n, const struct sync_report *r)
         accept_status(n, &r->status);
     if (r->has_note && r->note < SYNC_NOTES)
         report_note_with_age(n, r->note, r->alarm, &r->text, r->files_age_ms);
-    if (r->answered_id == c->report.answered_id &&
+    if (r->answered_id == c->report.answered_id && !e.files.corrected &&
         memcmp(r->preferred, c->report.preferred, sizeof r->preferred) == 0)
         return;
     c->report.answered_id = r->answered_id;
@@ -310,12 +318,6 @@ void sync_child_init(struct node *n)
 
 /* ------------------------------------------------------------------ the core's orders */
 
-static bool same_order(const struct lease_files_order *a, const struct lease_files_order *b)
-{
-    return a->task == b->task && a->id == b->id && a->epoch == b->epoch && a->healthy == b->healthy &&
-           a->stalled == b->stalled;
-}
-
 /* The core has stopped waiting for a task, and the worker has not done it. */
 static void report_missed_task(struct node *n)
 {
@@ -340,7 +342,7 @@ void sync_child_update(struct node *n)
     struct sync_child *c = &n->sync;
     struct lease_files_order order = lease_files_order(&n->lease);
 
-    if (!n->lease.config.syncs || same_order(&order, &c->order))
+    if (!n->lease.config.syncs || lease_files_order_equal(&order, &c->order))
         return;
     if (c->order.task != LEASE_FILES_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =

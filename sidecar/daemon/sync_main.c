@@ -86,6 +86,7 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
     ret->status.sent_bytes = store->sent_bytes;
     ret->answered_id = w->protocol.answered_id;
     ret->answered_ok = w->protocol.answered_ok;
+    ret->corrected = w->protocol.edits.corrected;
     memcpy(ret->preferred, store->members.preferred, sizeof ret->preferred);
     memcpy(&ret->unstored, &store->members.unstored, sizeof ret->unstored);
     memcpy(&ret->usage, &store->usage, sizeof ret->usage);
@@ -139,20 +140,22 @@ static void send_note(struct sync_worker *w, enum sync_note note, bool alarm, co
     send_report(w, &report);
 }
 
-/* A host that has never led had only its defaults. They are kept, too, but that needs no operator. */
+/* The defaults of a host that has never led are kept, too. Only an edit of them needs an operator. */
 static void report_backup(struct sync_worker *w)
 {
     const struct disk_kept *kept = &w->steps.kept;
+    const struct sync_names *edited = &w->protocol.edits.names;
+    bool has_led = w->protocol.record.stored.count > 0;
     struct sync_problem text;
 
     if (kept->count > 0)
         sync_fail(&text, "Copy to the leader what is still needed", "Not stored, and kept in %s: %s",
-                  kept->directory, kept->names);
+                  kept->directory, !has_led && edited->count > 0 ? edited->text : kept->names);
     else
         sync_fail(&text, "Remove them on the leader, if they should go",
                   "Removed on this host, but that was not stored: %s", kept->names);
     if (kept->count + kept->removed > 0)
-        send_note(w, SYNC_NOTE_KEPT, w->protocol.record.stored.count > 0, &text);
+        send_note(w, SYNC_NOTE_KEPT, has_led || edited->count > 0, &text);
 }
 
 static void report_old_files(struct sync_worker *w)
@@ -182,7 +185,9 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
     for (enum sync_note note = 0; note < SYNC_NOTES; note++) {
         if (!(p->notes >> note & 1))
             continue;
-        if (note == SYNC_NOTE_RESTORED)
+        if (note == SYNC_NOTE_CORRECTED)
+            text = p->note_problem;
+        else if (note == SYNC_NOTE_RESTORED)
             sync_fail(&text, "", "%ssnapshot %" PRIu64 ", stored again as %" PRIu64,
                       restored->only.count > 0 ? "a part of " : "", restored->number, number);
         else

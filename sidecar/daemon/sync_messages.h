@@ -27,6 +27,7 @@ struct sync_report {
     struct sync_status status;
     uint32_t answered_id;
     bool answered_ok;
+    bool corrected; /* see struct sync_edits */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
     struct files_member unstored; /* as the holder or the owner has published it */
     struct files_usage usage;

@@ -118,18 +118,17 @@ static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
     return rules_controller_runs(f) && f->context.row->version.epoch > epoch;
 }
 
-/* A restore would only take data away from a controller that runs well on its files. */
 static void check_crash_loop(const struct lease_facts *f, struct lease_report *report)
 {
     const struct crash_loop *loop = &f->summary->crash_loop;
-    char text[CRASH_LOOP_TEXT_SIZE], remedy[CRASH_LOOP_TEXT_SIZE];
+    char text[CRASH_LOOP_TEXT_SIZE];
     bool runs = has_run_since(f, loop->epoch);
 
     if (!crash_loop_active(loop) || (runs && loop->last_age_ms >= loop->cure_ms))
         return;
     crash_loop_describe(loop, text, sizeof text);
-    report_add(report, REPORT_CRASH_LOOP, NULL, crash_loop_advice(runs ? NULL : f->files, remedy), "%s",
-               text);
+    report_add(report, REPORT_CRASH_LOOP, NULL,
+               "read the controller's log on that member; galera-lease history lists each crash", "%s", text);
 }
 
 static void check_alarms(const struct lease_facts *f, struct lease_report *report)
@@ -178,6 +177,8 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
         check_leadership(f, ret);
     check_files(f, ret);
     check_crash_loop(f, ret);
+    if (!f->members_unknown)
+        rules_edits(f, ret);
     check_alarms(f, ret);
     check_hold(f, ret);
     if (!f->members_unknown)

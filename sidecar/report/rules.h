@@ -24,3 +24,6 @@ bool rules_controller_runs(const struct lease_facts *facts); /* and has passed i
 /* rules_standby.c: would a failover work? */
 void rules_failover(const struct lease_facts *facts, struct lease_report *report);
 void rules_members(const struct lease_facts *facts, struct lease_report *report);
+
+/* rules_edits.c */
+void rules_edits(const struct lease_facts *facts, struct lease_report *report);

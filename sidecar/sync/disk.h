@@ -87,6 +87,20 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
 /* Before a start on this host's own files: is each directory of the known manifest there, on its mount? */
 enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem);
 
+/* This host's last start. Zero: it has had none. */
+struct disk_start {
+    uint64_t epoch;
+    uint64_t began_ns; /* wall time; 0: unknown */
+};
+
+/*
+ * What was changed at the paths of @head since the first call for this @start? That is remembered through a
+ * reboot. Call only while no controller runs here. It watches the paths, as DISK_WATCH does.
+ */
+enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
+                                 const struct chunk_source *source, struct disk_start start,
+                                 struct sync_found_edits *ret, struct sync_problem *ret_problem);
+
 /* ------------------------------------------------------------------ writing */
 
 /*

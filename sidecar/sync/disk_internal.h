@@ -232,6 +232,9 @@ int tree_read(struct tree *tree, const char *path, size_t size_max, struct blob 
 bool disk_split(const struct seal_key *key, const struct blob *blob, struct chunks *into,
                 struct manifest_entry *file);
 
+/* The reverse. False: no memory, or a chunk is missing. */
+bool disk_assemble(const struct chunks *chunks, const struct manifest_entry *file, struct blob *ret);
+
 /* The names in a directory, sorted. Begins as zero. */
 struct names {
     char **items;
@@ -368,6 +371,9 @@ bool lines_has_own(const struct disk *disk, const struct blob *blob);
 /* Puts this host's lines into @incoming. @own is the file that is here, or empty. */
 int lines_merge(struct lines *lines, const struct blob *incoming, const struct blob *own, const char *path,
                 bool for_root, struct blob *ret);
+
+/* Continues @hash with all but the host's own lines. */
+uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uint64_t hash);
 
 /* Are they equal but for the host's own lines? */
 bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const struct blob *b);

@@ -3,6 +3,7 @@
 
 #include "sync/disk_internal.h"
 #include "util/cleanup.h"
+#include "util/hash.h"
 
 #define NO_PATTERN SIZE_MAX
 
@@ -65,6 +66,15 @@ static bool next_shared_line(const struct disk *disk, const struct blob *blob, s
         if (ret->pattern == NO_PATTERN)
             return true;
     return false;
+}
+
+uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uint64_t hash)
+{
+    struct line line;
+
+    for (size_t at = 0; next_shared_line(disk, blob, &at, &line);)
+        hash = hash_bytes(hash_bytes(hash, line.text, line.length), "\n", 1);
+    return hash;
 }
 
 bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const struct blob *b)

@@ -133,6 +133,19 @@ bool disk_split(const struct seal_key *key, const struct blob *blob, struct chun
 
 /* ------------------------------------------------------------------ directories */
 
+bool disk_assemble(const struct chunks *chunks, const struct manifest_entry *file, struct blob *ret)
+{
+    *ret = (struct blob){.data = calloc(file->size + 1, 1), .size = file->size};
+    for (size_t i = 0; ret->data && i < file->chunk_count; i++) {
+        const struct chunk *chunk = chunks_find(chunks, &file->chunks[i]);
+
+        if (!chunk || !chunk->data || chunk->size != manifest_chunk_size(file, i))
+            return false;
+        memcpy(ret->data + i * MANIFEST_CHUNK_SIZE, chunk->data, chunk->size);
+    }
+    return ret->data != NULL;
+}
+
 void names_deinit(struct names *names)
 {
     for (size_t i = 0; i < names->count; i++)

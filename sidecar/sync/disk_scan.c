@@ -705,7 +705,7 @@ enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_l
                              bool dry, struct survey *ret, struct sync_problem *problem)
 {
     _cleanup_(scanner_freep) struct scanner *s =
-        scanner_new(disk, dry ? 0 : DISK_FINAL, &ret->manifest, problem);
+        scanner_new(disk, dry ? DISK_WATCH : DISK_FINAL, &ret->manifest, problem);
 
     if (!s)
         return sync_no_memory(problem);

@@ -244,17 +244,6 @@ static enum sync_result reuse_local_contents(struct stage *s)
     return SYNC_OK;
 }
 
-static bool assemble(const struct plan *plan, const struct manifest_entry *file, struct blob *ret)
-{
-    *ret = (struct blob){.data = calloc(file->size + 1, 1), .size = file->size};
-    for (size_t i = 0; ret->data && i < file->chunk_count; i++) {
-        const struct chunk *chunk = chunks_find(&plan->contents, &file->chunks[i]);
-
-        memcpy(ret->data + i * MANIFEST_CHUNK_SIZE, chunk->data, chunk->size);
-    }
-    return ret->data != NULL;
-}
-
 /*
  * The user of a directory can give any file in it the name of @step. That must neither show root's private
  * lines to that user, nor put the user's lines into a file of root.
@@ -304,7 +293,7 @@ static int merge_step(struct stage *s, struct lines *lines, struct step *step)
     _cleanup_(blob_deinit) struct blob own = {0};
     _cleanup_(blob_deinit) struct blob merged = {0};
 
-    if (!assemble(&s->plan, &step->want, &incoming))
+    if (!disk_assemble(&s->plan.contents, &step->want, &incoming))
         return -ENOMEM;
     if (!lines_is_text(&incoming))
         return 0;

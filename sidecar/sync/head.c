@@ -3,6 +3,7 @@
 #include "sync/wire.h"
 
 #define FORMAT_VERSION 1
+#define RAN_AND_KEEPS  2 /* 0.3.0 reads it as 1 */
 
 bool sync_position_before(struct sync_position a, struct sync_position b)
 {
@@ -148,7 +149,7 @@ size_t sync_record_encode(const struct sync_record *r, uint8_t ret[SYNC_HEAD_MAX
     put_position(&w, r->sent);
     wire_put(&w, r->push_epoch, 8);
     wire_put(&w, r->applying, 1);
-    wire_put(&w, r->ran, 1);
+    wire_put(&w, r->keeps ? RAN_AND_KEEPS : r->ran, 1);
     wire_put(&w, r->forked, 1);
     put_lineage(&w, &r->stored);
     return w.at;
@@ -164,7 +165,10 @@ bool sync_record_decode(const uint8_t *data, size_t size, struct sync_record *re
     get_position(&w, &ret->sent);
     ret->push_epoch = wire_get(&w, 8);
     ret->applying = wire_get(&w, 1) != 0;
-    ret->ran = wire_get(&w, 1) != 0;
+    uint64_t ran = wire_get(&w, 1);
+
+    ret->ran = ran != 0;
+    ret->keeps = ran == RAN_AND_KEEPS;
     ret->forked = wire_get(&w, 1) != 0;
     get_lineage(&w, &ret->stored);
     return wire_done(&w);

@@ -57,6 +57,8 @@ struct sync_record {
     bool applying;              /* the synced paths may be half-applied */
     bool ran;                   /* a controller may have changed them since they were last set aside */
     bool forked;                /* they were set aside, because the head does not descend from them */
+    bool keeps; /* a controller ran well on them, or an operator chose them: failed starts do not replace them
+                 */
 };
 
 /* An operator has named this host as the source of the files. */
@@ -69,6 +71,17 @@ struct sync_seed {
 
 enum sync_head_state { SYNC_HEAD_NONE, SYNC_HEAD_VALID, SYNC_HEAD_WRONG_KEY, SYNC_HEAD_DAMAGED };
 
+struct sync_good_start {
+    uint64_t epoch;
+    uint64_t number; /* of the snapshot with which it began. If that is not known, an earlier one; 0: none */
+};
+
+/* The table file_start (R24). It is not authenticated: it can make no host apply anything. */
+struct sync_starts {
+    bool recorded, by_all; /* the schema has the table; each member writes it */
+    struct sync_good_start last, previous;
+};
+
 /* One read of the database. */
 struct sync_stored {
     uint64_t epoch;    /* that the guard accepts */
@@ -77,6 +90,7 @@ struct sync_stored {
     enum sync_head_state state;
     struct sync_head head;       /* zero unless it is valid */
     struct sync_restore restore; /* authentic, but may be void */
+    struct sync_starts starts;
 };
 
 bool sync_position_before(struct sync_position a, struct sync_position b);

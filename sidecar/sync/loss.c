@@ -28,7 +28,7 @@ void loss_note_read(struct sync_loss *l, struct sync_protocol *p, const struct s
     /* The owner withdraws its report as soon as this start has moved the head. */
     if (!preparing(p) || current_plan(p) != SYNC_PLAN_APPLY || p->stored.epoch != p->order.epoch)
         return;
-    l->epoch = is_old(found) ? p->order.epoch : 0;
+    l->epoch = is_old(found) && !protocol_keeps_own(p) ? p->order.epoch : 0;
     l->snapshot = head_position(p).number;
     l->owner = found->owner;
 }

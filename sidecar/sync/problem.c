@@ -3,7 +3,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "util/strbuf.h"
 #include "util/utf8.h"
+
+#define NAMED_MAX 3
 
 enum sync_result sync_fail(struct sync_problem *problem, const char *remedy, const char *format, ...)
 {
@@ -16,4 +19,23 @@ enum sync_result sync_fail(struct sync_problem *problem, const char *remedy, con
     utf8_copy(problem->reason, sizeof problem->reason, text);
     utf8_copy(problem->remedy, sizeof problem->remedy, remedy);
     return SYNC_FAILED;
+}
+
+void sync_names_add(struct sync_names *names, const char *path)
+{
+    char printable[SYNC_TEXT_SIZE / 2];
+    size_t length = utf8_copy(printable, sizeof printable, path);
+
+    names->count++;
+    if (names->named == NAMED_MAX ||
+        strlen(names->text) + length + sizeof ",  and 20000 more" > sizeof names->text)
+        return;
+    strbuf_append_item(names->text, sizeof names->text, printable);
+    names->named++;
+}
+
+void sync_names_finish(struct sync_names *names)
+{
+    if (names->count > names->named)
+        strbuf_append_or_cut(names->text, sizeof names->text, " and %u more", names->count - names->named);
 }

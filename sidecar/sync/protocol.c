@@ -134,7 +134,11 @@ static struct sync_step plan_start(struct sync_protocol *p)
     struct sync_start *t = &p->start;
     bool restore = sync_restore_pending(&p->stored);
 
+    if (protocol_start_needs_search(p))
+        return protocol_find_edits(p);
     t->plan = current_plan(p);
+    if (t->plan == SYNC_PLAN_APPLY && protocol_keeps_own(p))
+        t->plan = SYNC_PLAN_KEEP;
     t->restoring = restore && !t->restore_failed &&
                    (t->plan == SYNC_PLAN_KEEP || (t->plan == SYNC_PLAN_APPLY && t->head_damaged));
     t->storing_rest =
@@ -274,6 +278,10 @@ static struct sync_step choose_step(struct sync_protocol *p)
         return stalled ? NOTHING : read_causally(p);
     if (p->seed.present && (p->seed_spent || other_led_since_seed(p)))
         return (struct sync_step){.kind = SYNC_DROP_SEED};
+    struct sync_step step = protocol_record_start_if_due(p);
+
+    if (step.kind != SYNC_WAIT)
+        return step;
     if (preparing(p))
         return next_for_start(p);
     if (p->now_ns >= p->read_due_ns && !stalled && !p->scan.fresh) {
@@ -281,8 +289,10 @@ static struct sync_step choose_step(struct sync_protocol *p)
         return (struct sync_step){.kind = SYNC_READ};
     }
     enum sync_plan plan = current_plan(p);
-    struct sync_step step = next_for_files(p, plan);
 
+    step = protocol_find_edits_if_due(p, plan);
+    if (step.kind == SYNC_WAIT)
+        step = next_for_files(p, plan);
     return step.kind != SYNC_WAIT || p->flush_ns != 0 ? step : check_if_due(p, plan);
 }
 
@@ -292,6 +302,8 @@ static uint64_t next_wakeup_ns(const struct sync_protocol *p)
 
     if (p->now_ns < p->pause_until_ns)
         return p->pause_until_ns;
+    if (p->edits.due_ns > p->now_ns)
+        wake_ns = min_u64(wake_ns, p->edits.due_ns);
     return p->scan.due_ns > p->now_ns ? min_u64(wake_ns, p->scan.due_ns) : wake_ns;
 }
 

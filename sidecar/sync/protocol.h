@@ -20,18 +20,20 @@
 #include "sync/status.h"
 
 enum sync_step_kind {
-    SYNC_WAIT,       /* until until_ns, or until something is passed on */
-    SYNC_READ,       /* the epoch and the head, in one statement */
-    SYNC_SAVE,       /* the protocol's record, durably */
-    SYNC_DROP_SEED,  /* remove the seed from the disk */
-    SYNC_CHECK_OWN,  /* are our directories still there? */
-    SYNC_CHECK_HEAD, /* could the head be applied? */
-    SYNC_STAGE,      /* fetch the snapshot `root`, and back up what it would replace */
-    SYNC_APPLY,      /* write what was staged */
-    SYNC_SET_ASIDE,  /* back up what is not stored */
-    SYNC_SCAN,       /* read the synced paths */
-    SYNC_COMMIT,     /* store `head`; with `snapshot`, first the chunks of the last scan */
-    SYNC_PRUNE,      /* delete old snapshots, and the chunks that no other one needs */
+    SYNC_WAIT,         /* until until_ns, or until something is passed on */
+    SYNC_READ,         /* the epoch and the head, in one statement */
+    SYNC_SAVE,         /* the protocol's record, durably */
+    SYNC_DROP_SEED,    /* remove the seed from the disk */
+    SYNC_CHECK_OWN,    /* are our directories still there? */
+    SYNC_CHECK_HEAD,   /* could the head be applied? */
+    SYNC_STAGE,        /* fetch the snapshot `root`, and back up what it would replace */
+    SYNC_APPLY,        /* write what was staged */
+    SYNC_SET_ASIDE,    /* back up what is not stored */
+    SYNC_SCAN,         /* read the synced paths */
+    SYNC_COMMIT,       /* store `head`; with `snapshot`, first the chunks of the last scan */
+    SYNC_PRUNE,        /* delete old snapshots, and the chunks that no other one needs */
+    SYNC_FIND_EDITS,   /* what was changed here since the start of `epoch` has ended? */
+    SYNC_RECORD_START, /* store `starts`, unless they are of a later epoch already */
 };
 
 enum sync_paths {
@@ -59,6 +61,8 @@ struct sync_step {
     uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
 
     struct sync_selection only; /* STAGE: the other files are those of the head */
+    struct sync_starts starts;  /* RECORD_START */
+    uint64_t suspects_since;    /* FIND_EDITS: also compare this snapshot with the head; 0: do not */
 };
 
 struct sync_outcome {
@@ -69,9 +73,12 @@ struct sync_outcome {
     struct sync_id root;         /* SCAN */
     bool unsteady;               /* SCAN: something changed meanwhile */
     struct sync_pause pause;     /* SCAN */
-    bool watched;                /* SCAN: later changes will be passed on */
+    bool watched;                /* SCAN, FIND_EDITS: later changes will be passed on */
     uint64_t new_bytes;          /* SCAN: what a commit would send */
     bool wants_prune;            /* COMMIT */
+
+    struct sync_found_edits edits; /* FIND_EDITS */
+    struct sync_suspects suspects; /* FIND_EDITS */
 };
 
 /* What a start on this host does with the files. */
@@ -95,6 +102,7 @@ void protocol_amend_saved_state(const struct sync_record *record, struct lease_s
 struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
+    bool searched; /* for edits */
     bool restoring, restore_failed, head_damaged;
     struct sync_problem torn;       /* the alarm for a start on the staged snapshot */
     bool storing_rest, rest_stored; /* the files that a partial restore keeps */
@@ -130,6 +138,30 @@ struct sync_check {
     struct sync_problem problem;
 };
 
+/* The search for edits (R24). */
+struct sync_edits {
+    uint64_t due_ns, rested_ns; /* rested: no change causes a search before */
+    bool changed;               /* a change was passed on since the last search */
+    struct sync_id root;        /* of the head at the last search */
+    bool failing;               /* starts were failing then */
+    uint64_t digest;
+    struct sync_names names;
+    struct sync_suspects suspects;
+
+    bool corrected;                /* a start here is worth trying at once */
+    uint64_t correct_ns, tried_ns; /* when that becomes true, 0: never; when it last ended */
+    uint64_t touched;              /* during the failed starts since the last good one */
+    unsigned extra_tries;          /* that those changes have caused */
+};
+
+/* What we know of our last start, for the table file_start. */
+struct sync_verdict {
+    uint64_t epoch, number; /* 0: its snapshot is not known */
+    uint64_t good_ns;       /* when it was first healthy; 0: not yet */
+    uint64_t retry_ns;
+    bool awaits_snapshot, crashed_early;
+};
+
 struct sync_protocol {
     /* For the caller to read. It clears the notes. */
     struct sync_record record;
@@ -150,6 +182,8 @@ struct sync_protocol {
     struct sync_start start;
     struct sync_scan scan;
     struct sync_check check;
+    struct sync_edits edits;
+    struct sync_verdict verdict;
 
     uint64_t flush_ns;                    /* an order or a request waits for the changes up to then */
     uint64_t request_ns, request_done_ns; /* an operator's push; 0: none */

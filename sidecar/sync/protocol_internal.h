@@ -44,10 +44,26 @@ static inline bool newly_forked(const struct sync_protocol *p)
            !sync_lineage_contains(&p->stored.head.lineage, sync_lineage_end(&p->record.stored));
 }
 
+/* protocol_edits.c */
+bool protocol_keeps_own(const struct sync_protocol *p);
+bool protocol_start_needs_search(const struct sync_protocol *p);
+struct sync_step protocol_find_edits(const struct sync_protocol *p);
+struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_plan plan);
+void protocol_note_edit(struct sync_protocol *p, uint64_t now_ns);
+void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o, uint64_t began_ns);
+void protocol_forget_edits(struct sync_protocol *p);
+
+/* protocol_verdict.c */
+void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit);
+void protocol_judge_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns);
+void protocol_judge_stored(struct sync_protocol *p);
+struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
+
 /* Another host owns the files now, and this one may have changes that are in no snapshot. */
 static inline bool needs_set_aside(const struct sync_protocol *p, enum sync_plan plan)
 {
-    return plan == SYNC_PLAN_APPLY && !p->record.applying && (p->record.ran || newly_forked(p));
+    return plan == SYNC_PLAN_APPLY && !p->record.applying && (p->record.ran || newly_forked(p)) &&
+           !protocol_keeps_own(p);
 }
 
 /* Another member may have the same number: after lost commits, or if our record is a copy of its own. */

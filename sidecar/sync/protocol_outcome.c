@@ -45,6 +45,7 @@ void protocol_set_order(struct sync_protocol *p, const struct lease_files_order 
         p->scan.due_ns = min_u64(p->scan.due_ns, p->scan.rested_ns);
     if (!order->healthy)
         p->candidate = 0;
+    protocol_judge_order(p, order, now_ns);
     p->order = *order;
 }
 
@@ -73,6 +74,7 @@ void protocol_note_unstored(struct sync_protocol *p, uint64_t since_ns)
 /* A change that is passed on after a step may be as old as that step. */
 void protocol_note_change(struct sync_protocol *p, uint64_t now_ns)
 {
+    protocol_note_edit(p, now_ns);
     if (p->scan.change_ns == 0)
         p->scan.change_ns = p->step_began_ns != 0 ? p->step_began_ns : now_ns;
     protocol_note_unstored(p, p->scan.change_ns);
@@ -111,6 +113,7 @@ void protocol_mark_stored(struct sync_protocol *p)
     p->scan.first_ns = p->unstored_since_ns = p->blocked_since_ns = 0;
     protocol_note_unstored(p, p->scan.change_ns);
     p->problem = no_problem;
+    protocol_judge_stored(p);
     p->seed_spent = p->seed.present && p->scan.has_all_paths;
     if (p->flush_ns != 0 && p->scan.began_ns >= p->flush_ns && !preparing(p))
         protocol_end_flush(p, true);
@@ -145,6 +148,7 @@ static bool same_stored(const struct sync_stored *a, const struct sync_stored *b
 
     return a->epoch == b->epoch && a->closed == b->closed && a->state == b->state && x.epoch == y.epoch &&
            x.number == y.number && a->head.proven == b->head.proven &&
+           a->starts.last.epoch == b->starts.last.epoch && a->starts.last.number == b->starts.last.number &&
            a->restore.number == b->restore.number && a->restore.epoch == b->restore.epoch &&
            sync_id_equal(&a->head.root, &b->head.root);
 }
@@ -255,6 +259,12 @@ static void rest_after_snapshot(struct sync_protocol *p)
 
 static void apply_commit(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o)
 {
+    protocol_open_verdict(p, step);
+    if (step->epoch != head_position(p).epoch || current_plan(p) != SYNC_PLAN_KEEP)
+        protocol_forget_edits(p);
+    if (preparing(p)) /* what the watch saw before is not an unstored change of this start */
+        p->scan.change_ns = 0;
+    p->record.keeps = p->record.keeps || step->snapshot;
     if (step->seeds)
         p->notes |= 1u << SYNC_NOTE_SEEDED;
     if (preparing(p) && p->start.storing_rest)
@@ -303,6 +313,7 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         p->start.phase = preparing(p) ? SYNC_START_READY : SYNC_START_PLAN;
         break;
     case SYNC_STAGE:
+        p->record.keeps = false;
         p->start.torn = o->problem;
         p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY;
         break;
@@ -312,13 +323,18 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         break;
     case SYNC_SET_ASIDE:
         p->set_aside_problem = no_problem;
-        p->record.ran = false;
+        p->record.ran = p->record.keeps = false;
         p->record.push_epoch = 0;
         p->record_dirty = true;
         break;
     case SYNC_SCAN: apply_scan(p, step, o, began_ns); break;
     case SYNC_COMMIT: apply_commit(p, step, o); break;
     case SYNC_PRUNE: p->prune_due = false; break;
+    case SYNC_FIND_EDITS: protocol_apply_edits(p, o, began_ns); break;
+    case SYNC_RECORD_START:
+        p->stored.starts = step->starts;
+        p->verdict.retry_ns = 0;
+        break;
     }
 }
 
@@ -335,6 +351,9 @@ static void apply_start_failure(struct sync_protocol *p, const struct sync_step 
     } else if (step->kind == SYNC_STAGE && o->result == SYNC_DAMAGED && !t->head_damaged &&
                sync_restore_pending(&p->stored)) {
         t->head_damaged = true;
+    } else if (step->kind == SYNC_CHECK_OWN && current_plan(p) == SYNC_PLAN_APPLY) {
+        p->record.keeps = false; /* the head brings a vanished directory back */
+        t->searched = true;
     } else {
         protocol_fail_start(p, &o->problem);
     }
@@ -391,7 +410,9 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
             p->blocked_since_ns = now_ns;
         start_over(p);
         p->pause_until_ns = now_ns + (task_open(p) ? TASK_RETRY_NS : RETRY_NS);
-    } else {
+    } else if (step->kind == SYNC_FIND_EDITS) {
+        protocol_apply_edits(p, o, began_ns);
+    } else if (step->kind != SYNC_RECORD_START) {
         apply_failure(p, step, o);
     }
 }
@@ -468,7 +489,7 @@ static enum sync_preference find_preference(const struct sync_protocol *p, enum 
     bool lasts = p->unstored_since_ns != 0 &&
                  (p->problem.reason[0] || p->now_ns - p->unstored_since_ns >= PUBLISH_AFTER_NS);
 
-    return plan == SYNC_PLAN_KEEP && lasts ? SYNC_PREFER_UNSTORED : SYNC_PREFER_NONE;
+    return (plan == SYNC_PLAN_KEEP && lasts) || p->edits.corrected ? SYNC_PREFER_UNSTORED : SYNC_PREFER_NONE;
 }
 
 void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
@@ -487,6 +508,11 @@ void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
         ret->problem = obstacle ? *obstacle : p->problem;
     else if (p->unstored_since_ns != 0)
         ret->problem = p->store_problem;
+    if (plan == SYNC_PLAN_APPLY && !protocol_keeps_own(p)) {
+        ret->edited = p->edits.names;
+        ret->edited_digest = p->edits.digest + p->record.sent.epoch; /* an edit may be made again */
+    }
+    ret->suspects = p->edits.suspects;
     ret->snapshot = head_position(p).number;
     ret->proven = p->stored.head.proven;
     ret->stored_s = p->stored.head.stored_s;

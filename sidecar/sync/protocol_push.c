@@ -169,6 +169,7 @@ struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, false));
     if (head_position(p).epoch == epoch && trusted && p->record.push_epoch != epoch) {
         p->record.push_epoch = epoch;
+        p->record.keeps = true;
         p->scan.due_ns = 0;
         return save_record(p);
     }

@@ -40,9 +40,13 @@ void retention_choose(const struct sync_snapshot *snapshots, size_t count, const
 
         if (s->number == sync_lineage_end(&stored->head.lineage).number || s->number == stored->head.proven ||
             s->number == last_whole || s->number == whole_at_takeover || s->number == candidate ||
+            s->number == stored->starts.last.number ||
             (sync_restore_pending(stored) && s->number == stored->restore.number))
             ret[i] = RETENTION_KEEP;
         else
-            ret[i] = (s->valid && i < NEWEST) || of_hour || of_day ? RETENTION_IF_ROOM : RETENTION_DROP;
+            ret[i] =
+                (s->valid && i < NEWEST) || of_hour || of_day || s->number == stored->starts.previous.number
+                    ? RETENTION_IF_ROOM
+                    : RETENTION_DROP;
     }
 }

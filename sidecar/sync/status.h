@@ -28,6 +28,7 @@ enum sync_note {
     SYNC_NOTE_APPLIED,
     SYNC_NOTE_SEEDED,
     SYNC_NOTE_RESTORED,
+    SYNC_NOTE_CORRECTED,
     SYNC_NOTE_KEPT, /* only the worker knows it; this one and those below are alarms */
     SYNC_NOTE_UNSTORED,
     SYNC_NOTE_REGRESSION,
@@ -45,6 +46,10 @@ struct sync_status {
     bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
     enum sync_preference preference;
     struct sync_problem problem; /* empty: none */
+
+    struct sync_names edited;      /* on this host, and its next start would replace them */
+    uint64_t edited_digest;        /* of their contents */
+    struct sync_suspects suspects; /* while starts fail */
 
     /* the head */
     uint64_t snapshot, proven; /* 0: none */
@@ -80,9 +85,9 @@ static inline const char *sync_state_name(enum sync_state state)
 /* The word in the log and the history. */
 static inline const char *sync_note_name(enum sync_note note)
 {
-    static const char *const names[SYNC_NOTES] = {"files-applied", "files-seeded",   "files-restored",
-                                                  "files-kept",    "files-unstored", "files-regression",
-                                                  "files-failed",  "files-old",      "files-torn"};
+    static const char *const names[SYNC_NOTES] = {
+        "files-applied",  "files-seeded",     "files-restored", "files-corrected", "files-kept",
+        "files-unstored", "files-regression", "files-failed",   "files-old",       "files-torn"};
 
     return names[note];
 }

@@ -7,6 +7,7 @@
 #include "sync/problem.h"
 #include "sync/selection.h"
 #include "sync/store_internal.h"
+#include "sync/suspects.h"
 #include "util/clocks.h"
 #include "util/format.h"
 
@@ -171,6 +172,8 @@ static enum sync_result commit(struct steps *s, struct sync_step *step, struct s
                                    .ends_restore = step->ends_restore,
                                    .keep = step->keep};
 
+    if (step->epoch != s->start.epoch)
+        s->start = (struct disk_start){step->epoch, (clocks_wall_ms() + 1) * NS_PER_MS};
     if (step->snapshot)
         step->head.stored_s = (uint64_t)time(NULL);
     enum sync_result r = store_commit(&s->store, &c, &o->problem);
@@ -181,6 +184,40 @@ static enum sync_result commit(struct steps *s, struct sync_step *step, struct s
         chunks_deinit(&s->scan.contents);
         remember_scan(s);
     }
+    return r;
+}
+
+/* A snapshot that is gone or damaged cannot be restored, so it has no suspects. */
+static enum sync_result find_suspects(struct steps *s, uint64_t since, struct sync_outcome *o)
+{
+    static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
+    size_t count = 0, at = 0;
+    enum sync_result r = store_list_snapshots(&s->store, list, &count, &o->problem);
+
+    while (at < count && (list[at].number != since || !list[at].valid))
+        at++;
+    if (at == count)
+        return r;
+    r = load_manifest(s, &list[at].head.root, &s->staged, &o->problem);
+    if (r == SYNC_OK) {
+        suspects_find(&s->staged, &s->head, &o->suspects);
+        o->suspects.since = since;
+    }
+    return r == SYNC_DAMAGED ? SYNC_OK : r;
+}
+
+static enum sync_result find_edits(struct steps *s, const struct sync_step *step, struct sync_outcome *o)
+{
+    const struct chunk_source source = store_source(&s->store);
+    struct disk_start start =
+        step->epoch == s->start.epoch ? s->start : (struct disk_start){.epoch = step->epoch};
+    enum sync_result r = load_head(s, &o->problem);
+
+    if (r == SYNC_OK && step->suspects_since != 0)
+        r = find_suspects(s, step->suspects_since, o);
+    if (r == SYNC_OK)
+        r = disk_find_edits(s->disk, &s->head, &source, start, &o->edits, &o->problem);
+    o->watched = r == SYNC_OK && disk_watches_all(s->disk);
     return r;
 }
 
@@ -262,6 +299,8 @@ void steps_perform(struct steps *s, struct sync_step *step, const struct sync_re
     case SYNC_WAIT: break;
     case SYNC_READ:
         o->result = store_read(&s->store, step->causal, &o->problem);
+        if (o->result == SYNC_OK)
+            o->result = store_read_starts(&s->store, step->causal, &o->problem);
         o->stored = s->store.stored;
         break;
     case SYNC_SAVE: o->result = local_save_record(s->state_dir, record, &o->problem); break;
@@ -274,12 +313,16 @@ void steps_perform(struct steps *s, struct sync_step *step, const struct sync_re
     case SYNC_SCAN: o->result = scan(s, step, record, o); break;
     case SYNC_COMMIT: o->result = commit(s, step, o); break;
     case SYNC_PRUNE: o->result = store_prune(&s->store, step->epoch, step->keep, &o->problem); break;
+    case SYNC_FIND_EDITS: o->result = find_edits(s, step, o); break;
+    case SYNC_RECORD_START:
+        o->result = store_record_starts(&s->store, step->epoch, &step->starts, &o->problem);
+        break;
     }
 }
 
 void steps_rest(struct steps *s)
 {
-    if (s->disk)
+    if (s->disk && s->store.stored.closed)
         disk_stop_watching(s->disk);
     disk_scan_deinit(&s->scan);
     manifest_deinit(&s->staged);

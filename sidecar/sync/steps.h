@@ -20,6 +20,7 @@ struct steps {
     struct disk_scan scan;
     struct chunks damaged; /* stored, but to be sent again */
     struct sync_id remembered;
+    struct disk_start start;
 };
 
 bool steps_need_database(enum sync_step_kind kind);
@@ -28,5 +29,5 @@ bool steps_need_database(enum sync_step_kind kind);
 void steps_perform(struct steps *steps, struct sync_step *step, const struct sync_record *record,
                    struct sync_outcome *ret);
 
-/* This host has nothing to push: ends the watch, and frees the last scan. */
+/* This host has nothing to push: frees the last scan. The watch stays for edits, unless syncing is off. */
 void steps_rest(struct steps *steps);

@@ -49,11 +49,21 @@ struct store {
     uint64_t ids_token;
     struct busiest busiest;
     uint64_t busiest_epoch; /* in which it was loaded */
+    struct sync_starts starts;
+    uint64_t starts_epoch, starts_age; /* when they were read; the reads since */
 };
 
 void store_deinit(struct store *store);
 
 enum sync_result store_read(struct store *store, bool causal, struct sync_problem *ret_problem);
+
+/* Call after store_read(): completes store->stored. It asks the database only if the answer can have changed.
+ */
+enum sync_result store_read_starts(struct store *store, bool causal, struct sync_problem *ret_problem);
+
+/* Changes nothing if a start after @epoch is recorded. */
+enum sync_result store_record_starts(struct store *store, uint64_t epoch, const struct sync_starts *starts,
+                                     struct sync_problem *ret_problem);
 
 /* The newest first. */
 enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],

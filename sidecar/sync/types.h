@@ -15,6 +15,9 @@
 #define SYNC_ID_SIZE      16
 #define SYNC_TEXT_SIZE    256
 
+/* A path with only these characters needs no quotes in a command. */
+#define SYNC_SHELL_SAFE "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+@:,=-"
+
 /* The keyed hash of a chunk, or the random id of a host. All zero: none. */
 struct sync_id {
     uint8_t bytes[SYNC_ID_SIZE];
@@ -35,4 +38,25 @@ enum sync_result {
 /* For operators. Both texts are printable UTF-8 without a full stop. The reason names the path. */
 struct sync_problem {
     char reason[SYNC_TEXT_SIZE], remedy[SYNC_TEXT_SIZE];
+};
+
+/* Some files, for operators. Begins as zero. */
+struct sync_names {
+    uint32_t count, named;
+    char text[SYNC_TEXT_SIZE]; /* the first few, printable: "/a, /b and 3 more" */
+};
+
+/* What has changed between the snapshot of the last good start and the head. Begins as zero. */
+struct sync_suspects {
+    uint64_t since;          /* that snapshot */
+    struct sync_names names; /* those that look like settings come first */
+    char
+        settings[SYNC_TEXT_SIZE]; /* all of those, with spaces between. Empty if a command cannot name them */
+};
+
+/* What was changed on this host while no controller ran here. Begins as zero. */
+struct sync_found_edits {
+    uint64_t digest;         /* of all these changes; 0: none */
+    struct sync_names names; /* those that applying the head would undo */
+    uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };

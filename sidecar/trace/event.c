@@ -95,6 +95,7 @@ static const struct field ended_fields[] = {{"left", FIELD_BOOL, EVENT_OFFSET(en
                                             {NULL}};
 static const struct field files_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(files.id)},
                                             {"ok", FIELD_BOOL, EVENT_OFFSET(files.ok)},
+                                            {"corrected", FIELD_BOOL, EVENT_OFFSET(files.corrected)},
                                             {"first", FIELD_NAME, EVENT_OFFSET(files.preferred[0])},
                                             {"second", FIELD_NAME, EVENT_OFFSET(files.preferred[1])},
                                             {"third", FIELD_NAME, EVENT_OFFSET(files.preferred[2])},

@@ -8,8 +8,8 @@
 
 #define HEAL_DELAY_MAX_NS (86400 * S) /* without a limit, a bug in a fault would hang the run */
 
-static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5",  "L6",
-                                         "L7", "F1", "F2", "F3", "F4", "F5", "F6", "F7", "F8", "CORE"};
+static const char *const names[RULES] = {"S1", "S2", "S3", "S4", "S5", "L1", "L2", "L3", "L4", "L5", "L6",
+                                         "L7", "F1", "F2", "F3", "F4", "F5", "F6", "F7", "F8", "F9", "CORE"};
 
 const char *check_rule_name(enum rule rule)
 {

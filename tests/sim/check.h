@@ -22,6 +22,7 @@
  *   F6  a start that was never healthy stores nothing, unless its stop is planned
  *   F7  after healing all files get stored, and then nothing is written; the worker does not spin
  *   F8  a member stores only under its own epoch, while that is the newest
+ *   F9  after failed starts a correction runs soon, on the newest state; no good start has the typo
  *   CORE an assertion inside the core
  */
 #include "profile.h"
@@ -48,6 +49,7 @@ enum rule {
     RULE_F6,
     RULE_F7,
     RULE_F8,
+    RULE_F9,
     RULE_CORE,
     RULES
 };

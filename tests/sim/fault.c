@@ -93,6 +93,8 @@ static const char *const names[FAULTS] = {
     [FAULT_FILES_SEED] = "files seed",
     [FAULT_FILES_OFF] = "files off",
     [FAULT_PATH_ADDED] = "synced path added",
+    [FAULT_FILES_EDIT] = "synced file edited",
+    [FAULT_FILES_TYPO] = "typo in a synced file",
 };
 
 const char *fault_name(enum fault fault)

@@ -47,13 +47,14 @@ struct file_store {
     bool closed;
     struct head_row row;
     struct sync_restore restore;
+    struct sync_starts starts;
     struct report_row reports[HOSTS_MAX];
     unsigned snapshot_count, chunk_count;
     struct snapshot snapshots[SNAPSHOTS_MAX]; /* the newest first */
     uint64_t chunks[CHUNKS_MAX];
 };
 
-enum file_stmt_kind { STMT_PLAIN, STMT_CAUSAL, STMT_GUARDED, STMT_REPORT };
+enum file_stmt_kind { STMT_PLAIN, STMT_CAUSAL, STMT_GUARDED, STMT_REPORT, STMT_START };
 
 struct file_stmt {
     bool used, ok, broken;
@@ -64,7 +65,7 @@ struct file_stmt {
     struct write_set seen; /* by a read */
     uint64_t epoch, old_token;
     bool seeds, moves_head;
-    struct file_store wanted; /* of a report: only that row */
+    struct file_store wanted; /* of a report or a start: only that row */
 };
 
 /* A rollback or a copy takes all of it. */
@@ -76,6 +77,9 @@ struct file_disk {
     struct sync_record record;
     struct sync_seed seed;
     uint64_t seed_at;
+    struct tree baseline; /* as sync/disk_edits.c */
+    uint64_t baseline_tag;
+    bool chosen; /* for the checkers: edited, trusted or stored since the last apply */
 };
 
 struct file_worker {
@@ -96,6 +100,7 @@ struct file_worker {
     uint64_t connection;
     struct file_store read, seen; /* at the last READ, with its own writes; at the last statement */
     struct tree loaded, scanned;
+    uint32_t newest_at_start; /* version */
     uint64_t scanned_generation;
     uint64_t resend[FILES + 1]; /* damaged chunks */
     bool watches;
@@ -103,7 +108,7 @@ struct file_worker {
 };
 
 struct file_report {
-    bool fit, push_fails, ok;
+    bool fit, push_fails, ok, corrected;
     uint32_t id;
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
 };
@@ -133,9 +138,20 @@ struct file_version {
     uint64_t stored_in; /* the entry of the total order; 0: none that survives */
     bool recorded;      /* its host has saved that */
     bool backed_up;
+    bool typo; /* each start on it fails */
 };
 
-enum file_drill { DRILL_STORE, DRILL_REST, DRILL_CHANGE, DRILL_RECOVER };
+enum file_drill { DRILL_STORE, DRILL_REST, DRILL_CHANGE, DRILL_RECOVER, DRILL_OVER };
+
+/* The last drill: a typo, a restart, and a correction. */
+struct typo_drill {
+    enum { TYPO_NONE, TYPO_MADE, TYPO_FAILS, TYPO_CORRECTED, TYPO_RUNS, TYPO_OVER } step;
+    unsigned host, failed; /* that is edited; a bit for each one whose start has failed */
+    unsigned other_starts; /* since the correction */
+    uint32_t version;
+    uint64_t due_at;
+    struct tree expected;
+};
 
 struct files {
     struct file_host hosts[HOSTS_MAX];
@@ -151,6 +167,7 @@ struct files {
     uint64_t drill_at;
     uint64_t healthy_at; /* since then the same controller leads, and is known to be healthy */
     struct tree expected;
+    struct typo_drill typo;
 };
 
 static inline struct file_host *files_of(const struct world *w, const struct host *h)
@@ -229,6 +246,11 @@ void steps_on_answer(struct world *w, struct host *h, const struct file_stmt *s)
 
 /* files_fault.c */
 void files_write(struct world *w, struct host *h);
+uint32_t files_write_one(struct world *w, struct host *h, unsigned file);
+
+/* files_edits.c */
+bool edits_inject(struct world *w, struct host *h, bool typo);
+void edits_find(struct world *w, struct host *h, const struct tree *head);
 
 /* files_check.c */
 void files_check_order(struct world *w, struct host *h, const struct lease_files_order *order);

@@ -32,6 +32,7 @@ void files_check_order(struct world *w, struct host *h, const struct lease_files
     struct file_host *f = files_of(w, h);
     struct file_facts *k = &f->facts;
 
+    f->disk.chosen |= order->healthy || order->task == LEASE_FILES_FLUSH;
     if (f->order.task == LEASE_FILES_FLUSH)
         k->must_flush = false; /* if it has failed, the sidecar raises an alarm */
     if (order->task == LEASE_FILES_FLUSH) {
@@ -47,6 +48,18 @@ void files_check_order(struct world *w, struct host *h, const struct lease_files
     k->ran_last = w->files->last_runner == f->disk.id && w->files->last_writer == f->disk.id;
 }
 
+/* R24: what only a failed start has written must not outlast the start of another host. */
+static bool outlasts_failed_starts(const struct file_host *f)
+{
+    const struct file_disk *d = &f->facts.before;
+    const struct file_store *s = &f->facts.final;
+    struct sync_position ours = sync_lineage_end(&d->record.stored);
+
+    return (d->chosen || f->facts.push_at != 0) &&
+           ours.number == sync_lineage_end(&s->row.head.lineage).number &&
+           (s->starts.last.epoch <= ours.epoch || f->worker.read.starts.last.epoch <= ours.epoch);
+}
+
 /* Why may this host start with the files that it had? */
 static bool may_keep(const struct world *w, const struct host *h)
 {
@@ -57,7 +70,7 @@ static bool may_keep(const struct world *w, const struct host *h)
                  (w->files->other_start_at[h->index] <= d->seed_at || w->files->disturbed_at >= d->seed_at);
 
     return s->closed || s->row.state == SYNC_HEAD_NONE || seeds || has_lost_head(d, s) ||
-           (s->row.disk == d->id && d->generation >= s->row.generation);
+           outlasts_failed_starts(f) || (s->row.disk == d->id && d->generation >= s->row.generation);
 }
 
 static void check_tree(struct world *w, struct host *h)

@@ -49,15 +49,21 @@ void files_init(struct world *w)
 
 /* ------------------------------------------------------------------ the controller */
 
-void files_write(struct world *w, struct host *h)
+uint32_t files_write_one(struct world *w, struct host *h, unsigned file)
 {
     struct file_host *f = files_of(w, h);
 
-    f->disk.tree.version[random_below(w, f->configured == ALL_FILES ? FILES : FILES - 1)] =
-        new_version(w, f->disk.id);
+    f->disk.tree.version[file] = new_version(w, f->disk.id);
     f->disk.generation = ++w->next_id;
     f->worker.changed = true;
     worker_notify(w, h);
+    return f->disk.tree.version[file];
+}
+
+void files_write(struct world *w, struct host *h)
+{
+    files_write_one(w, h,
+                    (unsigned)random_below(w, files_of(w, h)->configured == ALL_FILES ? FILES : FILES - 1));
 }
 
 void files_on_controller_start(struct world *w, struct host *h)
@@ -89,6 +95,8 @@ void files_on_controller_exit(struct world *w, struct host *h)
 {
     if (w->files && h->controller.ours && h->controller.stopping && !w->healed && random_chance(w, 70))
         files_write(w, h);
+    if (edits_cause_outage(w) && w->files->typo.step != TYPO_RUNS) /* its newest state, or a failed start's */
+        files_write_one(w, h, 1);
 }
 
 /* ------------------------------------------------------------------ operators */
@@ -290,6 +298,8 @@ bool files_inject(struct world *w, struct host *h, enum fault fault)
         return true;
     case FAULT_FILES_PUSH: return ask_push(w, h);
     case FAULT_FILES_SEED: return ask_seed(w, h, true);
+    case FAULT_FILES_EDIT:
+    case FAULT_FILES_TYPO: return edits_inject(w, h, fault == FAULT_FILES_TYPO);
     case FAULT_PATH_ADDED:
         files_of(w, h)->configured = ALL_FILES;
         kill_worker(w, h);
@@ -331,6 +341,8 @@ bool files_drill(struct world *w)
 {
     if (!w->files)
         return true;
+    if (w->files->drill == DRILL_OVER)
+        return edits_drill(w);
     struct files *f = w->files;
     struct host *leader = check_leader(w);
     uint64_t proofs_ns = 2 * min_u64(60 * S, w->options.restart_window_ns);
@@ -366,7 +378,7 @@ bool files_drill(struct world *w)
             check_fail(w->check, RULE_F3, (int)leader->index,
                        "the head has " TREE_FORMAT ", not " TREE_FORMAT, TREE_ARGS(head),
                        TREE_ARGS(f->expected));
-        return true;
+        begin_drill(w, DRILL_OVER);
     }
     return false;
 }

@@ -58,14 +58,21 @@ static void read_members(struct file_worker *k)
 
 static struct sync_stored stored_of(const struct file_store *s)
 {
-    return (struct sync_stored){
-        .closed = s->closed, .state = s->row.state, .head = s->row.head, .restore = s->restore};
+    return (struct sync_stored){.starts = {true, true, s->starts.last, s->starts.previous},
+                                .closed = s->closed,
+                                .state = s->row.state,
+                                .head = s->row.head,
+                                .restore = s->restore};
 }
 
 void steps_on_answer(struct world *w, struct host *h, const struct file_stmt *s)
 {
     struct file_worker *k = &files_of(w, h)->worker;
 
+    if (s->kind == STMT_START) {
+        k->read.starts = k->step.starts;
+        return;
+    }
     if (s->kind == STMT_GUARDED) {
         k->read = k->seen = s->wanted;
         return;
@@ -248,6 +255,9 @@ static void move_head(struct world *w, struct host *h)
     }
     if (step->snapshot || row->disk != f->disk.id)
         row->generation = step->snapshot ? f->worker.scanned_generation : 0;
+    if (f->worker.protocol.order.task == LEASE_FILES_PREPARE)
+        f->worker.newest_at_start = w->files->newest;
+    f->disk.chosen |= step->snapshot;
     row->disk = f->disk.id;
     row->state = SYNC_HEAD_VALID;
     row->head = step->head;
@@ -321,7 +331,7 @@ static bool finish_apply(struct file_disk *d)
     return true;
 }
 
-/* CHECK_HEAD, SET_ASIDE and STAGE. */
+/* CHECK_HEAD, FIND_EDITS, SET_ASIDE and STAGE. */
 static bool stage(struct world *w, struct host *h)
 {
     struct file_host *f = files_of(w, h);
@@ -331,9 +341,13 @@ static bool stage(struct world *w, struct host *h)
 
     if (!load_manifest(k, &tree))
         return end_with(k, SYNC_DAMAGED, "the manifest is damaged");
+    if (k->step.kind == SYNC_FIND_EDITS && !disk_fails(w, h)) {
+        edits_find(w, h, &tree);
+        return true;
+    }
     if (is_head && k->step.kind != SYNC_SET_ASIDE && (tree_paths(&tree) & ~f->configured))
         return end_with(k, SYNC_FAILED, "a path is not configured");
-    if (disk_fails(w, h))
+    if (k->step.kind == SYNC_FIND_EDITS || disk_fails(w, h))
         return end_with(k, SYNC_FAILED, "the disk is full");
     if (k->step.kind == SYNC_CHECK_HEAD)
         return true;
@@ -368,6 +382,7 @@ static bool apply(struct world *w, struct host *h, unsigned file)
         if (w->files->versions[d->tree.version[file]].disk == d->id) /* it is no longer the original */
             w->files->versions[d->tree.version[file]].disk = 0;
         d->generation = ++w->next_id;
+        d->chosen = false;
         d->half_applied = !tree_has(&d->tree, &d->staged);
         aim_at(w, h, w->options.aim_percent);
     }
@@ -402,6 +417,13 @@ bool steps_continue(struct world *w, struct host *h)
     if (phase == 0 &&
         (kind == SYNC_SAVE || kind == SYNC_DROP_SEED || kind == SYNC_CHECK_OWN || kind == SYNC_APPLY))
         return use_disk(w, h);
+    if (phase == 0 && kind == SYNC_RECORD_START) {
+        struct file_stmt *s = store_send(w, h, STMT_START);
+
+        s->epoch = k->step.epoch;
+        s->wanted.starts = k->step.starts;
+        return false;
+    }
     if (phase == 0) {
         store_send(w, h, k->step.causal ? STMT_CAUSAL : STMT_PLAIN);
         return false;
@@ -411,11 +433,13 @@ bool steps_continue(struct world *w, struct host *h)
         k->seen = k->read;
     switch (kind) {
     case SYNC_WAIT:
+    case SYNC_RECORD_START:
     case SYNC_READ: return true;
     case SYNC_SAVE:
     case SYNC_DROP_SEED: return phase == 2 || save(w, h);
     case SYNC_CHECK_OWN: return !disk_fails(w, h) || end_with(k, SYNC_FAILED, "a directory has vanished");
     case SYNC_CHECK_HEAD:
+    case SYNC_FIND_EDITS:
     case SYNC_SET_ASIDE:
     case SYNC_STAGE: return phase == 1 ? use_disk(w, h) : stage(w, h);
     case SYNC_APPLY: return apply(w, h, phase - 1);

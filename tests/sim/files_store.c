@@ -125,24 +125,26 @@ static bool passes_certification(const struct world *w, const struct file_stmt *
 {
     const struct write_set *head = database_head(w);
 
-    return s->kind == STMT_REPORT ||
+    return s->kind != STMT_GUARDED ||
            (s->view <= w->db.head && head->row.epoch_table == s->epoch &&
             head->files->token == s->old_token &&
             (!s->moves_head || s->seen.row.syncs || head->commit == s->seen.commit));
 }
 
-/* The token guards all but the reports, the column sync, and damage. */
+/* The token guards all but the reports, the starts, the column sync, and damage. */
 static void commit(struct world *w, struct file_stmt *s)
 {
     const struct file_store *now = files_head(w);
     bool opens = s->moves_head && !s->seen.row.syncs;
-    struct file_store next = s->kind == STMT_REPORT ? *now : s->wanted;
+    struct file_store next = s->kind == STMT_GUARDED ? s->wanted : *now;
 
     memcpy(next.reports, now->reports, sizeof next.reports);
     next.closed = now->closed && !opens;
+    next.starts =
+        s->kind == STMT_START && now->starts.last.epoch <= s->epoch ? s->wanted.starts : now->starts;
     if (s->kind == STMT_REPORT) {
         next.reports[s->host] = s->wanted.reports[s->host];
-    } else {
+    } else if (s->kind == STMT_GUARDED) {
         if (!s->moves_head)
             next.row = now->row;
         s->wanted = next;

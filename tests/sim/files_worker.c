@@ -4,9 +4,9 @@
 #include "check.h"
 #include "files.h"
 
-static const char *const step_names[] = {"wait",      "read",       "save",   "drop-seed",
-                                         "check-own", "check-head", "stage",  "apply",
-                                         "set-aside", "scan",       "commit", "prune"};
+static const char *const step_names[] = {"wait",       "read",  "save",       "drop-seed",   "check-own",
+                                         "check-head", "stage", "apply",      "set-aside",   "scan",
+                                         "commit",     "prune", "find-edits", "record-start"};
 
 bool files_host_syncs(const struct world *w, unsigned host)
 {
@@ -62,12 +62,14 @@ static void report_if_changed(struct world *w, struct host *h, const struct sync
     }
     r.id = p->answered_id;
     r.ok = p->answered_ok;
+    r.corrected = p->edits.corrected;
     if (r.id != f->report.id && r.id == f->order.id && r.ok && f->order.task == LEASE_FILES_FLUSH)
         files_check_flushed(w, h);
     if (r.id != f->report.id && !r.ok && p->order.task == LEASE_FILES_PREPARE)
         outage_on_failed_apply(w, h, f->facts.prepared_at);
     memcpy(r.preferred, f->worker.preferred, sizeof r.preferred);
-    if (r.fit != f->report.fit || r.push_fails != f->report.push_fails || r.id != f->report.id ||
+    if (r.corrected != f->report.corrected || r.fit != f->report.fit ||
+        r.push_fails != f->report.push_fails || r.id != f->report.id ||
         memcmp(r.preferred, f->report.preferred, sizeof r.preferred) != 0)
         world_schedule(w, 50 * US, EV_FILES_REPORT, h->index, 0, h->sidecar.gen, 0);
     f->report = r;
@@ -188,9 +190,10 @@ static void accept_report(struct world *w, struct host *h)
     bool differs = f->report.id != f->accepted.id ||
                    memcmp(f->report.preferred, f->accepted.preferred, sizeof f->report.preferred) != 0;
 
+    e.files.corrected = f->report.corrected && !f->accepted.corrected;
     f->accepted = f->report;
     memcpy(e.files.preferred, f->report.preferred, sizeof e.files.preferred);
-    if (differs)
+    if (differs || e.files.corrected)
         sidecar_feed(w, h, &e);
     bool fit = f->accepted.fit || h->sidecar.lease.adoption.until_fast_ns != 0;
 
@@ -221,8 +224,7 @@ void files_on_core_step(struct world *w, struct host *h, const struct lease_even
     if ((f->accepted.fit || h->sidecar.lease.adoption.until_fast_ns != 0) != h->sidecar.lease.election.fit)
         world_schedule(w, 0, EV_FILES_REPORT, h->index, 0, h->sidecar.gen, 0);
     files_check_event(w, h, e);
-    if (order.task == f->order.task && order.id == f->order.id && order.epoch == f->order.epoch &&
-        order.healthy == f->order.healthy && order.stalled == f->order.stalled)
+    if (lease_files_order_equal(&order, &f->order))
         return;
     simlog(w, host_name(h->index), "files: task %d, epoch %" PRIu64 "%s", order.task, order.epoch,
            order.healthy ? ", healthy" : "");

@@ -136,7 +136,10 @@ static void await_files(struct world *w)
 {
     const struct lease_timing *t = &w->options.timing;
 
-    require_leader(w);
+    if (edits_cause_outage(w)) /* F9 limits this one */
+        outage_restart(w);
+    else
+        require_leader(w);
     if (!files_drill(w))
         return;
     w->ending.step = ENDING_UNHOLD;

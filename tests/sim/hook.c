@@ -104,7 +104,7 @@ static void run_promote(struct world *w, struct host *h)
         report_result(w, h, SLOT_SIDECAR, MS, LEASE_HOOK_FAILED);
         return;
     }
-    enum hook_mode m = draw_mode(w, h, LEASE_HOOK_PROMOTE);
+    enum hook_mode m = edits_fail_start(w, h) ? HOOKS_FAIL : draw_mode(w, h, LEASE_HOOK_PROMOTE);
     uint64_t took = m == HOOKS_SLOW ? random_below(w, w->options.timing.promote_budget_ns) : draw_duration(w);
     uint64_t begins = random_below(w, took);
 

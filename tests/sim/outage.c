@@ -99,7 +99,8 @@ static void on_hook(struct world *w, struct outage_member *m, enum lease_hook ho
 
 static void on_role(struct world *w, struct outage_member *m, const struct lease_command *c)
 {
-    if (c->note.reason != LEASE_REASON_PROMOTE_FAILED || !faults_lasted(w, m->promoted_at))
+    if (c->note.reason != LEASE_REASON_PROMOTE_FAILED ||
+        !(faults_lasted(w, m->promoted_at) || edits_cause_outage(w)))
         return;
     m->failed_starts += c->note.from == LEASE_PROMOTING;
     if (c->note.role == LEASE_FOLLOWER)

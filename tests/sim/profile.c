@@ -294,7 +294,9 @@ const struct profile profiles[] = {
                 [FAULT_FILES_RESTORE] = 4,
                 [FAULT_FILES_SEED] = 2,
                 [FAULT_FILES_OFF] = 1,
-                [FAULT_PATH_ADDED] = 3},
+                [FAULT_PATH_ADDED] = 3,
+                [FAULT_FILES_EDIT] = 10,
+                [FAULT_FILES_TYPO] = 3},
      .members_max = 4},
     /* controls: outside the promised limits, a rule must break */
     {.name = "control-drift",

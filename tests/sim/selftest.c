@@ -14,7 +14,7 @@ static struct world *new_world(unsigned rule)
 {
     struct options o;
 
-    options_of_seed(1, profile_find(rule >= RULE_F1 && rule <= RULE_F8 ? "files" : "calm"), 0, &o);
+    options_of_seed(1, profile_find(rule >= RULE_F1 && rule <= RULE_F9 ? "files" : "calm"), 0, &o);
     o.members = 3;
     o.without_sync = 0;
     world_deinit(&world);
@@ -208,6 +208,14 @@ static void exercise_f8(struct world *w, bool broken)
     files_check_commit(w, &write);
 }
 
+static void exercise_f9(struct world *w, bool broken)
+{
+    w->files->typo = (struct typo_drill){.step = TYPO_CORRECTED, .expected = w->files->hosts[0].disk.tree};
+    if (broken)
+        files_write(w, &w->hosts[0]);
+    edits_fail_start(w, &w->hosts[0]);
+}
+
 /* Corrupts the role in the real core. The core's own invariant must end the step and the run. */
 static void exercise_core_assertion(struct world *w, bool broken)
 {
@@ -318,13 +326,17 @@ static bool delay_is_right(const struct delay_case *c)
 unsigned selftest_run(void)
 {
     static void (*const tests[RULES])(struct world *, bool) = {
-        [RULE_S1] = exercise_s1, [RULE_S2] = exercise_s2, [RULE_S3] = exercise_s3,
-        [RULE_S4] = exercise_s4, [RULE_S5] = exercise_s5, [RULE_L1] = exercise_l1,
-        [RULE_L2] = exercise_l2, [RULE_L3] = exercise_l3, [RULE_L4] = exercise_l4,
-        [RULE_L5] = exercise_l5, [RULE_L6] = exercise_l6, [RULE_L7] = exercise_l7,
-        [RULE_F1] = exercise_f1, [RULE_F2] = exercise_f2, [RULE_F3] = exercise_f3,
-        [RULE_F4] = exercise_f4, [RULE_F5] = exercise_f5, [RULE_F6] = exercise_f6,
-        [RULE_F7] = exercise_f7, [RULE_F8] = exercise_f8, [RULE_CORE] = exercise_core_assertion,
+        [RULE_S1] = exercise_s1, [RULE_S2] = exercise_s2,
+        [RULE_S3] = exercise_s3, [RULE_S4] = exercise_s4,
+        [RULE_S5] = exercise_s5, [RULE_L1] = exercise_l1,
+        [RULE_L2] = exercise_l2, [RULE_L3] = exercise_l3,
+        [RULE_L4] = exercise_l4, [RULE_L5] = exercise_l5,
+        [RULE_L6] = exercise_l6, [RULE_L7] = exercise_l7,
+        [RULE_F1] = exercise_f1, [RULE_F2] = exercise_f2,
+        [RULE_F3] = exercise_f3, [RULE_F4] = exercise_f4,
+        [RULE_F5] = exercise_f5, [RULE_F6] = exercise_f6,
+        [RULE_F7] = exercise_f7, [RULE_F8] = exercise_f8,
+        [RULE_F9] = exercise_f9, [RULE_CORE] = exercise_core_assertion,
     };
     unsigned failures = 0;
 

@@ -196,23 +196,6 @@ def test_worker_that_hangs_is_reported_and_counted(pair):
 
 
 @pytest.mark.deep
-@pytest.mark.full
-def test_crash_loop_names_the_proven_snapshot(group):
-    only = add_watched(group, 1, restart_window="8s", restarts=9)
-    write(only, "etc/a.cnf", "good\n")
-    start_synced(only)
-    wait_for("the proof", lambda: head(only)["proven"] == 1, 15)
-    write_and_store(only, "etc/a.cnf", "bad\n")
-    for count in (1, 2, 3):
-        wait_for("a start", lambda count=count: len(only.starts()) == count, 10)
-        os.kill(only.starts()[-1][0], signal.SIGKILL)
-    for read in (listed, read_dashboard):
-        w = wait_for("the warning", lambda read=read: warning(read(only), "crash-loop"), 5)
-        assert w["action"].endswith("galera-lease files restore 1")
-    assert head(only)["snapshot"] == 2
-
-
-@pytest.mark.deep
 def test_start_that_fails_for_its_files_is_no_crash(pair):
     first, second = pair
     write_and_store(first, "etc/key", os.urandom(20_000))

@@ -151,9 +151,32 @@ static void test_settings_differ_only_if_both_are_known(void **state)
     assert_int_equal(member_detail_differences(&a, &b), 1U << SETTING_SYNC);
 }
 
+static void test_restore_is_advised_only_where_it_can_help(void **state)
+{
+    static const struct files_summary files = {.mode = FILES_ON, .snapshot = 9, .proven = 8};
+
+    (void)state;
+    facts.files = &files;
+    row.state = LEASE_ROW_FREE;
+    set_holder("follower", ROWS_REASON_BACKOFF);
+    holder->detail.start = (struct member_start){START_FAILED, 7};
+    holder->detail.files =
+        (struct member_files){.suspects_since = 5, .suspects = "/etc/a", .suspect_paths = "/etc/a"};
+    assert_null(strstr(codes(), "files-suspect")); /* the standby has not tried yet */
+    standby->detail.start = (struct member_start){START_FAILED, 6};
+    assert_non_null(strstr(codes(), "no-leader, files-suspect"));
+    assert_non_null(strstr(report.list[1].remedy, "files restore 5 --lease app --path /etc/a"));
+    strcpy(holder->detail.files.suspect_paths, "/etc/a;b");
+    assert_non_null(strstr(codes(), "no-leader, files-suspect"));
+    assert_null(strstr(report.list[1].remedy, "--path"));
+    holder->detail.files.suspects[0] = '\0';
+    assert_null(strstr(codes(), "files-suspect"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_restore_is_advised_only_where_it_can_help, reset),
         cmocka_unit_test_setup(test_lost_leader_is_an_outage_after_the_bound, reset),
         cmocka_unit_test_setup(test_only_failed_starts_in_a_row_make_a_start_an_outage, reset),
         cmocka_unit_test_setup(test_failed_stop_is_an_outage_after_the_bound, reset),

@@ -622,9 +622,40 @@ static void test_replayed_restore_is_void(void **state)
     assert_true(t.p.answered_ok && t.disk.bytes[0] == 1);
 }
 
+static void test_retention_keeps_the_last_good_start(void **state)
+{
+    static struct sync_snapshot list[30];
+    const struct sync_stored stored = {.starts = {.last = {4, 3}, .previous = {2, 1}}};
+    enum retention kept[30];
+
+    (void)state;
+    for (uint64_t i = 0; i < 30; i++)
+        list[i] = (struct sync_snapshot){30 - i, true};
+    retention_choose(list, 30, &stored, 0, kept);
+    assert_true(kept[27] == RETENTION_KEEP && kept[28] == RETENTION_DROP && kept[29] == RETENTION_IF_ROOM);
+}
+
+/* A sidecar of 0.3.0 does not say that its start was good. */
+static void test_files_are_kept_only_if_all_members_record_starts(void **state)
+{
+    for (int by_all = 0; by_all <= 1; by_all++) {
+        lead(state);
+        t.db.starts = (struct sync_starts){.recorded = true, .by_all = by_all, .last = {5, 1}};
+        t.db.head.owner = (struct sync_id){{200}};
+        sync_lineage_extend(&t.db.head.lineage, (struct sync_position){6, 1, 200});
+        t.db.epoch = 7;
+        t.disk.bytes[0]++;
+        order(LEASE_FILES_PREPARE, 7, false);
+        assert_true(t.p.answered_ok);
+        assert_int_equal(sync_id_equal(&t.disk, &t.db.head.root), !by_all);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_retention_keeps_the_last_good_start),
+        cmocka_unit_test(test_files_are_kept_only_if_all_members_record_starts),
         cmocka_unit_test(test_stored_forms_are_fixed),
         cmocka_unit_test(test_other_forms_are_refused),
         cmocka_unit_test(test_lineage_forgets_the_oldest_starts),

@@ -8,7 +8,6 @@
 #include "db/sql/shared_time.h"
 #include "db/sql/statement.h"
 #include "util/macro.h"
-#include "util/strbuf.h"
 #include "util/utf8.h"
 
 #define CRASHES_READ_MAX 100
@@ -95,15 +94,4 @@ void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t siz
              " s ago on %s with epoch %" PRIu64 " (%s)",
              loop->crashes, loop->first_age_ms / 1000 + 1, loop->last_age_ms / 1000, loop->member,
              loop->epoch, loop->reason);
-}
-
-const char *crash_loop_advice(const struct files_summary *files, char ret[CRASH_LOOP_TEXT_SIZE])
-{
-    strcpy(ret, "read the controller's log on that member; galera-lease history lists each crash");
-    if (files && files->mode == FILES_ON && files->proven != 0)
-        strbuf_append_or_cut(ret, CRASH_LOOP_TEXT_SIZE,
-                             ". If its files are the cause: it last ran well with snapshot %" PRIu64
-                             ", so run galera-lease files restore %" PRIu64,
-                             files->proven, files->proven);
-    return ret;
 }

@@ -12,7 +12,6 @@
 #include <stdint.h>
 
 #include "core/lease.h"
-#include "db/report/files_summary.h"
 #include "db/sql/rows.h"
 #include "db/sql/table.h"
 
@@ -48,6 +47,3 @@ void crash_loop_decode(const struct table *table, struct crash_loop_window windo
 
 /* One sentence about an active loop, for operators. */
 void crash_loop_describe(const struct crash_loop *loop, char *buffer, size_t size);
-
-/* Synced files carry a bad configuration to each host. @files may be NULL. Returns @ret. */
-const char *crash_loop_advice(const struct files_summary *files, char ret[CRASH_LOOP_TEXT_SIZE]);

@@ -2,6 +2,8 @@
 /* The statements of file sync (R18), as formats. The caller completes those that end with _PREFIX. */
 #include <inttypes.h>
 
+#include "db/sql/member_detail.h"
+
 /* ---- the store ---- */
 
 #define FILES_HEAD_SQL                                                                                       \
@@ -33,6 +35,17 @@
 #define FILES_VERSIONS_SQL                                                                                   \
     "SELECT sidecar, MIN(name) FROM galera_lease.member WHERE lease = '%s' AND name <> '%s' GROUP BY "       \
     "sidecar"
+
+/* A sidecar that publishes its details also records its starts. */
+#define FILES_STARTS_SQL                                                                                     \
+    "SELECT s.epoch, s.snapshot, s.previous_epoch, s.previous_snapshot, NOT EXISTS (SELECT 1 FROM "          \
+    "galera_lease.member m " MEMBER_DETAIL_JOIN_SQL "WHERE m.lease = l.name AND d.lease IS NULL) FROM "      \
+    "galera_lease.lease_and_epoch l LEFT JOIN galera_lease.file_start s ON s.lease = l.name WHERE l.name = " \
+    "'%s'"
+
+#define FILES_RECORD_START_SQL                                                                               \
+    "CALL galera_lease.files_record_start('%s', %" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %" PRIu64             \
+    ", %" PRIu64 ")"
 
 #define FILES_SNAPSHOTS_SQL                                                                                  \
     "SELECT number, sealed FROM galera_lease.file_snapshot WHERE lease = '%s' ORDER BY number DESC LIMIT %d"
@@ -75,6 +88,8 @@
     "SELECT snapshot, epoch, member, stored_at, " STORED_AGE_SQL                                             \
     ", files, bytes, torn, head, proven FROM galera_lease.file_snapshots WHERE lease = '%s' ORDER BY "       \
     "snapshot DESC"
+
+#define FILES_SHOW_STARTED_SQL "SELECT snapshot FROM galera_lease.file_start WHERE lease = '%s'"
 
 #define FILES_SHOW_MEMBERS_SQL                                                                               \
     "SELECT member, " UNSTORED_AGE_SQL                                                                       \

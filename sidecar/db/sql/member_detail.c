@@ -16,6 +16,7 @@
 #define DOWN_MAX_MS      (INT64_C(1) << 48) /* more than DATETIME spans */
 
 enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPEATED, ACKNOWLEDGED, DOWN };
+enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS };
 
 const char *setting_name(enum setting setting)
 {
@@ -62,6 +63,10 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     start->repeated = table_equals(t, row, first + REPEATED, "1");
     start->acknowledged = table_equals(t, row, first + ACKNOWLEDGED, "1");
     ret->down_ms = decode_down_ms(table_text_or_null(t, row, first + DOWN), seen_ms);
+    utf8_copy(ret->files.edited, DETAIL_TEXT_SIZE, table_text(t, row, first + EDITED));
+    table_u64(t, row, first + SUSPECTS_SINCE, &ret->files.suspects_since);
+    utf8_copy(ret->files.suspects, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECTS));
+    utf8_copy(ret->files.suspect_paths, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECT_PATHS));
 }
 
 struct assignment {
@@ -89,6 +94,11 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         {"addresses", settings[SETTING_ADDRESSES]},
         {"sync_paths", settings[SETTING_SYNC]},
         {"extra_hooks", settings[SETTING_EXTRA_HOOKS]},
+        {"edited_files", d->files.edited},
+        {"edited_digest", FORMAT(24, "%" PRIu64, d->files.edited_digest)},
+        {"suspects_since", FORMAT(24, "%" PRIu64, d->files.suspects_since)},
+        {"suspect_files", d->files.suspects},
+        {"suspect_paths", d->files.suspect_paths},
         {"down_since", d->down_ms != 0 && shared_ms != 0 ? down_since : NULL},
         {"start_result", start_result_name(d->start.result)},
         {"start_epoch", FORMAT(24, "%" PRIu64, d->start.epoch)},

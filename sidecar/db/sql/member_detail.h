@@ -31,12 +31,22 @@ struct member_start {
     bool acknowledged;            /* only an operator sets it */
 };
 
+/* Its synced files (R24). The texts name the first few files; empty: none. */
+struct member_files {
+    char edited[DETAIL_TEXT_SIZE]; /* its next start would replace them. It is read as empty once acknowledged
+                                    */
+    uint64_t edited_digest;        /* only written */
+    uint64_t suspects_since;       /* the snapshot of the last good start */
+    char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* see struct sync_suspects */
+};
+
 struct member_detail {
     bool known;      /* false: the schema or the member's sidecar is too old, or it has only begun */
     uint64_t digest; /* tells the writer whether the row is current */
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
     struct member_start start;
+    struct member_files files;
     uint64_t down_ms; /* if its start or stop has failed: the time without a controller. Else 0 */
 };
 
@@ -50,12 +60,14 @@ struct member_detail {
 #define MEMBER_DETAIL_COLUMNS_SQL                                                                            \
     "d.digest, d.controller, d.addresses, d.sync_paths, d.extra_hooks, d.start_result, d.start_epoch, "      \
     "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
-    "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms "
+    "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms, "                     \
+    "IF(d.acked_digest = d.edited_digest, '', d.edited_files), d.suspects_since, d.suspect_files, "          \
+    "d.suspect_paths "
 
 /* Also false until the account has a privilege on the table. */
 #define MEMBER_DETAIL_EXISTS_SQL                                                                             \
-    "EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = 'galera_lease' AND "               \
-    "table_name = 'member_detail')"
+    "EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = 'galera_lease' AND "              \
+    "table_name = 'member_detail' AND column_name = 'suspect_paths')"
 
 /* @first: where MEMBER_DETAIL_COLUMNS_SQL begins. @seen_ms: the age of the member's heartbeat. */
 void member_detail_decode(const struct table *table, size_t row, size_t first, uint64_t seen_ms,

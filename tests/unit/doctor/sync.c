@@ -81,18 +81,6 @@ static void test_earlier_version_cannot_take_over(void **state)
     assert_true(member_status_can_take_over(&context, &members[1], UINT64_MAX));
 }
 
-static void test_crash_loop_advises_a_restore_only_of_a_proven_snapshot(void **state)
-{
-    char advice[CRASH_LOOP_TEXT_SIZE];
-
-    (void)state;
-    assert_null(strstr(crash_loop_advice(files, advice), "restore"));
-    files->proven = 5;
-    assert_non_null(strstr(crash_loop_advice(files, advice), "galera-lease files restore 5"));
-    files->mode = FILES_OFF;
-    assert_null(strstr(crash_loop_advice(files, advice), "restore"));
-}
-
 static void test_right_to_write_to_the_stored_files_is_a_warning(void **state)
 {
     (void)state;
@@ -108,7 +96,6 @@ int doctor_sync_tests(void)
         cmocka_unit_test_setup(test_old_snapshot_is_healthy_and_torn_one_is_a_notice, reset),
         cmocka_unit_test_setup(test_only_a_late_push_of_the_holder_or_owner_is_a_warning, reset),
         cmocka_unit_test_setup(test_earlier_version_cannot_take_over, reset),
-        cmocka_unit_test_setup(test_crash_loop_advises_a_restore_only_of_a_proven_snapshot, reset),
         cmocka_unit_test_setup(test_right_to_write_to_the_stored_files_is_a_warning, reset),
     };
 

@@ -1,0 +1,79 @@
+/* Synced files that people have changed (R24): before the starts began to fail, or on a follower. */
+#include <inttypes.h>
+
+#include "report/rules.h"
+#include "sync/types.h"
+#include "util/format.h"
+#include "util/strbuf.h"
+#include "util/wordlist.h"
+
+/* The member of the newest failed start that has suspects. NULL: none, or a later start was good. */
+static const struct rows_member *find_witness(const struct lease_facts *f)
+{
+    const struct rows_member *newest = NULL;
+
+    FACTS_FOREACH_MEMBER (m, f) {
+        const struct member_detail *d = &m->detail;
+        bool counts =
+            d->start.result == START_GOOD || (d->files.suspects_since != 0 && facts_member_is_alive(f, m));
+
+        if (counts && (!newest || d->start.epoch > newest->detail.start.epoch))
+            newest = m;
+    }
+    return newest && newest->detail.start.result == START_FAILED && newest->detail.files.suspects[0] ? newest
+                                                                                                     : NULL;
+}
+
+/* One host may have a fault of its own. Then a restore would only take data away. */
+static bool next_host_may_succeed(const struct lease_facts *f, const struct rows_member *failed)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m != failed && facts_member_is_alive(f, m) && m->member.priority != 0 &&
+            m->detail.start.result != START_FAILED)
+            return true;
+    return false;
+}
+
+static void check_suspects(const struct lease_facts *f, struct lease_report *report)
+{
+    const struct rows_member *m = find_witness(f);
+    char paths[2 * DETAIL_TEXT_SIZE] = "";
+
+    if (!m || !f->files || f->files->mode != FILES_ON || rules_controller_runs(f) ||
+        next_host_may_succeed(f, m))
+        return;
+    const struct member_files *files = &m->detail.files;
+
+    /* The text comes from the database, and an operator pastes it into a shell. */
+    if (!files->suspect_paths[strspn(files->suspect_paths, SYNC_SHELL_SAFE " ")])
+        WORDLIST_FOREACH (path, files->suspect_paths)
+            strbuf_append_or_cut(paths, sizeof paths, " --path %s", path.word);
+    report_add(
+        report, REPORT_FILES_SUSPECT, NULL,
+        FORMAT(REPORT_TEXT_SIZE,
+               "if they are the cause, correct them on a host whose start has failed: it then tries again. "
+               "To see the changes: galera-lease files diff %" PRIu64 " %" PRIu64
+               " --lease %s. To take back %s: "
+               "galera-lease files restore %" PRIu64 " --lease %s%s",
+               files->suspects_since, f->files->snapshot, f->lease,
+               paths[0] ? "the settings" : "all of them, also the controller's own", files->suspects_since,
+               f->lease, paths),
+        "these files have changed since the last good start, which had snapshot %" PRIu64 ": %s",
+        files->suspects_since, files->suspects);
+}
+
+void rules_edits(const struct lease_facts *f, struct lease_report *report)
+{
+    check_suspects(f, report);
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
+            report_add(
+                report, REPORT_FILES_EDITED, m->member.name,
+                FORMAT(REPORT_TEXT_SIZE,
+                       "to keep a change, make it on the leader, too, or copy the file there. To see the "
+                       "changes, run on %s: galera-lease files diff --lease %s. If they are not needed: "
+                       "galera-lease alarm ack --lease %s --reason TEXT",
+                       m->member.name, f->lease, f->lease),
+                "synced files were changed on this follower, and its next start replaces them: %s",
+                m->detail.files.edited);
+}

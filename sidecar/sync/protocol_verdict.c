@@ -1,0 +1,69 @@
+/*
+ * Records the last good start, and the snapshot with which it began (R24). Most controllers read their
+ * settings only once. So a healthy controller says nothing about a later snapshot.
+ */
+#include "sync/protocol_internal.h"
+
+#define RETRY_NS          (3 * SYNC_S)
+#define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* one that comes later says nothing about the start */
+
+/* Call before @commit is applied. The first seed stands in for the start of an adopted controller. */
+void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit)
+{
+    if (!preparing(p) && !(commit->seeds && p->stored.starts.last.number == 0))
+        return;
+    bool stored = commit->snapshot || p->start.plan == SYNC_PLAN_APPLY ||
+                  (current_plan(p) == SYNC_PLAN_KEEP && p->scan.change_ns == 0 &&
+                   sync_id_equal(&p->scan.root, &commit->head.root));
+
+    p->verdict = (struct sync_verdict){
+        .epoch = commit->epoch,
+        .number = stored && !commit->head.torn ? sync_lineage_end(&commit->head.lineage).number : 0,
+        .awaits_snapshot = !stored};
+}
+
+/* As R22: a crash soon after the first good check makes it a failed start. */
+void protocol_judge_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns)
+{
+    struct sync_verdict *v = &p->verdict;
+
+    if (order->healthy && order->epoch == v->epoch && v->good_ns == 0)
+        v->good_ns = now_ns;
+    if (order->crashed && !p->order.crashed && v->good_ns != 0 && now_ns - v->good_ns < p->proof_ns)
+        v->crashed_early = true;
+}
+
+/* The head equals the disk. For a start on unstored files, the first such snapshot is the closest one. */
+void protocol_judge_stored(struct sync_protocol *p)
+{
+    struct sync_verdict *v = &p->verdict;
+
+    if (!v->awaits_snapshot || p->stored.head.torn)
+        return;
+    v->awaits_snapshot = false;
+    if (v->good_ns == 0 || p->now_ns - v->good_ns < FIRST_SNAPSHOT_NS)
+        v->number = head_position(p).number;
+}
+
+struct sync_step protocol_record_start_if_due(struct sync_protocol *p)
+{
+    struct sync_verdict *v = &p->verdict;
+    const struct sync_starts *old = &p->stored.starts;
+    struct sync_step step = {.kind = SYNC_RECORD_START, .epoch = p->order.epoch, .starts = *old};
+    struct sync_good_start *last = &step.starts.last;
+
+    if (v->crashed_early && last->epoch == v->epoch) {
+        step.epoch = v->epoch;
+        *last = old->previous;
+    } else if (p->order.healthy && is_our_epoch(p, step.epoch) && current_plan(p) == SYNC_PLAN_KEEP) {
+        if (last->epoch != step.epoch)
+            step.starts.previous = *last;
+        last->epoch = step.epoch;
+        last->number = v->epoch == step.epoch && v->number != 0 ? v->number : last->number;
+    }
+    if (!old->recorded || p->order.stalled || p->now_ns < v->retry_ns || old->last.epoch > step.epoch ||
+        (last->epoch == old->last.epoch && last->number == old->last.number))
+        return NOTHING;
+    v->retry_ns = p->now_ns + RETRY_NS; /* if it fails, the pushes go on */
+    return step;
+}
