@@ -21,7 +21,7 @@ struct restore {
     uint64_t last_event; /* before that */
     uint64_t request;    /* the restart; 0: none */
     struct sync_selection only;
-    bool restored, ended_backoff;
+    bool restored, ended_backoff, warned;
     char refusal[ROWS_TEXT_MAX + 1];                          /* of the restart; empty: none */
     char member[LEASE_NAME_MAX + 1], text[ROWS_TEXT_MAX + 1]; /* of the last event; empty: none */
 };
@@ -182,10 +182,13 @@ static bool restart_was_refused(struct restore *t)
     const struct files *f = &t->job->files;
     char member[ROWS_TEXT_MAX + 1], outcome[ROWS_TEXT_MAX + 1];
     struct blocking_error error = {0};
+    int r = blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, outcome, &error);
 
-    if (blocking_read_outcome(f->store.db, t->request, f->options->timeout_ns, member, outcome, &error) !=
-            0 ||
-        !starts_with(outcome, "refused"))
+    if (r != BLOCKING_OK && error.text[0] && !t->warned) {
+        output_error("warning: cannot read the answer to the restart: %s", error.text);
+        t->warned = true;
+    }
+    if (r != BLOCKING_OK || !starts_with(outcome, "refused"))
         return false;
     strcpy(t->refusal, outcome);
     return true;

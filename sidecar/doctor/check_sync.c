@@ -80,7 +80,8 @@ static void check_disk(const struct doctor_facts *facts, struct findings *f)
                          h->changes, c->file),
             "%s", h->reason);
     if (s->search_problem.reason[0])
-        findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL,
+        findings_add(f, s->key_forbidden ? FINDING_SKIP : FINDING_WARN, TOPIC, NULL,
+                     s->key_forbidden ? NULL : s->search_problem.remedy,
                      "it is unknown whether the synced paths hold a database: %s", s->search_problem.reason);
 }
 

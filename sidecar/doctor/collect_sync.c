@@ -100,7 +100,7 @@ static void read_disk(const struct config *c, struct doctor_sync *s)
 
     config_get_sync(c, &settings);
     disk_find_hazards(&settings.disk, add_hazard, s, &s->search_problem);
-    if (access(settings.directory, X_OK) == 0 || errno != EACCES)
+    if (geteuid() == 0 || access(settings.directory, X_OK) == 0 || errno != EACCES)
         local_load_seed(c->state_dir, &seed, &s->seed_problem);
 }
 

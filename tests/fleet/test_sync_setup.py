@@ -109,18 +109,18 @@ def test_running_lease_gets_sync_without_a_restart(install):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("case", ["one_file", "whole"])
+@pytest.mark.parametrize("case", ["part", "whole"])
 def test_restore_works_in_the_old_sandbox(install, case):
-    """The leader's sidecar may not write /etc. For one file, no other host has the option yet."""
-    lease = install(app("early")).set_up(options="")
+    """The leader's sidecar may not write /etc. For a part, no other host has the option yet."""
+    lease = install(app(case)).set_up(options="")
     first = lease.first
     lease.run(first, f"enable {lease.sync_options}")
     if case == "whole":
         lease.join_others(first)
-    write(first, "etc/early.d/default", "bad\n")
+    write(first, f"etc/{case}.d/default", "bad\n")
     add_file(lease, first, "state")
     assert "\n-h1\n+bad\n" in lease.run(first, "files diff 1").stdout
-    path, rest = ("", {}) if case == "whole" else ("--path /etc/early.d/default", {"state": "state"})
+    path, rest = ("", {}) if case == "whole" else ("--path /etc/part.d/default", {"state": "state"})
     assert "has restored" in lease.run(first, f"files restore 1 {path}").stdout
     leader = lease.wait_leader()
     lease.wait_work(leader)
