@@ -54,7 +54,7 @@ static void end_pause(void *userdata)
 /* A start or a stop is never paused. Nor is a controller that only we could thaw. */
 static bool may_pause(const struct node *n)
 {
-    return n->lease.role == LEASE_LEADER && n->guardian.process.pid != 0 &&
+    return n->lease.role == LEASE_LEADER && !n->lease.handover.active && n->guardian.process.pid != 0 &&
            !page_is_fencing(n->guardian.page);
 }
 

@@ -96,7 +96,9 @@ static struct sync_step try_again(struct sync_protocol *p)
         c->rested_ns = min_u64(pause_allowed_ns(p), p->now_ns + TRY_EVERY_NS);
         return scan_again(p, c->rested_ns);
     }
-    return scan_again(p, p->flush_ns != 0 ? p->now_ns : p->now_ns + SETTLE_NS);
+    bool at_once = p->flush_ns != 0 && c->tries.unsteady <= TRIES_WITHOUT_PAUSE;
+
+    return scan_again(p, at_once ? p->now_ns : p->now_ns + SETTLE_NS);
 }
 
 /* Equal files make our own torn snapshot whole. They prove nothing if we have written them from it. */

@@ -17,7 +17,9 @@ enum retention { RETENTION_DROP, RETENTION_IF_ROOM, RETENTION_KEEP };
 uint64_t retention_last_whole(const struct sync_snapshot *snapshots, size_t count, uint64_t number);
 
 /*
- * Always keeps the head, the proven snapshot, a requested one and @candidate. Wants the newest ten, and the
+ * Always keeps the last whole snapshot, and the last one before the owner changed (R23).
+ *
+ * Also keeps the head, the proven snapshot, a requested one and @candidate. Wants the newest ten, and the
  * newest of each of the last 24 hours and 7 days in which there was one. @snapshots: the newest first.
  */
 void retention_choose(const struct sync_snapshot *snapshots, size_t count, const struct sync_stored *stored,

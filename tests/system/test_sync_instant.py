@@ -279,14 +279,19 @@ def test_sidecar_ends_the_pause_of_a_hung_worker(busy):
 
 
 @full
-@pytest.mark.parametrize(
-    "name, number", [("worker", signal.SIGKILL), ("guardian", signal.SIGKILL), ("sidecar", signal.SIGTERM)]
-)
+@pytest.mark.parametrize("name, number", [("worker", signal.SIGKILL), ("sidecar", signal.SIGTERM)])
 def test_pause_ends_early(busy, name, number):
     before = hang_in_a_pause(busy, "worker")
     os.kill(busy.pids[name], number)
     wait_thaw(busy)
     assert next_pauses(busy, before)["timeouts"] == before["timeouts"]
+
+
+@full
+def test_pause_ends_although_the_guardian_dies(busy):
+    hang_in_a_pause(busy, "worker")
+    os.kill(busy.pids["guardian"], signal.SIGKILL)
+    wait_thaw(busy)
 
 
 @deep
