@@ -69,7 +69,7 @@ on any node and with any client. Times are UTC and only for display: no decision
 
 *galera_lease.file_snapshots*
 	One row for each snapshot: lease, snapshot, epoch, member, stored_at, files, bytes, torn, head (it is
-	the newest), proven.
+	the newest), proven, started (the last good start began with it).
 
 *galera_lease.write_stalls*
 	One row for each lease whose writes do not arrive on this node: lease, age_s, leader, comment. The
@@ -136,8 +136,9 @@ call it in a transaction, the leader sees the request only after COMMIT.
 	Ends a hold early.
 
 *alarm_ack(*_lease_*,* _reason_*)*
-	Acknowledges the open alarms of the lease, and its members' failed starts. Works without any sidecar,
-	and without a leader. Acts at once; the outcome says how many there were.
+	Acknowledges the open alarms of the lease, its members' failed starts, and changes of synced files on
+	followers. Works without any sidecar, and without a leader.
+	Acts at once; the outcome says how many there were.
 
 *release_stopped(*_lease_*,* _epoch_*,* _reason_*)*
 	For emergencies: _you_ declare that the controller of this epoch is stopped, and the lease is freed.
@@ -229,8 +230,8 @@ CALL galera_lease.start('cmon');
 While a lease syncs files, a sidecar without the option *sync* cannot take it: the database rejects that. A
 *step_down* or *switchover* is refused while files cannot be stored, unless its reason begins with "force: ".
 
-Only sidecars call *files_write*, *files_report* and *files_ask_restore*. Together the tables _file_head_,
-_file_snapshot_ and _file_chunk_ hold at most 320 MB and 128 snapshots for each lease.
+Only sidecars call *files_write*, *files_report*, *files_record_start* and *files_ask_restore*. The tables
+_file_head_, _file_snapshot_ and _file_chunk_ hold at most 320 MB and 128 snapshots for each lease.
 
 # EVENTS AND ALARMS
 
@@ -350,9 +351,13 @@ puts "ALARM: " before an alarm, and "asked: " or "answered: " before a request.
 	An operator has turned file sync off, or has asked for an older snapshot. Webhooks do not get these
 	events.
 
+*files-corrected*
+	Starts have failed, and files on this host were edited. This start uses them. The reason names them.
+	Webhooks do not get this event.
+
 *files-kept* (ALARM)
 	This host had changes that are in no snapshot. The reason names them, and the backup that has them.
-	It is no alarm on a host that has never led.
+	It is no alarm for the files with which a host has joined.
 
 *files-unstored* (ALARM)
 	Storing the changed files has failed for 30 s, or a planned stop could not store all files. The reason

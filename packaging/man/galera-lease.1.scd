@@ -277,7 +277,7 @@ node2 leads now with epoch 8; no controller acted for about 0.3 s
 	*SYNCED FILES*.
 
 *alarm ack* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
-	Acknowledges the open alarms, and the members' failed starts.
+	Acknowledges the open alarms, the members' failed starts, and changes of synced files on followers.
 
 *release* *--i-stopped-it* *--reason* _TEXT_ [*--timeout* _10s_] [*--json*] [*--wait*] [*--no-wait*]
 	Frees the lease by force, after _you_ have stopped its controller. Use it only when the sidecar is
@@ -678,13 +678,15 @@ these meanings:
 
 *files* [*show*]
 	Lists the snapshots, and the problem of each member. A snapshot is _torn_ if its files kept changing
-	while they were read. The _proven_ one is the last with which the controller ran well for a minute.
+	while they were read. The last good start began with the _started_ one. The _proven_ one is the last
+	after which the controller stayed healthy for a minute.
 	On the owner, the command also lists what is not stored yet. Only that needs the key; the rest needs
 	the role *galera_lease_reader*.
 
 	The JSON has _sync_ ("on", "off" or null), _snapshot_, _owner_, _restore_asked_ and _table_bytes_.
-	_snapshots_ have _snapshot_, _epoch_, _member_, _stored_at_, _age_s_, _files_, _bytes_, _torn_, _head_
-	and _proven_. _members_ have _member_, _unstored_s_, _problem_ and _remedy_. _unstored_ lists each
+	_snapshots_ have _snapshot_, _epoch_, _member_, _stored_at_, _age_s_, _files_, _bytes_, _torn_, _head_,
+	_proven_ and _started_.
+	_members_ have _member_, _unstored_s_, _problem_ and _remedy_. _unstored_ lists each
 	_change_ and _path_. It is null if this host's files were not compared; _local_problem_ may say why.
 	_new_paths_ are those of the owner's _sync_ that the head lacks. _restore_snapshot_ is the requested
 	one; it is null without a request, or without the key.
