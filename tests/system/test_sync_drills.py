@@ -105,6 +105,34 @@ def test_restore_of_one_file(site):
     site.cut_and_expect({"etc/a.cnf": "a=1\n", "etc/state": "newest\n"})
 
 
+@drill("recover-files.md: Correct a typo")
+def test_correct_a_typo(site):
+    script = site.group.dir / "service"
+    script.write_text(f'grep -q ^a= {site.group.root}/etc/a.cnf && exec "$@"\n')
+    for member in site.members:
+        member.command = f"sh {script} {member.command}"
+        member.options["restarts"] = 0
+    leader, second, _ = site.start_synced()
+    write_and_store(leader, "etc/a.cnf", "typo\n")
+    leader.cli("restart", "--timeout", "1s")
+    wait_for("the advice", lambda: "since the last good start" in second.cli("list").stdout, 30)
+    write(leader, "etc/a.cnf", "a=2\n")
+    wait_for("the stored correction", lambda: head(leader)["snapshot"] == 3, 20)
+    site.run(leader, "alarm ack", "--reason", "a typo")
+    site.cut_and_expect({"etc/a.cnf": "a=2\n"})
+
+
+@drill("recover-files.md: Keep a change that was made on a follower")
+def test_keep_a_change_of_a_follower(site):
+    leader, second, _ = site.start_synced()
+    write(second, "etc/a.cnf", "a=2\n")
+    wait_for("the warning", lambda: "replaces them" in leader.cli("list").stdout, 15)
+    assert "+a=2" in second.cli("files", "diff", "--path", f"{site.group.root}/etc/a.cnf").stdout
+    write_and_store(leader, "etc/a.cnf", "a=2\n")
+    wait_for("its end", lambda: "replaces them" not in leader.cli("list").stdout, 15)
+    site.cut_and_expect({"etc/a.cnf": "a=2\n"})
+
+
 @drill("recover-files.md: A lost leader returns")
 def test_copy_from_the_backup(site):
     lost, _, _ = site.start_synced()
