@@ -180,6 +180,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
     start_repeated BOOLEAN NOT NULL DEFAULT FALSE COMMENT 'the start before it had no success either',
     acked_start_at DATETIME(3) NULL COMMENT 'equal to start_at: the failure is acknowledged',
     down_since     DATETIME(3) NULL COMMENT 'shared time: a controller worked last, before its failure',
+    access_warning VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'a directory above a synced path differs',
     edited_files   VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'its next start would replace them',
     edited_digest  BIGINT UNSIGNED NOT NULL DEFAULT 0,
     acked_digest   BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'equal to edited_digest: acknowledged',
@@ -190,6 +191,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.member_detail (
 ) ENGINE = InnoDB;
 
 ALTER TABLE galera_lease.member_detail ADD COLUMN IF NOT EXISTS (
+    access_warning VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'a directory above a synced path differs',
     edited_files   VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'its next start would replace them',
     edited_digest  BIGINT UNSIGNED NOT NULL DEFAULT 0,
     acked_digest   BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'equal to edited_digest: acknowledged',

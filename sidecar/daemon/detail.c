@@ -78,6 +78,8 @@ static void describe_files(const struct node *n, struct member_files *ret)
 {
     const struct sync_status *s = &n->sync.report.status;
 
+    if (n->config->priority != 0)
+        strcpy(ret->access, s->access_warning);
     if (s->edited.count > 0 && n->config->priority != 0) {
         strcpy(ret->edited, s->edited.text);
         ret->edited_digest = s->edited_digest;
@@ -131,6 +133,7 @@ static uint64_t digest_of(const struct member_detail *d, uint64_t down_since_ns)
         hash = add_text(hash + d->settings[i].known, d->settings[i].text);
     hash = add_text(hash + d->files.edited_digest, d->files.edited);
     hash = add_text(hash + d->files.suspects_since, d->files.suspects);
+    hash = add_text(hash, d->files.access);
     return add_text(add_text(hash, d->start.cause), d->start.log);
 }
 

@@ -81,6 +81,8 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
         ret->status.problem = w->setup_problem;
     }
     ret->status.needs_new_sandbox = w->needs_new_sandbox;
+    if (ret->status.state == SYNC_STATE_READY)
+        strcpy(ret->status.access_warning, disk_access_warning(w->steps.disk));
     ret->status.files = store->files;
     ret->status.bytes = store->bytes;
     ret->status.sent_bytes = store->sent_bytes;

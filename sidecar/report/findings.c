@@ -34,6 +34,7 @@ static const struct report_kind_info kinds[REPORT_KINDS] = {
     [REPORT_FILES_PROBLEM] = {"files-problem", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_FILES_SUSPECT] = {"files-suspect", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_FILES_EDITED] = {"files-edited", REPORT_WARN, REPORT_WARN, "sync"},
+    [REPORT_FILES_ACCESS] = {"files-access", REPORT_WARN, REPORT_WARN, "sync"},
     [REPORT_CRASH_LOOP] = {"crash-loop", REPORT_WARN, REPORT_WARN, "lease"},
     [REPORT_ALARMS] = {"alarms", REPORT_WARN, REPORT_WARN, "lease"},
     [REPORT_HOLD] = {"hold", REPORT_NOTE, REPORT_NOTE, "lease"},

@@ -62,9 +62,21 @@ static void check_suspects(const struct lease_facts *f, struct lease_report *rep
         files->suspects_since, files->suspects);
 }
 
+static void check_access(const struct lease_facts *f, struct lease_report *report)
+{
+    FACTS_FOREACH_MEMBER (m, f)
+        if (m->detail.files.access[0] && facts_member_is_alive(f, m))
+            report_add(report, REPORT_FILES_ACCESS, m->member.name,
+                       FORMAT(REPORT_TEXT_SIZE,
+                              "make that directory equal on all hosts. galera-lease check on %s says how",
+                              m->member.name),
+                       "%s", m->detail.files.access);
+}
+
 void rules_edits(const struct lease_facts *f, struct lease_report *report)
 {
     check_suspects(f, report);
+    check_access(f, report);
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
             report_add(

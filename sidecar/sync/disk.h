@@ -117,6 +117,9 @@ enum sync_result disk_check_apply(struct disk *disk, const struct manifest *mani
 enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
                                     struct sync_problem *ret_problem);
 
+/* Of the last dry run: a directory above a path differs, and an apply would leave it so. Empty: none. */
+const char *disk_access_warning(const struct disk *disk);
+
 /* What went into a backup. */
 struct disk_kept {
     size_t count;   /* files, links and moved directories; 0: no backup was made */

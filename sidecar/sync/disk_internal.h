@@ -56,6 +56,7 @@ struct dry_run {
     struct need local; /* this host's own files */
     bool settled;      /* they have not grown since the run before, as they do during a copy */
     struct sync_problem problem;
+    struct sync_problem access_warning;
 };
 
 /* Names of users and groups, each looked up once. Begins as zero. */

@@ -668,9 +668,15 @@ enum sync_result disk_check_apply(struct disk *disk, const struct manifest *mani
         .entries = max_u64(manifest->entry_count,
                            s->local.manifest.entry_count + s->local.skipped.entry_count + s->aside.visits),
         .local = {.bytes = s->local.manifest.bytes, .inodes = s->local.manifest.entry_count}};
+    disk->dry_run.access_warning = s->parents.warning;
     if (r != SYNC_OK)
         disk->dry_run.problem = *ret_problem;
     return r;
+}
+
+const char *disk_access_warning(const struct disk *disk)
+{
+    return disk->dry_run.access_warning.reason;
 }
 
 /* True if the last dry run has passed, and the checks that read no directory show no change since. */
@@ -678,12 +684,15 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     _cleanup_(tree_close) struct tree tree = {0};
+    struct parents_verdict parents;
     struct sync_problem ignored;
 
     return disk->dry_run.settled && !disk->dry_run.problem.reason[0] &&
            tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) == SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
+           parents_check(&tree, manifest, &parents, &ignored) == SYNC_OK &&
+           strcmp(parents.warning.reason, disk_access_warning(disk)) == 0 &&
            disk_check_backup(disk, (struct need){0}, &ignored) == SYNC_OK;
 }
 

@@ -51,6 +51,8 @@ struct sync_status {
     uint64_t edited_digest;        /* of their contents */
     struct sync_suspects suspects; /* while starts fail */
 
+    char access_warning[SYNC_TEXT_SIZE]; /* of a follower */
+
     /* the head */
     uint64_t snapshot, proven; /* 0: none */
     uint64_t stored_s;         /* wall time */

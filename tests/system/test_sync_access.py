@@ -25,6 +25,7 @@ def test_leader_that_outgrew_the_limit_leads_again(group):
     wait_for("its place", lambda: any(home.name in text for text in alarms(first, "files-kept")), 10)
 
 
+@pytest.mark.full
 def test_check_names_what_is_not_kept(group):
     first, second = (add_member(group, i, paths=("app/etc",)) for i in (1, 2))
     write(first, "app/etc/tool", "").chmod(0o4755)
@@ -33,5 +34,6 @@ def test_check_names_what_is_not_kept(group):
     start_synced(first, second)
     assert "tool has a setuid bit" in first.cli("check").stdout
     assert "app is root:root 0755 here, and root:root 0750 in" in second.cli("check").stdout
+    wait_for("the warning on the leader", lambda: "would differ" in first.cli("check").stdout, 15)
     (second.root / "app").chmod(0o750)
-    assert "would differ" not in second.cli("check").stdout
+    wait_for("its end", lambda: "would differ" not in second.cli("check").stdout, 30)

@@ -16,7 +16,7 @@
 #define DOWN_MAX_MS      (INT64_C(1) << 48) /* more than DATETIME spans */
 
 enum { DIGEST, SETTING, RESULT = SETTING + SETTINGS, EPOCH, AT, CAUSE, LOG, REPEATED, ACKNOWLEDGED, DOWN };
-enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS };
+enum { EDITED = DOWN + 1, SUSPECTS_SINCE, SUSPECTS, SUSPECT_PATHS, ACCESS };
 
 const char *setting_name(enum setting setting)
 {
@@ -67,6 +67,7 @@ void member_detail_decode(const struct table *t, size_t row, size_t first, uint6
     table_u64(t, row, first + SUSPECTS_SINCE, &ret->files.suspects_since);
     utf8_copy(ret->files.suspects, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECTS));
     utf8_copy(ret->files.suspect_paths, DETAIL_TEXT_SIZE, table_text(t, row, first + SUSPECT_PATHS));
+    utf8_copy(ret->files.access, DETAIL_TEXT_SIZE, table_text(t, row, first + ACCESS));
 }
 
 struct assignment {
@@ -99,6 +100,7 @@ int member_detail_statement(char *buffer, size_t size, const char *lease, const 
         {"suspects_since", FORMAT(24, "%" PRIu64, d->files.suspects_since)},
         {"suspect_files", d->files.suspects},
         {"suspect_paths", d->files.suspect_paths},
+        {"access_warning", d->files.access},
         {"down_since", d->down_ms != 0 && shared_ms != 0 ? down_since : NULL},
         {"start_result", start_result_name(d->start.result)},
         {"start_epoch", FORMAT(24, "%" PRIu64, d->start.epoch)},

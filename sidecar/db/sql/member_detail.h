@@ -38,6 +38,8 @@ struct member_files {
     uint64_t edited_digest;        /* only written */
     uint64_t suspects_since;       /* the snapshot of the last good start */
     char suspects[DETAIL_TEXT_SIZE], suspect_paths[DETAIL_TEXT_SIZE]; /* see struct sync_suspects */
+
+    char access[DETAIL_TEXT_SIZE]; /* see disk_access_warning() */
 };
 
 struct member_detail {
@@ -62,7 +64,7 @@ struct member_detail {
     "d.start_at, d.start_cause, d.start_log, d.start_repeated, d.acked_start_at = d.start_at, "              \
     "TIMESTAMPDIFF(MICROSECOND, d.down_since, m.seen_at) DIV 1000 + m.clock_offset_ms, "                     \
     "IF(d.acked_digest = d.edited_digest, '', d.edited_files), d.suspects_since, d.suspect_files, "          \
-    "d.suspect_paths "
+    "d.suspect_paths, d.access_warning "
 
 /* Also false until the account has a privilege on the table. */
 #define MEMBER_DETAIL_EXISTS_SQL                                                                             \
