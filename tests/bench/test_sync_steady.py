@@ -71,7 +71,7 @@ def growing(path):
 
 @pytest.fixture
 def logged_bytes(lab):
-    """A function for the size of each node's binary log. The short form takes the replicated bytes instead."""
+    """A function for the size of each node's binary log. The short form takes the replicated bytes."""
 
     def restart_nodes(binlog):
         lab.binlog = binlog

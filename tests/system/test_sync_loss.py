@@ -161,7 +161,10 @@ def test_rate_limit_warns_first_and_only_a_failover_loses_files(pair, planned):
         before = head(second)
         (first.root / "next").rename(first.root / "etc/data")
         after = wait_value(
-            "its push", lambda: head(second), lambda h, b=before: h["snapshot"] > b["snapshot"] or h["problem"], 90
+            "its push",
+            lambda: head(second),
+            lambda h, b=before: h["snapshot"] > b["snapshot"] or h["problem"],
+            90,
         )
     assert before["rate_percent"] >= 75 and not before["problem"] and "128 KB/s" in after["problem"]
     if planned:
@@ -231,7 +234,7 @@ LIMITS = {
     "bytes": ("file_snapshot", "bytes", 64 * MB, "64 MB"),
     "files": ("file_snapshot", "files", 10_000, "10,000 files"),
     "directories": ("file_head", "directories", 10_000, "10,000 directories"),
-    "rate": ("file_head", "counted_at = UTC_TIMESTAMP() + INTERVAL 1 DAY, burst_bytes", 580 << 17, "128 KB/s"),
+    "rate": ("file_head", "counted_at = '2999-01-01', burst_bytes", 580 << 17, "128 KB/s"),  # no decay
     "tables": ("file_head", "chunk_bytes", 320 * MB, "320 MB"),
 }
 
