@@ -16,7 +16,7 @@ import steady_writer
 from measure import server_counters
 from sidecars import wait_for, wait_value
 from synced import add_member, head, mark_as_seed, start_synced, sync_status, write
-from bench_table import SHORT, TTL_S, row, row_with_limit
+from bench_table import SHORT, TTL_S, row, row_with_aim, row_with_limit
 
 pytestmark = pytest.mark.alone
 
@@ -112,7 +112,9 @@ def test_cost_of_a_growing_log(logged_bytes, group, megabytes):
         daily = [(b - a) * 86400 / (time.monotonic() - began) / 1e9 for a, b in zip(before, logged_bytes())]
     what = f"sync of a log of {megabytes} MB + 500 B/s:"
     row_with_limit(f"{what} snapshots", [(len(times) - 1) / (times[-1] - times[0])], "a second", 1)
-    row_with_limit(f"{what} binary log of each node", daily, "GB a day", 2)
+    row_with_limit(f"{what} binary log with log_less", daily[:1], "GB a day", 2)
+    # log_less is a setting of our session. Other nodes log with their own binlog_row_image.
+    row_with_aim(f"{what} with log_slave_updates", daily[1:], "GB a day", 2)
     row(f"{what} what list shows", [head(leader)["bytes_per_day"] / 1e9], "GB a day")
 
 
