@@ -16,8 +16,10 @@ LIBRARIES = {
     "bookworm": ("libconfig9", "libcurl4", "libmicrohttpd12"),
     "trixie": ("libconfig11", "libcurl4t64", "libmicrohttpd12t64"),
 }
-# For test_sync_programs.py. Not every mirror still has them for Debian 11.
-SYNCED_SERVICES = () if RELEASE == "bullseye" else ("slurmctld", "munge", "icinga2")
+# For test_sync_programs.py and test_sync_typo.py. Not every mirror still has them for Debian 11.
+SYNCED_SERVICES = (
+    () if RELEASE == "bullseye" else ("slurmctld", "munge", "icinga2", "redis-server", "kea-dhcp4-server")
+)
 # For the Ansible role, and the DNS update of docs/guides/write-hooks.md. Only the default release runs them.
 OTHER_PROGRAMS = ("python3-apt", "bind9", "bind9-dnsutils") if RELEASE == "bookworm" else ()
 PACKAGES = (
