@@ -20,6 +20,7 @@ const char *outage_delay_name(enum delay delay)
                                               [DELAY_APPLY] = "failed-apply",
                                               [DELAY_HOLD] = "hold",
                                               [DELAY_LOST_HOLD] = "lost-hold",
+                                              [DELAY_LATE_RELEASE] = "late-release",
                                               [DELAY_OPERATOR] = "operator"};
 
     return names[delay];
@@ -52,6 +53,11 @@ static void see_row(struct world *w, const struct host *h, const struct lease_ro
     m->hold_ns = later ? hold_ns : max_u64(m->hold_ns, hold_ns);
     if (m->hold_ns != 0 && row->state == LEASE_ROW_FREE && row->version.counter != m->version.counter)
         m->watches_from = w->now; /* the release of a row that went back starts the watch again (R4) */
+    if (went_back && row->state == LEASE_ROW_FREE && row->version.epoch == m->version.epoch &&
+        row->version.counter == m->version.counter + 1) {
+        m->from = w->now;
+        m->delay = DELAY_LATE_RELEASE;
+    }
     m->version = row->version;
 }
 
@@ -90,7 +96,9 @@ static void on_hook(struct world *w, struct outage_member *m, enum lease_hook ho
         m->promoted_at = w->now;
         w->outage.starts += !faults_lasted(w, w->now);
     }
-    if (hook == LEASE_HOOK_CHECK || w->outage.starts > (hook == LEASE_HOOK_PROMOTE))
+    bool ends_for_a_stop = hook == LEASE_HOOK_DEMOTE && database_head(w)->row.stopped;
+
+    if (hook == LEASE_HOOK_CHECK || (w->outage.starts > (hook == LEASE_HOOK_PROMOTE) && !ends_for_a_stop))
         m->hook_until = 0; /* without a fault, the first start must work */
     else
         m->hook_until =

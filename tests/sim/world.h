@@ -260,6 +260,7 @@ enum delay {
     DELAY_APPLY,
     DELAY_HOLD,
     DELAY_LOST_HOLD,
+    DELAY_LATE_RELEASE,
     DELAY_OPERATOR,
     DELAYS
 };
