@@ -613,6 +613,25 @@ static void test_host_is_unfit_while_its_backup_fails(void **state)
     assert_true(status.fit);
 }
 
+/* No push precedes this start, as after a crash. */
+static void test_partial_restore_first_stores_the_rest(void **state)
+{
+    const struct lease_files_order start = {.task = LEASE_FILES_PREPARE, .id = 99, .epoch = 6};
+    struct sync_step step = {0};
+
+    (void)state;
+    t.db.restore = (struct sync_restore){.epoch = 5, .number = 1, .root = {{99}}, .only = {1, {7}}};
+    t.db.epoch = 6;
+    change();
+    protocol_set_order(&t.p, &start, t.now_ns);
+    for (int i = 0; i < 20 && (step = protocol_next(&t.p, t.now_ns)).kind != SYNC_STAGE; i++)
+        perform(&step);
+    assert_true(step.kind == SYNC_STAGE && step.root.bytes[0] == 99 && step.only.digests[0] == 7);
+    assert_true(sync_id_equal(&t.db.head.root, &t.disk));
+    assert_true(sync_restore_pending(&t.db));
+    assert_false(t.p.notes >> SYNC_NOTE_RESTORED & 1);
+}
+
 static void test_replayed_restore_is_void(void **state)
 {
     (void)state;
@@ -687,6 +706,7 @@ int main(void)
         cmocka_unit_test_setup(test_lost_files_are_backed_up_if_another_host_has_led, lead),
         cmocka_unit_test_setup(test_lost_files_are_backed_up_if_their_position_is_used_again, lead),
         cmocka_unit_test_setup(test_host_is_unfit_while_its_backup_fails, lead),
+        cmocka_unit_test_setup(test_partial_restore_first_stores_the_rest, lead),
         cmocka_unit_test_setup(test_replayed_restore_is_void, lead),
     };
 
