@@ -50,6 +50,22 @@ static void test_stored_forms_are_fixed(void **state)
     assert_memory_equal(data, restore_bytes, sizeof restore_bytes);
 }
 
+/* 0.3.0 takes only a request that ends after the root. */
+static void test_partial_request_is_longer(void **state)
+{
+    static const uint8_t bytes[] = {1, N(1), N(2), ID(3), N(4), N(5)};
+    uint8_t data[SYNC_RESTORE_MAX + 8] = {0};
+    struct sync_restore q;
+
+    (void)state;
+    assert_true(sync_restore_decode(bytes, sizeof bytes, &q));
+    assert_true(q.only.count == 2 && q.only.digests[0] == 4 && q.only.digests[1] == 5);
+    assert_int_equal(sync_restore_encode(&q, data), sizeof bytes);
+    assert_memory_equal(data, bytes, sizeof bytes);
+    assert_false(sync_restore_decode(data, sizeof bytes - 1, &q));
+    assert_false(sync_restore_decode(data, sizeof data, &q));
+}
+
 static void test_other_forms_are_refused(void **state)
 {
     struct sync_head full = {.lineage = {.count = SYNC_LINEAGE_MAX}}, h;
@@ -676,6 +692,7 @@ int main(void)
         cmocka_unit_test(test_retention_keeps_the_last_good_start),
         cmocka_unit_test(test_files_are_kept_only_if_all_members_record_starts),
         cmocka_unit_test(test_stored_forms_are_fixed),
+        cmocka_unit_test(test_partial_request_is_longer),
         cmocka_unit_test(test_other_forms_are_refused),
         cmocka_unit_test(test_lineage_forgets_the_oldest_starts),
         cmocka_unit_test(test_interrupted_apply_is_an_unfinished_start),
