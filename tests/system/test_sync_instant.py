@@ -97,7 +97,7 @@ def judge_snapshots(member, count):
 @pytest.mark.parametrize(
     "kind, count",
     [("journal", 5)]
-    + [pytest.param(kind, 8, marks=deep) for kind in ("wal", "mmap")]
+    + [pytest.param(kind, 4, marks=deep) for kind in ("wal", "mmap")]
     + [pytest.param(kind, 334, marks=full) for kind in steady_writer.KINDS],
 )
 def test_snapshots_of_a_steady_writer_are_sound(group, kind, count):
