@@ -419,8 +419,7 @@ static enum sync_result scan_child(struct scanner *s, const struct folder *folde
 
 static enum sync_result fail_mount(const struct scanner *s)
 {
-    return sync_fail(s->problem, "leave it out with sync_exclude",
-                     "another file system is mounted at %s, below a synced path", SHORT_PATH(s->path));
+    return fail(s, DISK_MOUNT_BELOW);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): MANIFEST_DEPTH_MAX bounds it */

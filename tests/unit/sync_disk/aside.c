@@ -102,10 +102,10 @@ static void assert_moved_to(const char *directory)
 {
     const struct manifest *snapshot = push();
 
-    shell("truncate -s 70M up/live/dump");
+    shell("truncate -s 70M live/up/data/dump");
     apply(snapshot);
     assert_string_equal(t.kept.directory, at(directory));
-    assert_true(exists(kept("up/live/dump")));
+    assert_true(exists(kept("live/up/data/dump")));
     assert_int_equal(push()->entry_count, 1);
 }
 
@@ -113,15 +113,15 @@ static void assert_moved_to(const char *directory)
 static void test_moved_files_stay_on_their_mount_as_root(void **state)
 {
     (void)state;
-    shell("mkdir -p up/live");
     mount_tmpfs("live", "");
-    sync_paths(LIST("up/live"));
-    assert_int_equal(mount("up", "up", NULL, MS_BIND, NULL), 0);
-    assert_moved_to("up/.galera-lease-kept.7");
-    assert_moved_to("up/.galera-lease-kept.7.1");
-    assert_int_equal(mount("up/live", "up/live", NULL, MS_BIND, NULL), 0);
-    assert_moved_to("up/live/.galera-lease-kept.7");
-    assert_int_equal(umount2("up", MNT_DETACH), 0);
+    shell("mkdir -p live/up/data");
+    t.settings.directory = at("live/state");
+    sync_paths(LIST("live/up/data"));
+    assert_int_equal(mount("live/up", "live/up", NULL, MS_BIND, NULL), 0);
+    assert_moved_to("live/up/.galera-lease-kept.7");
+    assert_moved_to("live/up/.galera-lease-kept.7.1");
+    assert_int_equal(mount("live/up/data", "live/up/data", NULL, MS_BIND, NULL), 0);
+    assert_moved_to("live/up/data/.galera-lease-kept.7");
 }
 
 static void test_full_state_dir_does_not_block_as_root(void **state)
