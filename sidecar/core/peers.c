@@ -38,7 +38,8 @@ static void handle_duplicate_name(struct lease *l, struct lease_commands *out)
  *
  * Our row in the member table carries the incarnation that wrote it. We may take the row if it has no writer,
  * or if the writer exited cleanly or was the previous sidecar on this host. We may also take it if its
- * heartbeat has stopped for long enough. If the heartbeat changes, another sidecar is alive.
+ * heartbeat has stopped for long enough. If the heartbeat rises, another sidecar is alive. Lost commits and
+ * a node that lags make it fall.
  */
 static void update_name_state(struct lease *l, const struct lease_event *e, struct lease_commands *out)
 {
@@ -55,7 +56,7 @@ static void update_name_state(struct lease *l, const struct lease_event *e, stru
         l->name.other_incarnation = m->incarnation;
         l->name.other_heartbeat = m->heartbeat;
         l->name.other_since_slow_ns = l->now.slow_ns;
-    } else if (l->name.other_heartbeat != m->heartbeat ||
+    } else if (l->name.other_heartbeat < m->heartbeat ||
                !nonce_equal(&l->name.other_incarnation, &m->incarnation)) {
         handle_duplicate_name(l, out);
     } else if (sub_ns(l->now.slow_ns, l->name.other_since_slow_ns) >
