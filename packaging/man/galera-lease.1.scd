@@ -684,8 +684,8 @@ these meanings:
 	the role *galera_lease_reader*.
 
 	The JSON has _sync_ ("on", "off" or null), _snapshot_, _owner_, _restore_asked_ and _table_bytes_.
-	_snapshots_ have _snapshot_, _epoch_, _member_, _stored_at_, _age_s_, _files_, _bytes_, _torn_, _head_,
-	_proven_ and _started_.
+	_snapshots_ have _snapshot_, _epoch_, _member_, _stored_at_, _age_s_, _files_, _bytes_, _torn_,
+	_head_, _proven_ and _started_.
 	_members_ have _member_, _unstored_s_, _problem_ and _remedy_. _unstored_ lists each
 	_change_ and _path_. It is null if this host's files were not compared; _local_problem_ may say why.
 	_new_paths_ are those of the owner's _sync_ that the head lacks. _restore_snapshot_ is the requested

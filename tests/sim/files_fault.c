@@ -70,6 +70,7 @@ void files_on_controller_start(struct world *w, struct host *h)
 {
     if (!w->files)
         return;
+    files_of(w, h)->disk.chosen |= h->controller.adoptable; /* an operator has started it */
     w->files->seed_may_be_lost |= !files_host_syncs(w, h->index);
     world_schedule(w, random_below(w, 2 * S), EV_FILES_WRITE, h->index, 0, h->controller.gen, 0);
 }

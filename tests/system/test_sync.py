@@ -121,7 +121,7 @@ def test_switchover_is_refused_while_files_are_unstored(synced_pair):
     assert set(tree(second)) == {"etc", "etc/a.cnf"}
     assert "etc/huge" in wait_for("the alarm", lambda: alarms(first, "files-unstored"), 10)[0]
     assert (first.root / "etc/huge").exists()
-    assert "etc/huge" in wait_state(first, "blocked")["problem"], "a start there could make no backup"
+    wait_state(first, "ready")  # its next start moves that file aside
 
 
 @pytest.mark.deep

@@ -670,27 +670,33 @@ static void test_retention_keeps_the_last_good_start(void **state)
     assert_true(kept[27] == RETENTION_KEEP && kept[28] == RETENTION_DROP && kept[29] == RETENTION_IF_ROOM);
 }
 
-/* A sidecar of 0.3.0 does not say that its start was good. */
-static void test_files_are_kept_only_if_all_members_record_starts(void **state)
+/* Another host starts in epoch 6, and stores nothing. Does our next start keep an edit? */
+static bool keeps_edit(bool by_all, uint64_t good_epoch)
 {
-    for (int by_all = 0; by_all <= 1; by_all++) {
-        lead(state);
-        t.db.starts = (struct sync_starts){.recorded = true, .by_all = by_all, .last = {5, 1}};
-        t.db.head.owner = (struct sync_id){{200}};
-        sync_lineage_extend(&t.db.head.lineage, (struct sync_position){6, 1, 200});
-        t.db.epoch = 7;
-        t.disk.bytes[0]++;
-        order(LEASE_FILES_PREPARE, 7, false);
-        assert_true(t.p.answered_ok);
-        assert_int_equal(sync_id_equal(&t.disk, &t.db.head.root), !by_all);
-    }
+    lead(NULL);
+    t.db.starts = (struct sync_starts){.recorded = true, .by_all = by_all, .last = {good_epoch, 1}};
+    t.db.head.owner = (struct sync_id){{200}};
+    sync_lineage_extend(&t.db.head.lineage, (struct sync_position){6, 1, 200});
+    t.db.epoch = 7;
+    t.disk.bytes[0]++;
+    order(LEASE_FILES_PREPARE, 7, false);
+    assert_true(t.p.answered_ok);
+    return !sync_id_equal(&t.disk, &t.db.head.root);
+}
+
+static void test_files_are_kept_only_if_the_other_start_has_failed(void **state)
+{
+    (void)state;
+    assert_true(keeps_edit(true, 5));
+    assert_false(keeps_edit(true, 6));
+    assert_false(keeps_edit(false, 5)); /* a sidecar of 0.3.0 does not say that its start was good */
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_retention_keeps_the_last_good_start),
-        cmocka_unit_test(test_files_are_kept_only_if_all_members_record_starts),
+        cmocka_unit_test(test_files_are_kept_only_if_the_other_start_has_failed),
         cmocka_unit_test(test_stored_forms_are_fixed),
         cmocka_unit_test(test_partial_request_is_longer),
         cmocka_unit_test(test_other_forms_are_refused),
