@@ -252,10 +252,11 @@ def test_cost_of_a_follower_that_has_the_files(group, size):
     first, second = start_pair(group, size)
     switch_to(second)
     wait_ready(first)
-    time.sleep(0 if SHORT else TTL_S)
+    time.sleep(0 if SHORT else 30)  # it looks at them three times after the handover
     before = exact_cpu_s(worker_pid(first))
     time.sleep(FOLLOWER_IDLE_S)
     cpu = 100 * (exact_cpu_s(worker_pid(first)) - before) / FOLLOWER_IDLE_S
+    assert SHORT or head(first)["snapshot"] == 1, "the files, or the directories above them, have changed"
     row_with_aim(f"sync at rest: the worker of a follower with {size[0]} files", [cpu], "% of a core", 0.1)
 
 

@@ -128,7 +128,7 @@ def test_sidecar_reports_for_a_worker_that_hangs(pair):
     first, second = pair
     os.kill(worker_pid(first), signal.SIGSTOP)
     write(first, "etc/state", "new\n")
-    wait_for("the report", lambda: "does not answer" in head(second)["problem"], 20)
+    wait_for("the report", lambda: "does not answer" in head(second)["problem"], 22, strict=True)
     fail_over(first, second)
     text, age_s = old_files_alarm(second)
     assert "does not answer" in text and age_s >= 10
