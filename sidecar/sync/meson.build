@@ -1,10 +1,10 @@
 # File sync (R18). The disk's side needs no database.
 libsync_disk = static_library('sync_disk',
-  'chunks.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'seal.c', 'selection.c', 'disk_database.c',
-  'disk.c', 'disk_backup.c', 'disk_cache.c', 'disk_check.c', 'disk_known.c', 'disk_lines.c', 'disk_path.c',
-  'disk_instant.c', 'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c', 'disk_write.c',
-  'acl.c', 'busiest.c', 'disk_aside.c', 'disk_dynamic.c', 'disk_parents.c', 'disk_xattr.c', 'review.c',
-  'disk_edits.c', 'suspects.c',
+  'acl.c', 'busiest.c', 'chunks.c', 'disk.c', 'disk_aside.c', 'disk_backup.c', 'disk_cache.c', 'disk_check.c',
+  'disk_database.c', 'disk_dynamic.c', 'disk_edits.c', 'disk_instant.c', 'disk_known.c', 'disk_lines.c',
+  'disk_parents.c', 'disk_path.c', 'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c',
+  'disk_write.c', 'disk_xattr.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'review.c', 'seal.c',
+  'selection.c', 'suspects.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])
 sync_disk_dep = declare_dependency(link_with: libsync_disk, include_directories: inc_sidecar,
   dependencies: [util_dep, dep_crypto])
@@ -17,7 +17,7 @@ libsync_protocol = static_library('sync_protocol', sync_protocol_sources, includ
 sync_protocol_dep = declare_dependency(link_with: libsync_protocol, include_directories: inc_sidecar)
 
 sync_deps = [sync_disk_dep, sync_protocol_dep, db_dep, state_dep]
-libsync = static_library('sync', 'local.c', 'loss.c', 'steps.c', 'store.c', 'store_form.c', 'store_starts.c',
-  'store_write.c',
+libsync = static_library('sync',
+  'local.c', 'loss.c', 'steps.c', 'store.c', 'store_form.c', 'store_starts.c', 'store_write.c',
   include_directories: inc_sidecar, dependencies: sync_deps)
 sync_dep = declare_dependency(link_with: libsync, include_directories: inc_sidecar, dependencies: sync_deps)

@@ -78,6 +78,8 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (!starts_fail(p) || (plan != SYNC_PLAN_APPLY && plan != SYNC_PLAN_KEEP))
         e->suspects = (struct sync_suspects){0};
     e->corrected = e->corrected || (e->correct_ns != 0 && p->now_ns >= e->correct_ns);
+    /* A seed is an operator's correction, too. The next try of another member would make it void. */
+    e->corrected = e->corrected || (plan == SYNC_PLAN_SEED && p->order.stopped);
     /* The leader may have got the same change. */
     bool new_head = e->names.count + e->suspects.since > 0 && !sync_id_equal(&e->root, &p->stored.head.root);
 

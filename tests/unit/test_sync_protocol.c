@@ -692,9 +692,22 @@ static void test_files_are_kept_only_if_the_other_start_has_failed(void **state)
     assert_false(keeps_edit(false, 5)); /* a sidecar of 0.3.0 does not say that its start was good */
 }
 
+static void test_seed_ends_the_backoff(void **state)
+{
+    (void)state;
+    other_leads(6);
+    protocol_set_order(&t.p, &(struct lease_files_order){.stopped = true}, t.now_ns);
+    run(2 * S);
+    assert_false(t.p.edits.corrected);
+    protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .replace = true, .epoch = 6});
+    run(S);
+    assert_true(t.p.edits.corrected);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_seed_ends_the_backoff, lead),
         cmocka_unit_test(test_retention_keeps_the_last_good_start),
         cmocka_unit_test(test_files_are_kept_only_if_the_other_start_has_failed),
         cmocka_unit_test(test_stored_forms_are_fixed),
