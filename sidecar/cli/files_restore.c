@@ -123,18 +123,22 @@ static int submit(struct restore *t, enum action action, const char *target, uin
 }
 
 /*
- * After failed starts, all members may back off for minutes. This names one as the next leader: the last
- * holder if it can, because that may have unstored files. *@ret_starts: some member will take the free @row.
+ * After failed starts, all members may back off for minutes. This names one as the next leader: if it can,
+ * the one that stored the head, because it may have newer files (R24). *@ret_starts: some member will take
+ * the free row.
  */
-static int end_backoff(struct restore *t, const struct lease_row *row, bool *ret_starts)
+static int end_backoff(struct restore *t, bool *ret_starts)
 {
     const struct files *f = &t->job->files;
     uint64_t alive_ms = lease_timing_peer_timeout_ns(&f->config->timing) / LEASE_NS_PER_MS, request = 0;
     _cleanup_(freep) struct rows_member *members = NULL;
+    _cleanup_(table_freep) struct table *storer = NULL;
     const char *next = NULL;
     size_t count = 0;
     int r = session_read_members(f->store.db, true, f->config->name, &members, &count);
 
+    if (r == CLI_OK)
+        r = session_query(f->store.db, "cannot read the files", &storer, FILES_STORER_SQL, f->config->name);
     for (size_t i = 0; r == CLI_OK && i < count; i++) {
         const struct rows_member *m = &members[i];
 
@@ -143,7 +147,7 @@ static int end_backoff(struct restore *t, const struct lease_row *row, bool *ret
         *ret_starts = true;
         if (m->member.priority != 0)
             return CLI_OK;
-        if (!next || strcmp(m->member.name, row->holder) == 0)
+        if (!next || table_equals(storer, 0, 0, m->member.name))
             next = m->member.name;
     }
     if (next)
@@ -162,7 +166,7 @@ static int end_later_backoff(struct restore *t)
     bool starts = false;
     int r = session_read_lease(f->store.db, true, f->config->name, &row);
 
-    return r == CLI_OK && row.state == LEASE_ROW_FREE && !row.stopped ? end_backoff(t, &row, &starts) : r;
+    return r == CLI_OK && row.state == LEASE_ROW_FREE && !row.stopped ? end_backoff(t, &starts) : r;
 }
 
 static void read_event(struct restore *t)
@@ -265,7 +269,7 @@ int files_restore(struct files_job *job)
         output_error("restarting the controller on %s with %ssnapshot %" PRIu64, row.holder, part_of(&t.only),
                      job->number);
     else if (r == CLI_OK && !row.stopped)
-        r = end_backoff(&t, &row, &starts);
+        r = end_backoff(&t, &starts);
     if (r == CLI_OK && (t.request != 0 || starts))
         r = await_restore(&t);
     return r == CLI_OK ? print_result(&t, &row) : r;

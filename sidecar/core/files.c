@@ -131,7 +131,8 @@ struct lease_files_order lease_files_order(const struct lease *l)
                                       .healthy = controller_healthy(l),
                                       .stalled = lease_stalled(l),
                                       .stopped = !running && l->controller.stopped,
-                                      .crashed = !running && l->reason == LEASE_REASON_UNHEALTHY};
+                                      .crashed = !running && (l->reason == LEASE_REASON_UNHEALTHY ||
+                                                              l->reason == LEASE_REASON_PROMOTE_FAILED)};
 
     if (task_pending(l)) {
         order.task = l->files.task;

@@ -225,7 +225,7 @@ struct lease_files_order {
     bool healthy;               /* that controller answers well */
     bool stalled;               /* writes would only wait (R15) */
     bool stopped;               /* no controller runs here: that is confirmed */
-    bool crashed;               /* the last one has failed while we led */
+    bool crashed;               /* the last one has failed, or its promote hook */
 };
 
 static inline bool lease_files_order_equal(const struct lease_files_order *a,

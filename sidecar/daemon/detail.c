@@ -12,6 +12,7 @@
 #include "util/fsio.h"
 #include "util/hash.h"
 #include "util/macro.h"
+#include "util/utf8.h"
 
 #define PROGRAM_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._+-"
 
@@ -81,7 +82,7 @@ static void describe_files(const struct node *n, struct member_files *ret)
     if (n->config->priority != 0)
         strcpy(ret->access, s->access_warning);
     if (s->edited.count > 0 && n->config->priority != 0) {
-        strcpy(ret->edited, s->edited.text);
+        utf8_copy(ret->edited, sizeof ret->edited, s->edited.text);
         ret->edited_digest = s->edited_digest;
     }
     if (n->starts.last.result == START_FAILED && n->starts.promote_ran) {

@@ -86,6 +86,8 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
 
 /* Before a start on this host's own files: is each directory of the known manifest there, on its mount? */
 enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem);
+enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
+                                      struct sync_problem *ret_problem);
 
 /* This host's last start. Zero: it has had none. */
 struct disk_start {

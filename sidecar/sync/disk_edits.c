@@ -229,10 +229,12 @@ static enum sync_result compare_entry(struct search *s, const char *path, struct
         s->found->digest = hash_bytes(add_text(s->found->digest, path), &is, sizeof is);
         if (!kept)
             r = equals_head(s, path, is, &kept);
-        if (kept)
+        if (kept) {
             was = is;
-        else
+        } else {
             sync_names_add(&s->found->names, SHORT_PATH(path));
+            s->found->named_digest = add_text(s->found->named_digest + is.shared, path);
+        }
     }
     put_entry(&s->next, path, was);
     return r;

@@ -362,7 +362,8 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
     return SYNC_OK;
 }
 
-enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem)
+enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
+                                      struct sync_problem *ret_problem)
 {
     _cleanup_(manifest_deinit) struct manifest marked = {0};
     _cleanup_(known_deinit) struct known known = {0};
@@ -372,7 +373,14 @@ enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_pr
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++)
         if (known.paths[i].mount.type != 0 && !manifest_add_path(&marked, disk->settings.paths.items[i]))
             r = sync_no_memory(ret_problem);
+    for (size_t i = 0; i < may_be_gone.count; i++)
+        known.paths[disk_list_find(disk->settings.paths, may_be_gone.items[i])].directory = false;
     if (r == SYNC_OK)
         r = tree_open(disk, disk_list_of(marked.paths, marked.path_count), &tree, ret_problem);
     return r == SYNC_OK ? known_check(disk, &known, &tree, true, ret_problem) : r;
+}
+
+enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem)
+{
+    return disk_check_known_but(disk, (struct disk_list){0}, ret_problem);
 }

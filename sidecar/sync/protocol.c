@@ -114,8 +114,11 @@ static struct sync_step stage(const struct sync_protocol *p)
 static struct sync_step store_rest(struct sync_protocol *p)
 {
     if (p->start.phase != SYNC_START_SCANNED)
-        return (struct sync_step){
-            .kind = SYNC_SCAN, .paths = SYNC_PATHS_OF_HEAD, .instant = true, .final = true};
+        return (struct sync_step){.kind = SYNC_SCAN,
+                                  .paths = SYNC_PATHS_OF_HEAD,
+                                  .only = p->stored.restore.only,
+                                  .instant = true,
+                                  .final = true};
     bool differs = !sync_id_equal(&p->scan.root, &p->stored.head.root) || p->scan.new_bytes != 0;
 
     return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, differs));
@@ -123,7 +126,7 @@ static struct sync_step store_rest(struct sync_protocol *p)
 
 static void allow_start(struct sync_protocol *p)
 {
-    if (p->stored.head.torn && p->start.torn.reason[0])
+    if (p->start.torn.reason[0])
         protocol_alarm(p, SYNC_NOTE_TORN, &p->start.torn);
     answer_order(p, true);
 }
@@ -141,8 +144,8 @@ static struct sync_step plan_start(struct sync_protocol *p)
         t->plan = SYNC_PLAN_KEEP;
     t->restoring = restore && !t->restore_failed &&
                    (t->plan == SYNC_PLAN_KEEP || (t->plan == SYNC_PLAN_APPLY && t->head_damaged));
-    t->storing_rest =
-        t->restoring && t->plan == SYNC_PLAN_KEEP && p->stored.restore.only.count > 0 && !t->rest_stored;
+    t->storing_rest = t->restoring && t->plan == SYNC_PLAN_KEEP && p->stored.restore.only.count > 0 &&
+                      !t->rest_stored && !has_only_failed_writes(p);
     if (t->storing_rest)
         return store_rest(p);
     if (t->restoring || t->plan == SYNC_PLAN_APPLY)
@@ -179,6 +182,7 @@ static struct sync_step finish_start(struct sync_protocol *p)
                                   .final = true};
     struct sync_step step = protocol_make_commit(p, t->plan, own_files || t->restoring);
 
+    step.head.torn = step.head.torn || (t->restoring && t->torn.reason[0]);
     step.ends_restore = step.ends_restore || t->restoring || t->restore_failed;
     return protocol_send_commit(p, step);
 }

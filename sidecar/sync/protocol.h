@@ -60,7 +60,7 @@ struct sync_step {
     struct sync_head head; /* COMMIT: the caller sets stored_s of a snapshot */
     uint64_t keep;         /* COMMIT, PRUNE: a prune keeps this snapshot, too */
 
-    struct sync_selection only; /* STAGE: the other files are those of the head */
+    struct sync_selection only; /* STAGE: the other files are those of the head. SCAN: these may be gone */
     struct sync_starts starts;  /* RECORD_START */
     uint64_t suspects_since;    /* FIND_EDITS: also compare this snapshot with the head; 0: do not */
 };
@@ -144,8 +144,9 @@ struct sync_edits {
     bool changed;               /* a change was passed on since the last search */
     struct sync_id root;        /* of the head at the last search */
     bool failing;               /* starts were failing then */
-    uint64_t digest;
+    uint64_t digest, named_digest;
     struct sync_names names;
+    struct sync_problem problem; /* something has changed, and the search fails */
     struct sync_suspects suspects;
 
     bool corrected;                /* a start here is worth trying at once */
@@ -159,7 +160,9 @@ struct sync_verdict {
     uint64_t epoch, number; /* 0: its snapshot is not known */
     uint64_t good_ns;       /* when it was first healthy; 0: not yet */
     uint64_t retry_ns;
-    bool awaits_snapshot, crashed_early;
+    bool awaits_snapshot;
+    bool has_correction; /* that no snapshot has yet */
+    bool crashed, crashed_early;
 };
 
 struct sync_protocol {

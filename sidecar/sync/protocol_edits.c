@@ -55,9 +55,10 @@ static bool searches(const struct sync_protocol *p, enum sync_plan plan)
 
 struct sync_step protocol_find_edits(const struct sync_protocol *p)
 {
-    return (struct sync_step){.kind = SYNC_FIND_EDITS,
-                              .epoch = p->record.sent.epoch,
-                              .suspects_since = starts_fail(p) ? p->stored.starts.last.number : 0};
+    return (struct sync_step){
+        .kind = SYNC_FIND_EDITS,
+        .epoch = p->record.sent.epoch,
+        .suspects_since = starts_fail(p) && p->stored.starts.by_all ? p->stored.starts.last.number : 0};
 }
 
 /* The edit may be newer than the last search. */
@@ -121,7 +122,7 @@ static void accept_correction(struct sync_protocol *p, const struct sync_found_e
     e->touched |= found->touched;
 }
 
-/* After a failure the last result holds. The check of the head reports what is wrong with the disk. */
+/* If the search fails, as above the limits, only the watch tells of an edit. */
 void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o, uint64_t began_ns)
 {
     struct sync_edits *e = &p->edits;
@@ -133,8 +134,14 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
             accept_correction(p, &o->edits);
         e->digest = o->edits.digest;
         e->names = o->edits.names;
-        e->suspects = o->suspects;
+        e->named_digest = o->edits.named_digest;
+        e->problem = (struct sync_problem){0};
+    } else if (e->changed) {
+        e->problem = o->problem;
+        if (failing && e->failing && p->record.keeps)
+            e->correct_ns = max_u64(p->now_ns, e->tried_ns + BETWEEN_TRIES_NS);
     }
+    e->suspects = o->suspects;
     if (current_plan(p) == SYNC_PLAN_APPLY) /* no scan follows */
         p->scan.change_ns = 0;
     e->changed = false;
@@ -159,4 +166,23 @@ void protocol_forget_edits(struct sync_protocol *p)
                              .tried_ns = e->corrected ? p->now_ns : e->tried_ns,
                              .touched = e->touched,
                              .extra_tries = e->extra_tries};
+}
+
+/* Call once status->fit is set: an unfit member reports the fault of its disk already. */
+void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *status)
+{
+    static const char unknown[] = "they cannot be listed: ";
+    const struct sync_edits *e = &p->edits;
+    char *text = status->edited.text;
+
+    status->suspects = e->suspects;
+    if (current_plan(p) != SYNC_PLAN_APPLY || protocol_keeps_own(p))
+        return;
+    status->edited = e->names;
+    status->edited_digest = e->named_digest + p->record.sent.epoch; /* an edit may be made again */
+    if (e->problem.reason[0] && status->fit) {
+        status->edited = (struct sync_names){.count = 1};
+        status->edited_digest++;
+        memcpy(stpcpy(text, unknown), e->problem.reason, SYNC_TEXT_SIZE - sizeof unknown);
+    }
 }

@@ -51,6 +51,7 @@ struct sync_step protocol_find_edits(const struct sync_protocol *p);
 struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_plan plan);
 void protocol_note_edit(struct sync_protocol *p, uint64_t now_ns);
 void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o, uint64_t began_ns);
+void protocol_describe_edits(const struct sync_protocol *p, struct sync_status *status);
 void protocol_forget_edits(struct sync_protocol *p);
 
 /* protocol_verdict.c */
@@ -58,6 +59,12 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
 void protocol_judge_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns);
 void protocol_judge_stored(struct sync_protocol *p);
 struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
+
+/* R24: only a failed start has changed the files since they were applied. */
+static inline bool has_only_failed_writes(const struct sync_protocol *p)
+{
+    return p->verdict.crashed && !p->record.keeps;
+}
 
 /* Another host owns the files now, and this one may have changes that are in no snapshot. */
 static inline bool needs_set_aside(const struct sync_protocol *p, enum sync_plan plan)

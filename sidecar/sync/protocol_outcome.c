@@ -314,7 +314,8 @@ static void apply_success(struct sync_protocol *p, const struct sync_step *step,
         break;
     case SYNC_STAGE:
         p->record.keeps = false;
-        p->start.torn = o->problem;
+        if (step->only.count == 0) /* a partial restore keeps the rest of a torn head */
+            p->start.torn = o->problem;
         p->start.phase = o->changes ? SYNC_START_STAGED : SYNC_START_READY;
         break;
     case SYNC_APPLY:
@@ -486,7 +487,7 @@ static enum sync_preference find_preference(const struct sync_protocol *p, enum 
         return SYNC_PREFER_NONE;
     if (plan == SYNC_PLAN_SEED || plan == SYNC_PLAN_RESEED)
         return plan == SYNC_PLAN_SEED ? SYNC_PREFER_SEED : SYNC_PREFER_AHEAD;
-    bool lasts = p->unstored_since_ns != 0 &&
+    bool lasts = p->unstored_since_ns != 0 && !has_only_failed_writes(p) &&
                  (p->problem.reason[0] || p->now_ns - p->unstored_since_ns >= PUBLISH_AFTER_NS);
 
     return (plan == SYNC_PLAN_KEEP && lasts) || p->edits.corrected ? SYNC_PREFER_UNSTORED : SYNC_PREFER_NONE;
@@ -508,16 +509,12 @@ void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
         ret->problem = obstacle ? *obstacle : p->problem;
     else if (p->unstored_since_ns != 0)
         ret->problem = p->store_problem;
-    if (plan == SYNC_PLAN_APPLY && !protocol_keeps_own(p)) {
-        ret->edited = p->edits.names;
-        ret->edited_digest = p->edits.digest + p->record.sent.epoch; /* an edit may be made again */
-    }
-    ret->suspects = p->edits.suspects;
+    protocol_describe_edits(p, ret);
     ret->snapshot = head_position(p).number;
     ret->proven = p->stored.head.proven;
     ret->stored_s = p->stored.head.stored_s;
     ret->torn = p->stored.head.torn;
-    ret->unstored_since_ns = p->unstored_since_ns;
+    ret->unstored_since_ns = ret->owner && has_only_failed_writes(p) ? 0 : p->unstored_since_ns;
     ret->request_ns = p->request_done_ns;
     ret->request_ok = p->request_ok;
     ret->pushes = p->pushes;

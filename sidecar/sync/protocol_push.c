@@ -112,7 +112,7 @@ struct sync_step protocol_push(struct sync_protocol *p, enum sync_plan plan, boo
 {
     struct sync_scan *c = &p->scan;
     bool same = plan == SYNC_PLAN_KEEP && sync_id_equal(&c->root, &p->stored.head.root) && c->new_bytes == 0;
-    bool urgent = p->flush_ns != 0 || plan == SYNC_PLAN_SEED;
+    bool urgent = p->flush_ns != 0 || plan == SYNC_PLAN_SEED || p->verdict.has_correction;
 
     if (!c->fresh)
         return scan_if_due(p, plan);

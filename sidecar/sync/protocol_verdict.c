@@ -7,10 +7,17 @@
 #define RETRY_NS          (3 * SYNC_S)
 #define FIRST_SNAPSHOT_NS (15 * SYNC_S) /* one that comes later says nothing about the start */
 
-/* Call before @commit is applied. The first seed stands in for the start of an adopted controller. */
+/* No snapshot shows these paths as the running controller found them. So their first one stands in. */
+static bool stores_new_paths(const struct sync_protocol *p, const struct sync_step *commit)
+{
+    return commit->snapshot && !commit->head.torn && p->seed.present && p->scan.has_all_paths &&
+           (!p->seed.replace || p->stored.starts.last.number == 0);
+}
+
+/* Call before @commit is applied. */
 void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit)
 {
-    if (!preparing(p) && !(commit->seeds && p->stored.starts.last.number == 0))
+    if (!preparing(p) && !stores_new_paths(p, commit))
         return;
     bool stored = commit->snapshot || p->start.plan == SYNC_PLAN_APPLY ||
                   (current_plan(p) == SYNC_PLAN_KEEP && p->scan.change_ns == 0 &&
@@ -19,7 +26,9 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
     p->verdict = (struct sync_verdict){
         .epoch = commit->epoch,
         .number = stored && !commit->head.torn ? sync_lineage_end(&commit->head.lineage).number : 0,
-        .awaits_snapshot = !stored};
+        .good_ns = p->verdict.epoch == commit->epoch ? p->verdict.good_ns : 0,
+        .awaits_snapshot = !stored,
+        .has_correction = !stored && (p->edits.names.count > 0 || p->verdict.has_correction)};
 }
 
 /* As R22: a crash soon after the first good check makes it a failed start. */
@@ -29,7 +38,10 @@ void protocol_judge_order(struct sync_protocol *p, const struct lease_files_orde
 
     if (order->healthy && order->epoch == v->epoch && v->good_ns == 0)
         v->good_ns = now_ns;
-    if (order->crashed && !p->order.crashed && v->good_ns != 0 && now_ns - v->good_ns < p->proof_ns)
+    if (!order->crashed || p->order.crashed)
+        return;
+    v->crashed = true;
+    if (v->good_ns != 0 && now_ns - v->good_ns < p->proof_ns)
         v->crashed_early = true;
 }
 
@@ -38,6 +50,7 @@ void protocol_judge_stored(struct sync_protocol *p)
 {
     struct sync_verdict *v = &p->verdict;
 
+    v->has_correction = false;
     if (!v->awaits_snapshot || p->stored.head.torn)
         return;
     v->awaits_snapshot = false;

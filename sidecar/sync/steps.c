@@ -97,16 +97,31 @@ static enum sync_result list_sound_chunks(struct steps *s, struct sync_problem *
     return SYNC_OK;
 }
 
+/* A partial restore brings a selected directory back. Any other one must be there. */
+static enum sync_result check_unselected(struct steps *s, const struct sync_selection *only,
+                                         struct sync_problem *problem)
+{
+    const char *selected[SYNC_PATHS_MAX] = {0};
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->paths.count; i++)
+        if (selection_has(only, s->paths.items[i]))
+            selected[count++] = s->paths.items[i];
+    return disk_check_known_but(s->disk, (struct disk_list){selected, count}, problem);
+}
+
 static enum sync_result scan_once(struct steps *s, const struct sync_step *step, unsigned more_flags,
                                   struct sync_problem *problem)
 {
     unsigned flags = DISK_DURABLE | DISK_WATCH | (step->final ? DISK_FINAL : 0) |
-                     (step->seeds ? DISK_ACCEPT : 0) | more_flags;
+                     (step->seeds || step->only.count > 0 ? DISK_ACCEPT : 0) | more_flags;
     struct path_list paths;
     enum sync_result r = choose_paths(s, step->paths, &paths, problem);
 
     if (r == SYNC_OK)
         r = list_sound_chunks(s, problem);
+    if (r == SYNC_OK && step->only.count > 0)
+        r = check_unselected(s, &step->only, problem);
     if (r == SYNC_OK)
         r = disk_scan(s->disk, paths.list, &s->store.ids, flags, &s->scan, problem);
     return r == SYNC_OK ? store_choose_form(&s->store, &s->scan.manifest, problem) : r;

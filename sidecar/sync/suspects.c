@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 
 #include "sync/disk_internal.h"
+#include "sync/head.h"
 #include "util/macro.h"
 #include "util/strbuf.h"
 
@@ -59,7 +60,7 @@ static void add_suspect(void *userdata, enum manifest_change change, const struc
     if (!s->for_settings)
         return;
     if (path[strspn(path, SYNC_SHELL_SAFE)] || strlen(list) + 1 + strlen(path) >= sizeof s->found->settings ||
-        s->found->names.count > s->found->names.named)
+        s->found->names.count > SYNC_SELECTION_MAX)
         s->all_listed = false;
     else
         strbuf_append_or_cut(list, sizeof s->found->settings, "%s%s", list[0] ? " " : "", path);
@@ -75,5 +76,5 @@ void suspects_find(const struct manifest *good, const struct manifest *head, str
     manifest_compare(good, head, add_suspect, &s);
     sync_names_finish(&ret->names);
     if (!s.all_listed)
-        memset(ret->settings, 0, sizeof ret->settings);
+        strcpy(ret->settings, "PATH"); /* a whole restore would also take back the state */
 }

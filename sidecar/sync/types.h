@@ -48,15 +48,15 @@ struct sync_names {
 
 /* What has changed between the snapshot of the last good start and the head. Begins as zero. */
 struct sync_suspects {
-    uint64_t since;          /* that snapshot */
-    struct sync_names names; /* those that look like settings come first */
-    char
-        settings[SYNC_TEXT_SIZE]; /* all of those, with spaces between. Empty if a command cannot name them */
+    uint64_t since;                /* that snapshot */
+    struct sync_names names;       /* those that look like settings come first */
+    char settings[SYNC_TEXT_SIZE]; /* all of those, with spaces between; "PATH" if no command can take them */
 };
 
 /* What was changed on this host while no controller ran here. Begins as zero. */
 struct sync_found_edits {
     uint64_t digest;         /* of all these changes; 0: none */
     struct sync_names names; /* those that applying the head would undo */
+    uint64_t named_digest;   /* of only those */
     uint64_t touched; /* in the first search after a start: a bit for each file that changed during it */
 };

@@ -62,7 +62,7 @@ def test_init_repairs_damaged_objects(initialized_member, group, lab):
     for damage, repair in DAMAGE.items():
         assert not isinstance(execute(root, damage), int), damage
         repairs = init(initialized_member)
-        assert repair in repairs and len(repairs) <= 25, (damage, repairs)  # a role and its grants
+        assert repair in repairs and len(repairs) <= 26, (damage, repairs)  # a role and its grants
         before = execute(root, DDL_COUNT)
         assert init(initialized_member) == [] and execute(root, DDL_COUNT) == before, damage
     assert execute(root, f"SELECT * FROM galera_lease.lease WHERE name = '{group.lease}'") == lease

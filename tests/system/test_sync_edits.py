@@ -1,14 +1,16 @@
 """R24: a correction wins after failed starts, and any other edit on a follower is named."""
 
 import json
+import os
 import re
+import shutil
 import time
 
 import pytest
 
 from member_steps import start_follower
 from sidecars import Raw, wait_for
-from synced import add_member, alarms, start_synced, switch_to, wait_ready, write, write_and_store
+from synced import add_member, alarms, head, start_synced, switch_to, wait_ready, write, write_and_store
 
 # It reads its setting once, and writes its state when it is stopped. A failed start damages a file.
 SERVICE = """#!/bin/sh
@@ -151,6 +153,39 @@ def test_first_of_two_corrections_wins(group):
     assert read(first, "etc/app.conf") == "better"
 
 
+@pytest.mark.deep
+@pytest.mark.full
+def test_partial_restore_drops_what_a_failed_start_wrote(group):
+    first, second = start_service(group)
+    write_and_store(first, "etc/app.conf", "typo")
+    first.terminate()
+    wait_for("the failed start", lambda: warnings(second, "start-failed"), 10)
+    time.sleep(5)  # unstored files are published after 3 s
+    assert head(second)["unstored_s"] is None, "a failover loses nothing of value"
+    assert second.cli("files restore 1", "--path", f"{group.root}/etc/app.conf").returncode == 0
+    assert (read(second, "etc/app.conf"), read(second, "var/cache")) == ("good", "sound")
+
+
+@pytest.mark.deep
+@pytest.mark.full
+def test_partial_restore_brings_a_deleted_directory_back(group):
+    first, _ = start_service(group)
+    shutil.rmtree(first.root / "etc")
+    assert first.cli("files restore 1", "--path", f"{group.root}/etc").returncode == 0
+    assert group.wait_leader() is first
+    assert (read(first, "etc/app.conf"), read(first, "var/state")) == ("good", "stopped\n")
+
+
+@pytest.mark.deep
+@pytest.mark.full
+def test_follower_above_the_limits_says_that_it_cannot_name_an_edit(synced_pair):
+    first, second = synced_pair
+    os.truncate(write(second, "etc/dump", ""), 65 << 20)
+    wait_for("the warning", lambda: "more than 64 MB" in str(warnings(first, "files-edited")), 15)
+    shutil.rmtree(second.root / "etc")
+    wait_for("its end", lambda: not warnings(first, "files-edited"), 15)
+
+
 def test_edit_on_a_follower_is_named(group):
     first, second = (add_member(group, index, ignore_lines=Raw('("^host=")')) for index in (1, 2))
     write(first, "etc/deep/main.conf", "host=1\nversion=1\n")
@@ -173,6 +208,9 @@ def test_edit_on_a_follower_is_named(group):
     wait_named("added.conf")
     assert first.cli("alarm ack", "--reason", "not needed").returncode == 0
     wait_named()
+    write(second, "etc/deep/main.conf", "host=two\nversion=2\n")
+    time.sleep(2)  # its own line is no new edit
+    assert not warnings(first, "files-edited")
 
     second.terminate()
     write(second, "etc/added.conf", "newer\n")

@@ -174,9 +174,12 @@ static void perform(const struct sync_step *step)
         t.sent_bytes += step->snapshot ? t.new_bytes : 0;
         t.commits++;
         t.torn_commits += step->snapshot && step->head.torn;
+    } else if (step->kind == SYNC_RECORD_START) {
+        t.db.starts = step->starts;
     } else if (step->kind == SYNC_STAGE) {
         t.disk = step->root;
-        o.problem = t.db.head.torn ? (struct sync_problem){"torn", "restore"} : o.problem;
+        if (t.db.head.torn && sync_id_equal(&step->root, &t.db.head.root))
+            o.problem = (struct sync_problem){"torn", "restore"};
     } else if (step->kind == SYNC_SCAN) {
         o.pause = step->pause ? t.pause : o.pause;
         o.unsteady = t.change_every_ns == BUSY_NS && (o.pause.result != SYNC_PAUSE_HELD || t.outside_writer);
@@ -704,9 +707,50 @@ static void test_seed_ends_the_backoff(void **state)
     assert_true(t.p.edits.corrected);
 }
 
+/* Until then the head has the typo, and a failover would repeat the outage. */
+static void test_correction_is_stored_despite_the_rate(void **state)
+{
+    (void)state;
+    t.p.pace.paid_until_ns = t.now_ns + 1000 * S;
+    change();
+    t.p.edits.names.count = 1;
+    t.db.epoch = 6;
+    order(LEASE_FILES_PREPARE, 6, false);
+    order(LEASE_FILES_NONE, 6, true);
+    assert_int_equal(head_number(), 2);
+    change();
+    run(10 * S);
+    assert_int_equal(head_number(), 2);
+}
+
+static void test_seed_of_a_new_path_stands_in_for_the_start(void **state)
+{
+    (void)state;
+    t.db.starts = (struct sync_starts){.recorded = true, .last = {5, 1}};
+    change();
+    protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .epoch = 5});
+    run(S);
+    assert_int_equal(t.db.starts.last.number, 2);
+}
+
+static void test_partial_restore_keeps_the_alarm_of_a_torn_head(void **state)
+{
+    (void)state;
+    other_leads(6);
+    t.db.head.torn = true;
+    t.db.restore = (struct sync_restore){.epoch = 6, .number = 1, .root = {{1}}, .only.count = 1};
+    t.db.epoch = 7;
+    t.db.other_holder = false;
+    order(LEASE_FILES_PREPARE, 7, false);
+    assert_true(t.p.answered_ok && t.p.notes >> SYNC_NOTE_TORN & 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_correction_is_stored_despite_the_rate, lead),
+        cmocka_unit_test_setup(test_seed_of_a_new_path_stands_in_for_the_start, lead),
+        cmocka_unit_test_setup(test_partial_restore_keeps_the_alarm_of_a_torn_head, lead),
         cmocka_unit_test_setup(test_seed_ends_the_backoff, lead),
         cmocka_unit_test(test_retention_keeps_the_last_good_start),
         cmocka_unit_test(test_files_are_kept_only_if_the_other_start_has_failed),

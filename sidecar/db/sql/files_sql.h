@@ -71,6 +71,8 @@
 #define FILES_OWNER_SQL                                                                                      \
     "SELECT owner, unstored_s, problem FROM galera_lease.files WHERE lease = '%s' AND sync = 'on'"
 
+#define FILES_STORER_SQL "SELECT member FROM galera_lease.file_snapshots WHERE lease = '%s' AND head"
+
 #define FILES_LAST_EVENT_SQL "SELECT MAX(id) FROM galera_lease.event WHERE lease = '%s'"
 
 #define FILES_RESTORE_EVENT_SQL                                                                              \

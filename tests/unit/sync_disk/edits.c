@@ -98,7 +98,7 @@ static void test_suspects_begin_with_the_settings(void **state)
     assert_string_equal(found.settings, at("live/z.conf"));
     shell("touch 'live/two words.conf'");
     suspects_find(good, push(), &found);
-    assert_string_equal(found.settings, "");
+    assert_string_equal(found.settings, "PATH");
 }
 
 int edit_tests(void)
