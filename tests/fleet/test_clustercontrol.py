@@ -30,6 +30,8 @@ UNIT_COUNT = len(stand_in.LEASED.split())
 
 
 def without_figures(listed):
+    """The guide also leaves out the cost of file sync, and the line with its busiest file."""
+    listed = re.sub(r"(?<=no known change; ).*(\n +the busiest file .*)?", "", listed)
     return re.sub(r"[\d.]+s\b|(?<=snapshot )\d+|\d+(?= file)|[\d.]+ K?B\b", "", listed).split()
 
 

@@ -298,7 +298,7 @@ def test_pause_ends_although_the_guardian_dies(busy):
 def test_fence_in_a_pause_kills_the_controller(busy):
     hang_in_a_pause(busy, "sidecar")
     busy.kill()
-    wait_for("the fence", lambda: "event=stopped" in busy.log_text(), 5)
+    wait_for("the fence", lambda: "event=stopped" in busy.log_text().partition("event=fence")[2], 5)
     assert "fence-unconfirmed" not in busy.log_text() and not is_paused(busy.flag)
     assert not os.path.exists(f"/proc/{busy.starts()[-1][0]}")
 
