@@ -295,6 +295,8 @@ static enum sync_result read_file(struct scanner *s, const struct folder *folder
 
     if (fd < 0)
         return look_again_or_fail(s, fd);
+    if (!xattr_acl_fits(&s->acl, &st)) /* before a copy is made: the next entry would get it */
+        return LOOK_AGAIN;
     if (!fits(s, &st))
         return add_entry(s, file_entry(s, &st), &st);
 

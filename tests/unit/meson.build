@@ -77,7 +77,7 @@ unit_tests = {
       'sync_disk/edits.c',
       'sync_disk/guards.c', 'sync_disk/apply.c', 'sync_disk/keep.c', 'sync_disk/dry_run.c'],
     'link_args': ['-Wl,--wrap=fsync,--wrap=renameat,--wrap=unlinkat,--wrap=mkdirat,--wrap=fchmod',
-      '-Wl,--wrap=instant_copy'],
+      '-Wl,--wrap=instant_copy,--wrap=xattr_see_acl'],
     'timeout': 120},
   'sync_protocol': {'deps': [sync_protocol_dep]},
   'sync_seed': {'deps': [sync_dep]},

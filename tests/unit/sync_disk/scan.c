@@ -153,7 +153,7 @@ static void test_file_that_changes_is_unsteady(void **state)
     assert_null(scanned("live/vanishes"));
 }
 
-/* Runs once, when the first walk has copied the last file, live/z. */
+/* Runs once, when the first walk has copied live/z. */
 static void (*after_copy)(void);
 static const char *disturbance;
 static char *mapped;
@@ -210,6 +210,44 @@ static void test_instant_covers_the_whole_tree(void **state)
         disturbance = changes[i];
         assert_false(instant_survives(run_disturbance));
     }
+}
+
+/* Runs once, between the first look at live/z and its open. */
+static void (*before_open)(void);
+
+int __real_xattr_see_acl(void *disk, void *folder, const char *name, void *st, void *owners, void *ret);
+int __wrap_xattr_see_acl(void *disk, void *folder, const char *name, void *st, void *owners, void *ret);
+
+int __wrap_xattr_see_acl(void *disk, void *folder, const char *name, void *st, void *owners, void *ret)
+{
+    int r = __real_xattr_see_acl(disk, folder, name, st, owners, ret);
+
+    if (before_open && strcmp(name, "z") == 0) {
+        before_open();
+        before_open = NULL;
+    }
+    return r;
+}
+
+static void replace_z(void)
+{
+    shell("echo journal >other; mv other live/z");
+}
+
+/* As SQLite does with its journal. The scan is torn, but it must not damage a file that has not changed. */
+static void test_file_that_comes_and_goes_leaves_no_copy(void **state)
+{
+    (void)state;
+    put("live/zz", "a key");
+    let_times_age();
+    assert_ok(scan(DISK_DURABLE));
+
+    const struct sync_id chunk = scanned("live/zz")->chunks[0];
+
+    before_open = replace_z;
+    disturbance = "rm live/z";
+    assert_false(instant_survives(run_disturbance));
+    assert_true(sync_id_equal(&chunk, &scanned("live/zz")->chunks[0]));
 }
 
 static void write_mapped(void)
@@ -385,6 +423,7 @@ int scan_tests(void)
         TEST(test_scan_waits_for_a_write_that_has_begun),
         TEST(test_file_that_changes_is_unsteady),
         TEST(test_instant_covers_the_whole_tree),
+        TEST(test_file_that_comes_and_goes_leaves_no_copy),
         TEST(test_instant_does_not_rely_on_times),
         TEST(test_instant_is_synced_after_its_pause),
         TEST(test_limits_name_the_largest_files),
