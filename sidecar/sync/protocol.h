@@ -67,7 +67,7 @@ struct sync_step {
 
 struct sync_outcome {
     enum sync_result result;
-    struct sync_problem problem; /* unless SYNC_OK. After the STAGE of a torn head: its alarm */
+    struct sync_problem problem; /* unless SYNC_OK. After the STAGE of a torn snapshot: its alarm */
     struct sync_stored stored;   /* READ */
     bool changes;                /* STAGE: APPLY has work */
     struct sync_id root;         /* SCAN */
@@ -195,6 +195,7 @@ struct sync_protocol {
     uint64_t step_began_ns; /* of the step that has just ended; 0: it was a wait */
     bool unstored_noted, regression_noted;
     uint64_t candidate, candidate_since_ns; /* the snapshot that may become the proven one */
+    uint64_t restored;                      /* the snapshot that our last restore has stored */
     struct sync_pace pace;                  /* the limit on the rate */
     bool rate_limited;                      /* that limit is the problem */
     bool rate_noted;                        /* it has raised an alarm since the rate was last unused */

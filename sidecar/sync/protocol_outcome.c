@@ -267,10 +267,12 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
     p->record.keeps = p->record.keeps || step->snapshot;
     if (step->seeds)
         p->notes |= 1u << SYNC_NOTE_SEEDED;
-    if (preparing(p) && p->start.storing_rest)
+    if (preparing(p) && p->start.storing_rest) {
         p->start.rest_stored = true;
-    else if (preparing(p) && p->start.restoring)
+    } else if (preparing(p) && p->start.restoring) {
         p->notes |= 1u << SYNC_NOTE_RESTORED;
+        p->restored = sync_lineage_end(&step->head.lineage).number;
+    }
     if (step->head.proven == p->candidate || step->seeds)
         p->candidate = 0;
     if (step->ends_restore)

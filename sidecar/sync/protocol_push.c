@@ -104,7 +104,10 @@ static struct sync_step try_again(struct sync_protocol *p)
 /* Equal files make our own torn snapshot whole. They prove nothing if we have written them from it. */
 static bool head_may_become_whole(const struct sync_protocol *p)
 {
-    return p->stored.head.torn && head_position(p).number != sync_lineage_inherited(&p->stored.head.lineage);
+    uint64_t number = head_position(p).number;
+
+    return p->stored.head.torn && number != sync_lineage_inherited(&p->stored.head.lineage) &&
+           number != p->restored;
 }
 
 /* The first scan finds a change, and its cost. Once the pace allows that, later scans look for an instant. */

@@ -247,25 +247,33 @@ static enum sync_result check_head(struct steps *s, struct sync_problem *problem
     return r == SYNC_OK ? disk_recheck_apply(s->disk, &s->head, clocks_boot_ns(), problem) : r;
 }
 
-static enum sync_result describe_torn_head(struct steps *s, struct sync_problem *ret)
+/* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or the one of a restore. */
+static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct sync_problem *ret)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
     uint64_t head = sync_lineage_end(&s->store.stored.head.lineage).number;
+    uint64_t number = is_head ? head : s->store.stored.restore.number;
+    bool torn = is_head;
     size_t count;
+
+    if (is_head && !s->store.stored.head.torn)
+        return SYNC_OK;
     enum sync_result r = store_list_snapshots(&s->store, list, &count, ret);
 
-    if (r != SYNC_OK)
+    for (size_t i = 0; i < count; i++)
+        torn = torn || (list[i].number == number && list[i].head.torn);
+    if (r != SYNC_OK || !torn)
         return r;
     uint64_t whole = retention_last_whole(list, count, head);
 
     if (whole == 0)
         sync_fail(ret, "Check the controller's data",
-                  "Snapshot %" PRIu64 " is torn, and no whole one is stored", head);
+                  "Snapshot %" PRIu64 " is torn, and no whole one is stored", number);
     else
         sync_fail(ret,
                   FORMAT(SYNC_TEXT_SIZE,
                          "If the controller's data is damaged: galera-lease files restore %" PRIu64, whole),
-                  "Snapshot %" PRIu64 " is torn. The last whole snapshot is %" PRIu64, head, whole);
+                  "Snapshot %" PRIu64 " is torn. The last whole snapshot is %" PRIu64, number, whole);
     return SYNC_OK;
 }
 
@@ -289,9 +297,7 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
                        (struct disk_backup){step->epoch, step->backup_all}, &changes, &s->kept, &o->problem);
     s->remembered = (struct sync_id){0};
     o->changes = changes > 0;
-    if (r == SYNC_OK && is_head && s->store.stored.head.torn)
-        r = describe_torn_head(s, &o->problem);
-    return r;
+    return r == SYNC_OK ? describe_if_torn(s, is_head, &o->problem) : r;
 }
 
 static enum sync_result set_aside(struct steps *s, const struct sync_step *step, struct sync_problem *problem)

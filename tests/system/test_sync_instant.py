@@ -188,6 +188,25 @@ def test_start_on_a_torn_snapshot_names_the_last_whole_one(group):
     assert f"files restore {whole}" in second.log_text()
 
 
+@full
+def test_restore_of_a_torn_snapshot_raises_the_alarm(group):
+    m = add_member(group, 1, paths=("data",), sync_pause=False)
+    steady_writer.create("pair", m.root / "data", 16)
+    start_synced(m)
+    with outside_writer(m):
+        torn = wait_for("a torn head", lambda: (h := head(m))["torn"] and h["snapshot"], 30)
+    write(m, "data/later", "")
+    assert m.cli("files", "push").returncode == 0
+    whole = head(m)["snapshot"]
+    done = m.cli("files", "restore", str(torn), timeout=60)
+    assert done.returncode == 0, done.stderr
+    assert wait_for("the alarm", lambda: alarms(m, "files-torn"), 10) == [
+        f"Snapshot {torn} is torn. The last whole snapshot is {whole}"
+    ]
+    assert m.cli("files", "push").returncode == 0
+    assert head(m)["torn"]
+
+
 @pytest.mark.parametrize(
     "options", [pytest.param({"sync_pause": False}, marks=deep), pytest.param({"cgroup": "off"}, marks=full)]
 )

@@ -149,7 +149,7 @@ static struct host {
     bool unreachable, backup_fails;
     struct sync_pause pause; /* the answer to a request */
     unsigned pauses, torn_commits;
-    bool outside_writer;
+    bool outside_writer, restores_torn;
 } t;
 
 static void change(void)
@@ -178,7 +178,7 @@ static void perform(const struct sync_step *step)
         t.db.starts = step->starts;
     } else if (step->kind == SYNC_STAGE) {
         t.disk = step->root;
-        if (t.db.head.torn && sync_id_equal(&step->root, &t.db.head.root))
+        if (sync_id_equal(&step->root, &t.db.head.root) ? t.db.head.torn : t.restores_torn)
             o.problem = (struct sync_problem){"torn", "restore"};
     } else if (step->kind == SYNC_SCAN) {
         o.pause = step->pause ? t.pause : o.pause;
@@ -457,6 +457,19 @@ static void test_applied_torn_snapshot_stays_torn(void **state)
     order(LEASE_FILES_PREPARE, 7, false);
     assert_true(t.p.answered_ok && (t.p.notes >> SYNC_NOTE_TORN & 1));
     order(LEASE_FILES_NONE, 7, true);
+    run(200 * S);
+    assert_true(head_number() == 2 && t.db.head.torn && t.db.head.proven == 0);
+}
+
+static void test_restored_torn_snapshot_stays_torn(void **state)
+{
+    (void)state;
+    t.db.restore = (struct sync_restore){.epoch = 5, .number = 1, .root = {{99}}};
+    t.restores_torn = true;
+    t.db.epoch = 6;
+    order(LEASE_FILES_PREPARE, 6, false);
+    assert_true(t.p.answered_ok && (t.p.notes >> SYNC_NOTE_TORN & 1));
+    order(LEASE_FILES_NONE, 6, true);
     run(200 * S);
     assert_true(head_number() == 2 && t.db.head.torn && t.db.head.proven == 0);
 }
@@ -775,6 +788,7 @@ int main(void)
         cmocka_unit_test_setup(test_missed_pause_keeps_the_whole_head, lead),
         cmocka_unit_test_setup(test_outside_writer_gives_a_torn_snapshot, lead),
         cmocka_unit_test_setup(test_applied_torn_snapshot_stays_torn, lead),
+        cmocka_unit_test_setup(test_restored_torn_snapshot_stays_torn, lead),
         cmocka_unit_test_setup(test_last_whole_snapshots_are_kept, lead),
         cmocka_unit_test_setup(test_new_connection_begins_with_a_causal_read, lead),
         cmocka_unit_test_setup(test_whole_snapshot_is_proven_by_a_healthy_minute, lead),
