@@ -10,6 +10,7 @@
 #define UNFIT_NS          (60 * SYNC_S) /* after a failed start */
 #define PUBLISH_AFTER_NS  (3 * SYNC_S)  /* a usual push ends sooner */
 #define SCAN_EVERY_MAX_NS (10 * SYNC_S)
+#define RESCAN_NS         (2 * SYNC_S) /* after a snapshot: no event tells that writes through mmap() go on */
 
 static const struct sync_problem no_problem;
 
@@ -254,7 +255,7 @@ static void rest_after_snapshot(struct sync_protocol *p)
     if (p->flush_ns != 0 || preparing(p))
         return;
     c->rested_ns = max_u64(c->rested_ns, pace_next_scan_ns(&p->pace, c->new_bytes, c->first_ns));
-    c->due_ns = max_u64(c->due_ns, c->rested_ns);
+    c->due_ns = max_u64(min_u64(c->due_ns, c->began_ns + RESCAN_NS), c->rested_ns);
 }
 
 static void apply_commit(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o)

@@ -144,7 +144,7 @@ static struct host {
     struct sync_protocol p;
     struct sync_stored db;
     struct sync_id disk;
-    uint64_t now_ns, change_every_ns, changed_ns, new_bytes, sent_bytes;
+    uint64_t now_ns, change_every_ns, changed_ns, new_bytes, sent_bytes, scan_ns;
     unsigned commits, scans, backups;
     bool unreachable, backup_fails;
     struct sync_pause pause; /* the answer to a request */
@@ -184,7 +184,7 @@ static void perform(const struct sync_step *step)
         o.pause = step->pause ? t.pause : o.pause;
         o.unsteady = t.change_every_ns == BUSY_NS && (o.pause.result != SYNC_PAUSE_HELD || t.outside_writer);
         t.pauses += step->pause;
-        t.now_ns += o.pause.length_ns;
+        t.now_ns += o.pause.length_ns + t.scan_ns;
     }
     o.new_bytes = sync_id_equal(&t.disk, &t.db.head.root) ? 0 : t.new_bytes;
     t.scans += step->kind == SYNC_SCAN;
@@ -285,6 +285,23 @@ static void test_steady_change_is_paced(void **state)
     protocol_request_push(&t.p, t.now_ns);
     run(20 * MS);
     assert_true(sync_id_equal(&t.disk, &t.db.head.root));
+}
+
+/* No event tells of a write through mmap(). A slow scan makes the routine ones 10 s apart. */
+static void test_steady_change_without_events_is_stored_within_3_s(void **state)
+{
+    (void)state;
+    t.scan_ns = 30 * MS;
+    change();
+    for (unsigned i = 0; i < 10; i++) {
+        uint64_t before = head_number();
+
+        for (unsigned tick = 0; tick < 6; tick++) {
+            t.disk.bytes[2]++;
+            run(S / 2);
+        }
+        assert_true(head_number() > before);
+    }
 }
 
 /* Three chunks a second and the manifest of 30 MB, with the burst spent. */
@@ -776,6 +793,7 @@ int main(void)
         cmocka_unit_test_setup(test_single_change_needs_two_scans_and_no_pause, lead),
         cmocka_unit_test_setup(test_constant_change_is_stored_as_torn_after_a_second, lead),
         cmocka_unit_test_setup(test_steady_change_is_paced, lead),
+        cmocka_unit_test_setup(test_steady_change_without_events_is_stored_within_3_s, lead),
         cmocka_unit_test_setup(test_age_of_steady_change_is_true_and_below_3_s, lead),
         cmocka_unit_test_setup(test_change_during_a_long_push_is_as_old_as_that, lead),
         cmocka_unit_test_setup(test_rate_is_limited_but_not_for_a_flush, lead),
