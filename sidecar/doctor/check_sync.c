@@ -102,6 +102,15 @@ static void check_access(const struct review *review, struct findings *f)
     }
 }
 
+static const char *torn_remedy(const struct config *config)
+{
+    if (!config->sync_pause)
+        return "if this lasts, set sync_pause = true on all hosts, and reload";
+    return "if this lasts, stop the other programs that write there, or leave out logs and caches with "
+           "sync_exclude. Never exclude a database's journal or WAL. A controller without a cgroup cannot "
+           "be paused";
+}
+
 static void describe_head(const struct doctor_facts *facts, const struct lease_report *report,
                           struct findings *f)
 {
@@ -117,9 +126,7 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
     bool healthy = !d->files.torn && !report_has(report, REPORT_FILES_UNSTORED);
 
     if (d->files.torn)
-        findings_add(f, FINDING_NOTICE, TOPIC, NULL,
-                     "if this lasts, stop the other programs that write there, or leave out logs and caches "
-                     "with sync_exclude. Never exclude a database's journal or WAL",
+        findings_add(f, FINDING_NOTICE, TOPIC, NULL, torn_remedy(facts->config),
                      "%s. The files kept changing while they were read, so they may not fit together", text);
     if (healthy)
         findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s; %s", text, cost);

@@ -310,5 +310,6 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
         r = compare_with_baseline(&s);
     else
         take_baseline(&s, start);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not know the cleanup attribute */
     return r == SYNC_OK ? save_baseline(&s) : r;
 }
