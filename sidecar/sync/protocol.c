@@ -98,13 +98,13 @@ static struct sync_step stage(const struct sync_protocol *p)
 {
     const struct sync_start *t = &p->start;
 
-    return (struct sync_step){.kind = SYNC_STAGE,
-                              .epoch = p->order.epoch,
-                              .root = t->restoring ? p->stored.restore.root : p->stored.head.root,
-                              .only = t->restoring ? p->stored.restore.only : (struct sync_selection){0},
-                              .paths =
-                                  t->restoring && t->head_damaged ? SYNC_PATHS_OF_STAGED : SYNC_PATHS_OF_HEAD,
-                              .backup_all = t->plan == SYNC_PLAN_APPLY && newly_forked(p)};
+    return (struct sync_step){
+        .kind = SYNC_STAGE,
+        .epoch = p->order.epoch,
+        .root = t->restoring ? p->stored.restore.root : p->stored.head.root,
+        .only = t->restoring ? p->stored.restore.only : (struct sync_selection){0},
+        .paths = t->restoring && t->head_damaged ? SYNC_PATHS_OF_STAGED : SYNC_PATHS_OF_HEAD,
+        .backup_all = t->plan == SYNC_PLAN_APPLY && (newly_forked(p) || t->head_damaged)};
 }
 
 /*

@@ -47,7 +47,7 @@ struct sync_step {
     uint64_t until_ns;     /* WAIT */
     uint64_t epoch;        /* COMMIT, PRUNE: for the guard. STAGE, SET_ASIDE: names the backup */
     bool causal;           /* READ */
-    bool backup_all;       /* STAGE, SET_ASIDE: what we stored earlier is lost */
+    bool backup_all;       /* STAGE, SET_ASIDE: what we stored earlier is lost, or may be */
     struct sync_id root;   /* STAGE */
     enum sync_paths paths; /* STAGE, SCAN */
     bool final;            /* SCAN: it must miss nothing */

@@ -297,7 +297,7 @@ static void apply_commit(struct sync_protocol *p, const struct sync_step *step, 
 static void apply_success(struct sync_protocol *p, const struct sync_step *step, const struct sync_outcome *o,
                           uint64_t began_ns)
 {
-    if (step->backup_all)
+    if (step->backup_all && newly_forked(p))
         note_fork(p);
     switch (step->kind) {
     case SYNC_WAIT: break;

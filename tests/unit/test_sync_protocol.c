@@ -149,7 +149,7 @@ static struct host {
     bool unreachable, backup_fails;
     struct sync_pause pause; /* the answer to a request */
     unsigned pauses, torn_commits;
-    bool outside_writer, restores_torn;
+    bool outside_writer, restores_torn, head_damaged;
 } t;
 
 static void change(void)
@@ -176,6 +176,8 @@ static void perform(const struct sync_step *step)
         t.torn_commits += step->snapshot && step->head.torn;
     } else if (step->kind == SYNC_RECORD_START) {
         t.db.starts = step->starts;
+    } else if (t.head_damaged && step->kind == SYNC_STAGE && sync_id_equal(&step->root, &t.db.head.root)) {
+        o = (struct sync_outcome){.result = SYNC_DAMAGED, .problem = {"damaged", "seed"}};
     } else if (step->kind == SYNC_STAGE) {
         t.disk = step->root;
         if (sync_id_equal(&step->root, &t.db.head.root) ? t.db.head.torn : t.restores_torn)
@@ -681,6 +683,20 @@ static void test_partial_restore_first_stores_the_rest(void **state)
     assert_false(t.p.notes >> SYNC_NOTE_RESTORED & 1);
 }
 
+/* This host may have the only copy of files that it has stored. */
+static void test_restore_over_a_damaged_head_backs_up_all_that_differs(void **state)
+{
+    (void)state;
+    other_leads(6);
+    t.head_damaged = true;
+    t.db.restore = (struct sync_restore){.epoch = 6, .number = 1, .root = {{99}}};
+    t.db.epoch = 7;
+    t.db.other_holder = false;
+    order(LEASE_FILES_PREPARE, 7, false);
+    assert_true(t.p.answered_ok && t.disk.bytes[0] == 99 && t.backups == 1);
+    assert_false(t.p.notes >> SYNC_NOTE_REGRESSION & 1);
+}
+
 static void test_replayed_restore_is_void(void **state)
 {
     (void)state;
@@ -819,6 +835,7 @@ int main(void)
         cmocka_unit_test_setup(test_lost_files_are_backed_up_if_their_position_is_used_again, lead),
         cmocka_unit_test_setup(test_host_is_unfit_while_its_backup_fails, lead),
         cmocka_unit_test_setup(test_partial_restore_first_stores_the_rest, lead),
+        cmocka_unit_test_setup(test_restore_over_a_damaged_head_backs_up_all_that_differs, lead),
         cmocka_unit_test_setup(test_replayed_restore_is_void, lead),
     };
 
