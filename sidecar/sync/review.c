@@ -10,8 +10,9 @@
 #define REMEDY_SET_AGAIN                                                                                     \
     "leave it out with sync_exclude and deploy it to each host, or set that again before each start"
 
-/* Each host's own security modules set these. */
-static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm"};
+/* Each host's own security modules set the first three. The others are second names of the ACLs on XFS. */
+static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "security.evm",
+                                              "trusted.SGI_ACL_FILE", "trusted.SGI_ACL_DEFAULT"};
 
 struct reviewer {
     struct review *review;

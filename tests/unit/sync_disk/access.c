@@ -188,6 +188,16 @@ static void test_what_is_not_kept_is_named_as_root(void **state)
     assert_has(reviewed(snapshot, "", REVIEW_ATTRIBUTES), "live/c has the extended attribute trusted.tag");
 }
 
+/* XFS shows root each ACL under a second name. */
+static void test_acl_on_xfs_is_no_lost_attribute_as_root(void **state)
+{
+    (void)state;
+    mount_tmpfs("live", "");
+    assert_int_equal(setxattr("live", "trusted.SGI_ACL_FILE", "1", 1, 0), 0);
+    assert_int_equal(setxattr("live", "trusted.SGI_ACL_DEFAULT", "1", 1, 0), 0);
+    assert_string_equal(reviewed(push(), "", REVIEW_ATTRIBUTES), "");
+}
+
 /* ------------------------------------------------------------------ the directories above */
 
 static const struct manifest *push_below_closed_parents(void)
@@ -311,6 +321,7 @@ int access_tests(void)
         TEST(test_copies_inherit_no_acl_as_root),
         TEST(test_replaced_file_keeps_its_label_as_root),
         TEST(test_what_is_not_kept_is_named_as_root),
+        TEST(test_acl_on_xfs_is_no_lost_attribute_as_root),
         TEST(test_parents_get_the_leaders_access_as_root),
         TEST(test_shared_parent_is_only_reported_as_root),
         TEST(test_parents_behind_a_link_as_root),
