@@ -179,8 +179,9 @@ static enum sync_result add_step(struct stage *s, char *path, const struct manif
 static enum sync_result make_steps(struct stage *s)
 {
     const struct manifest *m = s->manifest, *local = &s->local.manifest;
+    struct sync_problem ignored;
     enum sync_result r = disk_survey(s->disk, &s->tree, disk_list_of(m->excludes, m->exclude_count),
-                                     s->known.unfinished, s->dry, &s->local, s->problem);
+                                     s->known.unfinished, s->dry, &s->local, &ignored);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
 
     /* What a snapshot could not hold need not be read, and must not block the start. */
@@ -401,21 +402,22 @@ static void choose_kept(struct stage *s, struct disk_backup backup, struct disk_
     }
 }
 
+/* A failure is no problem: the files are then moved aside. */
 static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct disk_kept *kept)
 {
     const struct manifest *local = &s->local.manifest;
     _cleanup_(freep) bool *chosen = sync_array(local->entry_count, sizeof *chosen);
-    enum sync_result r =
-        disk_check_backup(s->disk, disk_backup_need(s->disk, &s->tree, &s->plan), s->problem);
+    struct sync_problem ignored;
+    enum sync_result r = disk_check_backup(s->disk, disk_backup_need(s->disk, &s->tree, &s->plan), &ignored);
 
     if (r != SYNC_OK || s->dry)
         return r;
     if (!chosen)
-        return sync_no_memory(s->problem);
+        return SYNC_FAILED;
     for (size_t i = 0; i < s->plan.count; i++)
         if (s->plan.steps[i].backed_up)
             chosen[s->plan.steps[i].have - local->entries] = true;
-    return backup_make(s->disk, &s->tree, local, chosen, epoch, kept, s->problem);
+    return backup_make(s->disk, &s->tree, local, chosen, epoch, kept, &ignored);
 }
 
 /* Copies what would be lost, or else plans to move it aside. */

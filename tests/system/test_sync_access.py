@@ -23,6 +23,7 @@ def test_leader_that_outgrew_the_limit_leads_again(group):
     [home] = first.root.glob(".galera-lease-kept.*")
     assert (home / group.root.relative_to("/") / "etc/state").stat().st_size == 70 << 20
     wait_for("its place", lambda: any(home.name in text for text in alarms(first, "files-kept")), 10)
+    assert alarms(first, "files-torn") == []
 
 
 @pytest.mark.full

@@ -79,6 +79,23 @@ static void test_returning_leader_keeps_large_files_until_its_start(void **state
     assert_true(exists(kept("live/dump")));
 }
 
+/* The protocol takes a problem of a good stage for the news that the snapshot is torn. */
+static void test_move_leaves_no_problem(void **state)
+{
+    static const char *const hosts[] = {"truncate -s 70M live/dump",
+                                        "echo mine >live/file; rm -r state/backups; touch state/backups"};
+    const struct manifest *empty = push();
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
+        shell("%s", hosts[i]);
+        t.problem = (struct sync_problem){0};
+        apply(empty);
+        assert_has(t.kept.directory, i == 0 ? "moved.7" : ".galera-lease-kept.7");
+        assert_string_equal(t.problem.reason, "");
+    }
+}
+
 static void test_interrupted_move_loses_nothing(void **state)
 {
     (void)state;
@@ -146,6 +163,7 @@ int aside_tests(void)
         TEST(test_files_above_the_limits_are_moved_aside),
         TEST(test_excluded_files_are_not_moved),
         TEST(test_returning_leader_keeps_large_files_until_its_start),
+        TEST(test_move_leaves_no_problem),
         TEST(test_interrupted_move_loses_nothing),
         TEST(test_moved_files_stay_on_their_mount_as_root),
         TEST(test_full_state_dir_does_not_block_as_root),
