@@ -183,7 +183,8 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
         BYTES,
         SNAPSHOTS,
         REPORTS,
-        OWNER
+        OWNER,
+        STATE
     };
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
@@ -199,6 +200,7 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
                                      .closed = table_equals(t, 0, SYNC, "2")};
     s->stored.state = open_head(s, table_cell(t, 0, SEALED), &s->stored.head);
     open_restore(s, table_cell(t, 0, RESTORE), &s->stored.restore);
+    s->lease_is_free = table_equals(t, 0, STATE, "free");
     s->token = number_at(t, 0, TOKEN);
     s->table_bytes = s->usage.table_bytes = number_at(t, 0, TABLE_BYTES);
     s->files = number_at(t, 0, FILES);

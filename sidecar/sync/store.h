@@ -51,6 +51,7 @@ struct store {
     uint64_t busiest_epoch; /* in which it was loaded */
     struct sync_starts starts;
     uint64_t starts_epoch, starts_age; /* when they were read; the reads since */
+    bool lease_is_free;
 };
 
 void store_deinit(struct store *store);

@@ -6,10 +6,11 @@
 
 #define UPGRADE_EVERY_READS 15 /* the schema or the last member may have been upgraded */
 
+/* An early crash takes a good start back. Its host then moves the head again, or releases the lease. */
 static bool may_have_changed(struct store *s)
 {
     if (s->stored.state != SYNC_HEAD_VALID || s->stored.closed ||
-        s->starts.last.epoch == sync_lineage_end(&s->stored.head.lineage).epoch)
+        (s->starts.last.epoch == sync_lineage_end(&s->stored.head.lineage).epoch && !s->lease_is_free))
         return false;
     return ++s->starts_age >= UPGRADE_EVERY_READS || s->starts.by_all || s->starts_epoch != s->stored.epoch;
 }

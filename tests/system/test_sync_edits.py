@@ -221,3 +221,16 @@ def test_edit_on_a_follower_is_named(group):
     [alarm] = wait_for("the alarm", lambda: alarms(first, "files-kept"), 5)
     assert alarm.endswith("etc/added.conf") and not (second.root / "etc/added.conf").exists()
     wait_named()
+
+
+@pytest.mark.deep
+@pytest.mark.full
+def test_correction_wins_after_a_crash_that_followed_a_good_check(group):
+    """The first host has seen the other start as a good one, before that crashed."""
+    first, _ = members = start_service(group)
+    write_and_store(first, "etc/app.conf", "late-typo")
+    restart_until_all_failed(members)
+    time.sleep(2)  # it reads the database once a second
+    correct(first)
+    assert "changed on this follower" not in first.log_text(), "it has only waited for its back-off"
+    assert (read(first, "etc/app.conf"), read(first, "var/state")) == ("better", "stopped\n")

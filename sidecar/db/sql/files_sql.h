@@ -9,9 +9,9 @@
 #define FILES_HEAD_SQL                                                                                       \
     "SELECT l.epoch_table, l.holder, l.sync, h.token, h.sealed, h.restore, h.chunk_bytes, s.files, "         \
     "s.bytes, (SELECT COUNT(*) FROM galera_lease.file_snapshot WHERE lease = '%s'), EXISTS (SELECT 1 FROM "  \
-    "galera_lease.file_member WHERE lease = '%s'), h.owner FROM galera_lease.lease_and_epoch l LEFT JOIN "   \
-    "galera_lease.file_head h ON h.lease = l.name LEFT JOIN galera_lease.file_snapshot s ON s.lease = "      \
-    "l.name AND s.number = h.snapshot WHERE l.name = '%s'"
+    "galera_lease.file_member WHERE lease = '%s'), h.owner, l.state FROM galera_lease.lease_and_epoch l "    \
+    "LEFT JOIN galera_lease.file_head h ON h.lease = l.name LEFT JOIN galera_lease.file_snapshot s ON "      \
+    "s.lease = l.name AND s.number = h.snapshot WHERE l.name = '%s'"
 
 /* The last column: a later snapshot has made the report obsolete. 0.3.0 names no snapshot in `number`. */
 #define FILES_REPORTS_SQL                                                                                    \
