@@ -40,6 +40,8 @@ def start_service(group, count=2, **options):
     write(members[0], "var/cache", "sound")
     start_synced(*members)
     wait_for("the record of the start", lambda: started(members[0]) == [1], 10)
+    # On a younger server, even a free lease is watched first (R4).
+    wait_for("servers that were up for a ttl", lambda: all(m.node.age_s() > 37 for m in members), 40)
     return members
 
 
@@ -70,7 +72,7 @@ def wait_extra_try(member):
 def correct(member):
     before = len(member.starts())
     write(member, "etc/app.conf", "better")
-    wait_for("the cure", lambda: len(member.starts()) > before, CURE_S)
+    wait_for("the cure", lambda: len(member.starts()) > before, CURE_S, strict=True)
 
 
 def test_correction_wins_with_the_newest_state(group):
@@ -100,7 +102,7 @@ def test_correction_on_another_host_outlasts_its_sidecar(group):
     second.terminate()
     write(second, "etc/app.conf", "better")
     second.start()
-    wait_for("the cure", second.starts, CURE_S)
+    wait_for("the cure", second.starts, CURE_S, strict=True)
     assert (read(second, "etc/app.conf"), read(second, "var/state")) == ("better", "stopped\n")
 
 
