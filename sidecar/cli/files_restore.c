@@ -60,13 +60,16 @@ static int read_last_event(struct restore *t)
     return r;
 }
 
-static int check_request(struct restore *t, struct manifest *manifest)
+static int check_request(struct restore *t, const struct sync_snapshot *snapshot, struct manifest *manifest)
 {
     const struct sync_stored *stored = &t->job->files.store.stored;
     int r = t->job->path_count > 0 ? files_paths_select(t->job, manifest, &t->only) : CLI_OK;
 
     if (r == CLI_OK)
         r = verify_snapshot(t->job, manifest);
+    if (r == CLI_OK && snapshot->head.torn)
+        output_error("warning: snapshot %" PRIu64 " is torn, so a database in it can be damaged",
+                     snapshot->number);
     if (r == CLI_OK && sync_restore_pending(stored))
         output_error("warning: this replaces the request for %ssnapshot %" PRIu64
                      ", which no start has applied",
@@ -89,7 +92,7 @@ static int ask(struct restore *t)
         if (r == CLI_OK)
             r = files_are_on(f) ? files_require_valid_head(f) : files_refuse_as_off(f);
         if (r == CLI_OK && tries == 0)
-            r = check_request(t, &manifest);
+            r = check_request(t, &snapshot, &manifest);
         if (r != CLI_OK)
             return r;
         if (tries == 0 && t->only.count > 0) /* that check has read a newer token: find the snapshot again */

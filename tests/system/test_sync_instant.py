@@ -199,7 +199,7 @@ def test_restore_of_a_torn_snapshot_raises_the_alarm(group):
     assert m.cli("files", "push").returncode == 0
     whole = head(m)["snapshot"]
     done = m.cli("files", "restore", str(torn), timeout=60)
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == 0 and f"warning: snapshot {torn} is torn" in done.stderr, done.stderr
     assert wait_for("the alarm", lambda: alarms(m, "files-torn"), 10) == [
         f"Snapshot {torn} is torn. The last whole snapshot is {whole}"
     ]
