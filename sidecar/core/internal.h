@@ -210,6 +210,7 @@ void leave_to_follower(struct lease *l, struct lease_commands *out);
 bool leave_may_exit_unconfirmed(const struct lease *l);
 void leave_exit(struct lease *l, struct lease_commands *out);
 bool leave_start_to_others(const struct lease *l);
+void leave_note_lapse(struct lease *l);
 void leave_decide_demoting(struct lease *l, struct lease_commands *out);
 void leave_decide_fenced(struct lease *l, struct lease_commands *out);
 

@@ -80,7 +80,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
 void lease_clear_holding(struct lease *l)
 {
     l->holding = false;
-    l->writes.unsettled = false;
+    l->writes.unsettled = l->writes.lapsed = false;
     l->deadline_ns = 0;
     memset(&l->own, 0, sizeof l->own);
     l->resume.next_nonce = NO_NONCE;
@@ -219,6 +219,7 @@ void lease_step(struct lease *l, const struct lease_event *event, struct lease_c
     l->now.slow_ns = max_u64(l->now.slow_ns, event->now.slow_ns);
     memcpy(l->entropy, event->entropy, sizeof l->entropy);
 
+    leave_note_lapse(l);
     settle_expire_op(l, out);
     roster_expire_probe(l);
     apply_event(l, event, out);

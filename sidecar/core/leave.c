@@ -162,14 +162,21 @@ static void cancel_handover(struct lease *l)
     l->restart.due_fast_ns = l->now.fast_ns;
 }
 
+/* R4: renewals go on until the stop is confirmed. One that follows the deadline may hide a lost takeover. */
+void leave_note_lapse(struct lease *l)
+{
+    if ((l->role != LEASE_DEMOTING && l->role != LEASE_FENCED) || l->now.fast_ns < l->deadline_ns)
+        return;
+    l->writes.lapsed = true;
+    l->restart.wanted = false;
+}
+
 void leave_decide_demoting(struct lease *l, struct lease_commands *out)
 {
     if (l->guardian.fencing && l->stop.phase != LEASE_STOP_CONFIRMED && l->stop.phase != LEASE_STOP_FENCE) {
         leave_fence(l, out, LEASE_REASON_GUARDIAN);
         return;
     }
-    if (l->now.fast_ns >= l->deadline_ns) /* R4: a later renewal may hide a lost takeover */
-        l->restart.wanted = false;
     if (l->restart.wanted && leave_start_to_others(l))
         l->handover.active = true;
     stop_drive(l, out);
@@ -181,7 +188,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_fast_ns(l);
 
-    if (in_time && files_forbid_handover(l) && !l->restart.impossible)
+    if (in_time && files_forbid_handover(l) && !l->restart.impossible && !l->writes.lapsed)
         cancel_handover(l);
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */

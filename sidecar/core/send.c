@@ -174,7 +174,7 @@ void send_save(struct lease *l, struct lease_commands *out, enum save_kind kind)
         if (l->claim.open && l->claim.resume)
             c->save.next = l->claim.nonce;
         c->save.epoch = l->own.epoch;
-        c->save.deadline_ns = l->deadline_ns;
+        c->save.deadline_ns = l->writes.lapsed ? 0 : l->deadline_ns; /* R4: a resume could start in place */
         l->disk.deadline_erased = false;
         l->disk.deadline_ns = max_u64(l->disk.deadline_ns, l->deadline_ns);
     }

@@ -153,6 +153,7 @@ struct lease_writes {
     uint64_t retry_limit_ns;         /* fast; the latest deadline for a retry of an unknown write; 0: none */
     bool retry_now;                  /* the last write was not confirmed: try again, don't wait for R */
     bool start_has_turn;             /* a slow write was confirmed in this step */
+    bool lapsed;                     /* the lease ran out: later renewals allow no start (R4) */
     bool unsettled;                  /* a causal read must show whether our writes were applied */
 };
 
