@@ -288,7 +288,7 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
 
     if (r == SYNC_OK && !is_head && step->only.count > 0 && (r = load_head(s, &o->problem)) == SYNC_OK)
         r = selection_merge(&step->only, &s->head, manifest, &o->problem);
-    if (r == SYNC_OK && is_head)
+    if (r == SYNC_OK && (is_head || step->paths == SYNC_PATHS_OF_STAGED)) /* it replaces a damaged head */
         r = require_configured(s, manifest, &o->problem);
     if (r == SYNC_OK)
         r = choose_paths(s, is_head ? SYNC_PATHS_OF_HEAD : step->paths, &paths, &o->problem);

@@ -345,7 +345,8 @@ static bool stage(struct world *w, struct host *h)
         edits_find(w, h, &tree);
         return true;
     }
-    if (is_head && k->step.kind != SYNC_SET_ASIDE && (tree_paths(&tree) & ~f->configured))
+    if ((is_head || k->step.paths == SYNC_PATHS_OF_STAGED) && k->step.kind != SYNC_SET_ASIDE &&
+        (tree_paths(&tree) & ~f->configured))
         return end_with(k, SYNC_FAILED, "a path is not configured");
     if (k->step.kind == SYNC_FIND_EDITS || disk_fails(w, h))
         return end_with(k, SYNC_FAILED, "the disk is full");

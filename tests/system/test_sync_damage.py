@@ -252,3 +252,25 @@ def test_crash_loop_of_the_worker_is_reported(synced_pair):
     done = second.cli("switchover", "--to", second.name, "--reason", "test")
     assert done.returncode == 1 and "keeps crashing" in done.stdout + done.stderr
     assert wait_state(first, "stored", 20)["may_lead"] and len(first.starts()) == 1
+
+
+@pytest.mark.full
+def test_restore_over_a_damaged_head_needs_all_paths_of_the_snapshot(group):
+    first, second = add_member(group, 1, paths=("etc", "var")), add_member(group, 2)
+    write(first, "etc/a.cnf", "a=1\n")
+    write(first, "var/state", "1\n")
+    start_synced(first)
+    chunks = "SELECT id FROM galera_lease.file_chunk WHERE lease = %s"
+    sound = set(first.node.query(chunks, (group.lease,)))
+    write_and_store(first, "etc/a.cnf", "a=2\n")
+    assert first.cli("stop", "--reason", "test").returncode == 0 and first.terminate() == 0
+    for (chunk,) in set(first.node.query(chunks, (group.lease,))) - sound:
+        first.node.query("UPDATE galera_lease.file_chunk SET sealed = REVERSE(sealed) WHERE id = %s", (chunk,))
+    start_follower(second)
+    assert second.cli("files", "restore", "1").returncode == 0
+    second.cli("start", "--timeout", "2s")
+    wait_for("its failed start", lambda: "sync of this host lacks it" in second.log_text(), 15)
+    assert second.starts() == []
+    first.start()
+    wait_for("the restore", lambda: len(first.starts()) == 2, 15)
+    assert (first.root / "etc/a.cnf").read_text() == "a=1\n"
