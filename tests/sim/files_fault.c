@@ -175,6 +175,13 @@ bool files_bar_host(const struct world *w, const struct host *h)
     return head_is_damaged(s) || head_is_lost(w) || (tree_paths(&head) & ~f->configured) != 0;
 }
 
+/* A damaged head was put back without its epoch. A seed is void until `init` raises the epoch (R8.5). */
+bool files_head_is_ahead(const struct world *w)
+{
+    return w->files && head_is_damaged(files_head(w)) &&
+           sync_lineage_end(&files_head(w)->row.head.lineage).epoch > database_head(w)->row.epoch_table;
+}
+
 /* True: the files bar every member that could lead. */
 bool files_need_operator(const struct world *w)
 {
@@ -222,6 +229,16 @@ void files_on_lost_commits(struct world *w)
         v->stored_in = v->stored_in > w->db.head ? 0 : v->stored_in;
 }
 
+/* A host cannot know that the chunks of such a head are gone. So they count as damaged, and not as lost. */
+static void claim_to_store(struct world *w, const struct head_row *row)
+{
+    const struct tree head = tree_of(&row->head.root);
+
+    for (unsigned i = 0; i < FILES; i++)
+        if (w->files->versions[head.version[i]].stored_in == 0)
+            w->files->versions[head.version[i]].stored_in = w->db.head + 1;
+}
+
 static bool edit_store(struct world *w, enum fault fault)
 {
     struct file_store s = *files_head(w);
@@ -241,6 +258,7 @@ static bool edit_store(struct world *w, enum fault fault)
 
         s.row = w->files->old_head.state == SYNC_HEAD_VALID ? w->files->old_head : now;
         w->files->old_head = now;
+        claim_to_store(w, &s.row);
     } else if (fault == FAULT_FILES_RESTORE) {
         s.restore =
             (struct sync_restore){database_head(w)->row.epoch_table, some->number, tree_root(&some->tree)};

@@ -140,6 +140,8 @@ static void end_step(struct world *w, struct host *h)
     struct file_worker *k = &f->worker;
     const struct sync_position at = sync_lineage_end(&k->step.head.lineage);
 
+    if (k->step.kind == SYNC_SET_ASIDE && k->outcome.result == SYNC_FAILED)
+        outage_on_failed_backup(w, h);
     protocol_done(&k->protocol, &k->step, &k->outcome, w->now);
     if (k->outcome.result != SYNC_OK || k->step.kind >= SYNC_STAGE || k->step.causal ||
         k->step.kind == SYNC_DROP_SEED)

@@ -118,6 +118,8 @@ static struct host *require_leader(struct world *w)
         outage_restart(w);
         return leader;
     }
+    if (w->ending.operator_called && files_head_is_ahead(w))
+        outage_restart(w);
     bool overdue = outage_overdue(w);
 
     if (overdue && !w->ending.operator_called && files_need_operator(w)) {

@@ -9,6 +9,7 @@
 #include "world.h"
 
 #define BACKOFF_DOUBLINGS 4
+#define BACKUP_RETRY_NS   (10 * S)
 #define UNFIT_NS          (60 * S) /* R18.18 */
 
 const char *outage_delay_name(enum delay delay)
@@ -130,6 +131,14 @@ void outage_on_command(struct world *w, const struct host *h, const struct lease
         on_role(w, m, c);
     else if (c->type == LEASE_COMMAND_NOTE && c->note.note == LEASE_NOTE_STALLED)
         m->stalled = true;
+}
+
+void outage_on_failed_backup(struct world *w, const struct host *h)
+{
+    struct outage_member *m = &w->outage.members[h->index];
+
+    if (faults_lasted(w, w->now))
+        m->unfit_until = max_u64(m->unfit_until, w->now + BACKUP_RETRY_NS);
 }
 
 void outage_on_failed_apply(struct world *w, const struct host *h, uint64_t began_at)
