@@ -264,8 +264,8 @@ def test_restore_over_a_damaged_head_needs_all_paths_of_the_snapshot(group):
     sound = set(first.node.query(chunks, (group.lease,)))
     write_and_store(first, "etc/a.cnf", "a=2\n")
     assert first.cli("stop", "--reason", "test").returncode == 0 and first.terminate() == 0
-    for (chunk,) in set(first.node.query(chunks, (group.lease,))) - sound:
-        first.node.query("UPDATE galera_lease.file_chunk SET sealed = REVERSE(sealed) WHERE id = %s", (chunk,))
+    for chunk in set(first.node.query(chunks, (group.lease,))) - sound:
+        first.node.query("UPDATE galera_lease.file_chunk SET sealed = REVERSE(sealed) WHERE id = %s", chunk)
     start_follower(second)
     assert second.cli("files", "restore", "1").returncode == 0
     second.cli("start", "--timeout", "2s")
