@@ -26,7 +26,8 @@ class Release:
         self.commit = commit
 
     def git(self, *args):
-        done = subprocess.run(["git", "-C", ROOT, *args], capture_output=True)
+        top = next((d for d in (ROOT, *ROOT.parents) if (d / ".git").exists()), ROOT)  # a mutant is a copy
+        done = subprocess.run(["git", "-C", top, *args], capture_output=True)
         if done.returncode != 0:
             pytest.fail(
                 f"cannot read the released commit {self.commit}. In a shallow clone: "

@@ -3,7 +3,9 @@
 import fcntl
 import pathlib
 import re
+import shutil
 import sys
+import tempfile
 import zlib
 
 import pytest
@@ -56,6 +58,15 @@ def pytest_addoption(parser):
     parser.addoption("--mysql", action="store_true", help="use one MySQL server in place of the cluster")
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config):
+    """Each pytest that starts resets the mode of the shared directory for its runs. A snapshot has the modes
+    of the directories above a synced path, so that would be a change. The files of a failed run stay."""
+    if not config.option.basetemp:
+        config.own_directory = tempfile.mkdtemp(prefix="pytest-")
+        config.option.basetemp = f"{config.own_directory}/run"
+
+
 def runs_on(mysql, item):
     marks = {mark.name for mark in item.iter_markers()}
     if "mysql_only" in marks:
@@ -69,8 +80,11 @@ def pytest_collection_modifyitems(config, items):
     items[:] = [item for item in items if runs_on(mysql, item)]
 
 
-def pytest_sessionfinish(session):
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session, exitstatus):
     role_coverage.write("system")
+    if exitstatus == 0 and hasattr(session.config, "own_directory"):
+        shutil.rmtree(session.config.own_directory, ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
