@@ -24,6 +24,7 @@ BUILD = pathlib.Path(
 )
 NO_UUID = "00000000-0000-0000-0000-000000000000"
 MIN_UPTIME_S = 9  # the ttl of most tests plus a margin: uptime counts as 90 %, and two seconds are subtracted
+SYNC_WAIT = "SET SESSION wsrep_sync_wait = 1"
 START_NICE = 10  # nice value of a node until it is synced
 TUNED_TIMEOUTS = (
     "evs.suspect_timeout=PT1S;evs.keepalive_period=PT0.25S;evs.inactive_check_period=PT0.25S;"
@@ -200,7 +201,7 @@ class Node:
 
     def causal(self, sql, args=None):
         """Runs the query after this node has applied all commits of the cluster."""
-        return self.query_retry(sql, args, init_command="SET SESSION wsrep_sync_wait = 1")
+        return self.query_retry(sql, args, init_command=SYNC_WAIT)
 
     def synced(self):
         try:
@@ -230,6 +231,13 @@ class Node:
                 raise TimeoutError(f"{self.name} not synced: " + (self.dir / "error.log").read_text()[-2000:])
             time.sleep(0.1)
         self.restore_priority()
+
+    def evidence(self):
+        """Its threads, and the end of its log."""
+        lines = (self.dir / "error.log").read_text(errors="replace").splitlines()[-15:]
+        with contextlib.suppress(pymysql.MySQLError):
+            lines += map(str, self.query("SHOW PROCESSLIST"))
+        return "\n".join([f"---- {self.name}", *lines])
 
     def age_s(self):
         """The server's age as the sidecars measure it: by InnoDB's master thread loops."""
@@ -313,18 +321,19 @@ class Lab:
             node.issue_certificate()
         version = re.search(r"Ver (\S+)", sh("mariadbd", "--no-defaults", "--version")).group(1)
         # specific to this version of lab.py
-        template = self.template = (
-            BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
-        )
-        if not template.exists():
-            self._make_template(template)
+        self.template = BUILD / f"lab-{version}-{zlib.crc32(pathlib.Path(__file__).read_bytes()):08x}"
+        if not self.template.exists():
+            self._make_template(self.template)
+        self._start_from_template()
+        return self
+
+    def _start_from_template(self):
         for node in self.nodes:
-            shutil.copytree(template / node.name, node.dir / "data")
+            shutil.copytree(self.template / node.name, node.dir / "data")
             sh("chown", "-R", "mysql:mysql", str(node.dir))
             node.start()
         self.wait_complete()
         self.wait_min_uptime()
-        return self
 
     def _make_template(self, template):
         """Creates the template data in the build directory: three nodes that lost power at once, and one
@@ -389,6 +398,23 @@ class Lab:
                 node.start()
         self.wait_complete()
         self.wait_min_uptime()
+
+    def replace_if_hung(self):
+        """Starts a new cluster if a node no longer applies commits. Returns what the old nodes showed."""
+        try:
+            self.repair()
+            for node in self.nodes:
+                node.query_retry("SELECT 1 FROM mysql.db", timeout_s=15, init_command=SYNC_WAIT)
+            return ""
+        except (pymysql.MySQLError, TimeoutError):
+            evidence = "\n".join(node.evidence() for node in self.nodes)
+        for node in self.nodes:
+            if node.process:
+                node.process.kill()
+                node.process.wait(20)
+            shutil.rmtree(node.dir / "data")
+        self._start_from_template()
+        return evidence
 
     @contextlib.contextmanager
     def galera_timeouts(self, values):

@@ -133,6 +133,9 @@ class MySQLLab(Lab):
         server.start()
         return self
 
+    def replace_if_hung(self):
+        return ""
+
     def repair(self):
         for node in self.nodes:
             node.heal()

@@ -98,9 +98,9 @@ def lab(request):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
-    """Records whether the test failed, for the teardown of `group`."""
+    """Records whether the test or its setup failed, for the teardown of the fixtures."""
     outcome = yield
-    if call.when == "call":
+    if call.when != "teardown":
         item.failed = outcome.get_result().failed
 
 
@@ -131,9 +131,19 @@ def cpu_lock(request, tmp_path_factory):
 
 
 @pytest.fixture
-def group(lab, tmp_path, request):
+def working_lab(lab, request):
+    """A cluster that one test leaves hung must not fail all later tests."""
+    yield lab
+    if getattr(request.node, "failed", False):
+        evidence = lab.replace_if_hung()
+        assert not evidence, f"the cluster hung, and was replaced:\n{evidence}"
+
+
+@pytest.fixture
+def group(working_lab, tmp_path, request):
     """An empty group; the test adds members. Afterwards the observer checks the run, and the traces are
     replayed."""
+    lab = working_lab
     lab.repair()
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
