@@ -52,14 +52,31 @@ ALTER TABLE galera_lease.lease ADD COLUMN IF NOT EXISTS (
 );
 -- end only
 
+-- only: mariadb
+-- Each table that a trigger on lease can write has the column lease_link. A renewal locks these tables on all
+-- nodes, but Galera knows only of the rows that it changes. So a node could apply it during DDL on one of
+-- them, and deadlock: no node commits until that one is killed. The foreign key orders the two. It must be
+-- the first change of a table that lacks it.
+-- end only
+
 -- Exactly one row per lease: the epoch whose work may commit. Only the triggers on lease and a repair change
 -- it. The primary key must be (name, epoch): with a foreign key to any other key, a stale transaction could
 -- commit (measured).
 CREATE TABLE IF NOT EXISTS galera_lease.epoch (
     name  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch BIGINT UNSIGNED NOT NULL,
+-- only: mariadb
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
+        CONSTRAINT epoch_lease_link REFERENCES galera_lease.lease (name),
+-- end only
     PRIMARY KEY (name, epoch)
 ) ENGINE = InnoDB;
+-- only: mariadb
+ALTER TABLE galera_lease.epoch ADD COLUMN IF NOT EXISTS
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
+    ADD CONSTRAINT epoch_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
+        REFERENCES galera_lease.lease (name);
+-- end only
 
 -- Always empty after a commit. NOT NULL matters: a NULL would pass the foreign key unchecked.
 CREATE TABLE IF NOT EXISTS galera_lease.guard (
@@ -91,8 +108,23 @@ CREATE TABLE IF NOT EXISTS galera_lease.writer (
     member  VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL
             COMMENT 'empty: it writes without a guard',
     epoch   BIGINT UNSIGNED NOT NULL COMMENT '0: its member has not led since it was named',
+-- only: mariadb
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
+        CONSTRAINT writer_lease_link REFERENCES galera_lease.lease (name),
+-- end only
     PRIMARY KEY (lease, account)
 ) ENGINE = InnoDB;
+-- only: mariadb
+-- Writes to protected tables read this table, and DDL on it can deadlock with them.
+DELIMITER $$
+IF NOT EXISTS (SELECT 1 FROM galera_lease.writer) THEN
+ALTER TABLE galera_lease.writer ADD COLUMN IF NOT EXISTS
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
+    ADD CONSTRAINT writer_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
+        REFERENCES galera_lease.lease (name);
+END IF$$
+DELIMITER ;
+-- end only
 
 CREATE TABLE IF NOT EXISTS galera_lease.event (
     id     BIGINT UNSIGNED NOT NULL AUTO_INCREMENT,
@@ -216,6 +248,10 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     claimed_at  DATETIME(3) NULL,
     outcome     VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'begins with done, refused or unknown',
     finished_at DATETIME(3) NULL,
+-- only: mariadb
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL'
+        CONSTRAINT request_lease_link REFERENCES galera_lease.lease (name),
+-- end only
     origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
                 COMMENT 'operator, stop, failback or drill; empty: not said',
     drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
@@ -226,6 +262,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     KEY request_unanswered (lease, outcome(1)),
     KEY request_age (lease, asked_at)
 ) ENGINE = InnoDB;
+-- only: mariadb
+ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS
+    lease_link VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NULL INVISIBLE COMMENT 'always NULL',
+    ADD CONSTRAINT request_lease_link FOREIGN KEY IF NOT EXISTS (lease_link)
+        REFERENCES galera_lease.lease (name);
+-- end only
 ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
     origin      VARCHAR(15) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT ''
                 COMMENT 'operator, stop, failback or drill; empty: not said',

@@ -664,6 +664,9 @@ first guarded write. One gap remains. Say that the old controller sends the firs
 dies before the server has read it. If the server reads it after the new start, that statement can still
 commit.
 
+While a table is protected, run no OPTIMIZE TABLE or other DDL on _guard_, _guard_receipt_ and _writer_. A
+node can deadlock, and then no node commits.
+
 A proxy that pools server connections must reset them between clients. Otherwise a restarted controller gets
 error 1644 until those connections are closed.
 

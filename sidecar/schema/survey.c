@@ -56,9 +56,9 @@ static int survey_ungranted_tables(struct blocking *db, struct schema_survey *re
 
     if (r == BLOCKING_FAILED && answer_table_missing(error->error))
         return BLOCKING_OK;
-    return r == BLOCKING_OK && writers->rows > 0
-               ? blocking_query(db, false, UNGRANTED_TABLES_SQL, &ret->ungranted_tables, error)
-               : r;
+    ret->has_writers = r == BLOCKING_OK && writers->rows > 0;
+    return ret->has_writers ? blocking_query(db, false, UNGRANTED_TABLES_SQL, &ret->ungranted_tables, error)
+                            : r;
 }
 
 int schema_survey_read(struct blocking *db, struct schema_survey *ret, struct blocking_error *error)
@@ -116,12 +116,15 @@ bool schema_survey_has_object(const struct schema_survey *s, const char *object)
     return has_row(s->objects, object);
 }
 
-bool schema_survey_has_column(const struct schema_survey *s, const struct schema_part *table,
-                              const char *definition, char ret_name[static SCHEMA_NAME_SIZE])
+bool schema_survey_needs_column(const struct schema_survey *s, const struct schema_part *table,
+                                const char *definition, char ret_name[static SCHEMA_NAME_SIZE])
 {
     snprintf(ret_name, SCHEMA_NAME_SIZE, "%s.%.*s", table->name + strlen("TABLE "),
              (int)strcspn(definition, " "), definition);
-    return has_row(s->columns, ret_name);
+    /* DDL on this table can deadlock with the writes to protected tables. */
+    if (s->has_writers && strcmp(ret_name, "writer.lease_link") == 0)
+        return false;
+    return !has_row(s->columns, ret_name);
 }
 
 static bool has_all_columns(const struct schema_survey *s, const struct schema_part *table)
@@ -129,7 +132,7 @@ static bool has_all_columns(const struct schema_survey *s, const struct schema_p
     char name[SCHEMA_NAME_SIZE];
 
     for (const char *const *column = table->columns; *column; column++)
-        if (!schema_survey_has_column(s, table, *column, name))
+        if (schema_survey_needs_column(s, table, *column, name))
             return false;
     return true;
 }

@@ -12,6 +12,7 @@ struct schema_survey {
     struct table *columns; /* "table.column" */
     struct table *code;    /* object, revision, source, shown: as init left it */
     struct table *grants[SCHEMA_GRANTEES];
+    bool has_writers;               /* else no table is protected */
     struct table *ungranted_tables; /* protected tables (schema, name) where the owner lacks TRIGGER */
 };
 
@@ -29,8 +30,8 @@ void schema_survey_deinit(struct schema_survey *survey);
 bool schema_survey_has_object(const struct schema_survey *survey, const char *object);
 
 /* @definition is one of @table's columns. Sets @ret_name to "table.column". */
-bool schema_survey_has_column(const struct schema_survey *survey, const struct schema_part *table,
-                              const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
+bool schema_survey_needs_column(const struct schema_survey *survey, const struct schema_part *table,
+                                const char *definition, char ret_name[static SCHEMA_NAME_SIZE]);
 
 enum schema_part_state schema_survey_part_state(const struct schema_survey *survey,
                                                 const struct schema_part *part);

@@ -137,7 +137,7 @@ static int add_columns(struct schema_work *w, const struct schema_part *table)
     char name[SCHEMA_NAME_SIZE];
 
     for (const char *const *column = table->columns; *column; column++) {
-        if (schema_survey_has_column(&w->survey, table, *column, name))
+        if (!schema_survey_needs_column(&w->survey, table, *column, name))
             continue;
         int r = sink_runf(w->sink, table->step, sink_dialect(w->sink)->schema->add_column,
                           table->name + strlen("TABLE "), *column);

@@ -13,6 +13,7 @@ CREATE_LOCK_TARGET = (
     "CREATE DATABASE IF NOT EXISTS app",
     "CREATE TABLE IF NOT EXISTS app.lock_target (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB",
 )
+LINKED_TABLES = ["epoch", "request", "writer"]  # the triggers on lease can write them
 DDL_COMMANDS = (
     "create_db",
     "create_table",
@@ -35,6 +36,20 @@ def create_lock_target(node):
     """Creates the table that applier_held() locks."""
     for sql in CREATE_LOCK_TARGET:
         node.query(sql)
+
+
+@contextlib.contextmanager
+def lease_links_dropped(group, tables=LINKED_TABLES):
+    """As in the schema of 0.3.0, no foreign key names the table lease. Afterwards init adds them again."""
+    for table in tables:
+        group.lab.nodes[0].query(
+            f"ALTER TABLE galera_lease.{table} DROP FOREIGN KEY IF EXISTS {table}_lease_link, "
+            "DROP COLUMN IF EXISTS lease_link"
+        )
+    try:
+        yield
+    finally:
+        group.init()
 
 
 @contextlib.contextmanager

@@ -6,7 +6,7 @@ import time
 import pymysql
 import pytest
 
-from db_faults import applier_held, create_lock_target
+from db_faults import applier_held, create_lock_target, lease_links_dropped
 from sidecars import wait_for
 
 pytestmark = pytest.mark.deep
@@ -166,6 +166,14 @@ def test_procedure_takes_no_shared_lock(lease_name, lab, call):
     assert modes == (("X",),)
 
 
+@pytest.fixture
+def no_lease_link(held_lease):
+    """With it, the ALTER would fail the call, and cause no replay."""
+    with lease_links_dropped(held_lease, ["request"]):
+        yield
+
+
+@pytest.mark.usefixtures("no_lease_link")
 def test_replayed_procedures_record_their_change(lease_name, lab):
     """After Galera has replayed a statement, ROW_COUNT() is 0."""
     local, remote = lab.nodes[:2]

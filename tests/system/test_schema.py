@@ -227,7 +227,7 @@ def test_init_changes_nothing_without_privileges(initialized_member, group, lab)
     execute(
         root,
         "CREATE TABLE galera_lease.writer (lease VARCHAR(63), account VARCHAR(128), member VARCHAR(63), "
-        "epoch BIGINT, PRIMARY KEY (lease, account))",
+        "epoch BIGINT, lease_link VARCHAR(63), PRIMARY KEY (lease, account))",
     )
     done = initialized_member.cli(*arguments)  # the remaining difference does no harm
     assert done.returncode == 0 and f"schema: left as it is: this account lacks {lacks}\n" in done.stdout, (

@@ -61,14 +61,15 @@
 
 /*
  * A restore creates the tables again, so they are newer than the last write of the row. A state transfer does
- * that, too, and a clock can be wrong: an idle lease then gets a needless step and an alarm. A retired lease
- * gets none, because its controller runs, and the guard would refuse it from then on.
+ * that, too, as does DDL on both tables, and a clock can be wrong: an idle lease then gets a needless step
+ * and an alarm. A retired lease gets none, because its controller runs, and the guard would refuse it from
+ * then on.
  */
 #define RESTORED_LEASE_SQL                                                                                   \
     "SELECT e.epoch, l.counter, l.state <> 'free', "                                                         \
     "(l.retired_at IS NULL AND e.epoch <= l.epoch AND l.renewed_at < "                                       \
-    "CONVERT_TZ((SELECT create_time FROM information_schema.tables WHERE table_schema = 'galera_lease' "     \
-    "AND table_name = 'epoch'), @@time_zone, '+00:00')) IS TRUE, "                                           \
+    "CONVERT_TZ((SELECT MIN(create_time) FROM information_schema.tables WHERE table_schema = "               \
+    "'galera_lease' AND table_name IN ('lease', 'epoch')), @@time_zone, '+00:00')) IS TRUE, "                \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, COALESCE(l.renewed_at, l.created_at), UTC_TIMESTAMP())), "            \
     "GREATEST(0, TIMESTAMPDIFF(SECOND, l.created_at, UTC_TIMESTAMP())) "                                     \
     "FROM galera_lease.lease l JOIN galera_lease.epoch e ON e.name = l.name WHERE l.name = '%s'"
