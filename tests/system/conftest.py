@@ -130,20 +130,18 @@ def cpu_lock(request, tmp_path_factory):
         yield
 
 
-@pytest.fixture
-def working_lab(lab, request):
+def replace_hung_cluster(lab, node):
     """A cluster that one test leaves hung must not fail all later tests."""
-    yield lab
-    if getattr(request.node, "failed", False):
+    if getattr(node, "failed", False):
         evidence = lab.replace_if_hung()
         assert not evidence, f"the cluster hung, and was replaced:\n{evidence}"
 
 
 @pytest.fixture
-def group(working_lab, tmp_path, request):
+def group(lab, tmp_path, request):
     """An empty group; the test adds members. Afterwards the observer checks the run, and the traces are
     replayed."""
-    lab = working_lab
+    request.addfinalizer(lambda: replace_hung_cluster(lab, request.node))
     lab.repair()
     for parent in (tmp_path, *tmp_path.parents):
         if str(parent).startswith("/tmp/"):
