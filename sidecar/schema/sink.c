@@ -44,7 +44,11 @@ int sink_run(struct sink *sink, const char *step, const char *sql)
             return SCHEMA_LOCK_LOST;
         if (r == BLOCKING_OK)
             r = blocking_exec(sink->db, sql, NULL, sink->error);
-        if (r != BLOCKING_FAILED || !sink_lost_race(sink) || attempt == ATTEMPTS_MAX)
+        /* DDL that fails for a broken trigger has removed it from the server's cache. */
+        bool repeat = r == BLOCKING_FAILED &&
+                      (sink_lost_race(sink) || sink->error->error == WORKER_ERROR_BROKEN_TRIGGER);
+
+        if (!repeat || attempt == ATTEMPTS_MAX)
             return sink_result(r);
         sink_pause();
     }

@@ -67,6 +67,8 @@ static const struct {
     {ER_ACCOUNT_HAS_BEEN_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
     {MYSQL_ER_ACCOUNT_LOCKED, "ALTER USER ... ACCOUNT UNLOCK"},
     {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then ALTER USER ... ACCOUNT UNLOCK"},
+    {WORKER_ERROR_BROKEN_TRIGGER,
+     "FLUSH LOCAL TABLES there: an interrupted statement can leave this error in the server's cache"},
     {WORKER_ERROR_MALFORMED, "to repair the lease row, " ADVICE_RELEASE},
     {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL,

@@ -31,6 +31,7 @@ static const struct {
     {ER_CHECKREAD, ROLLED_BACK},
     {ER_USER_LIMIT_REACHED, ROLLED_BACK | SERVER_FULL}, /* checked before the statement */
     {WORKER_ERROR_STALLED, ROLLED_BACK},
+    {WORKER_ERROR_BROKEN_TRIGGER, ROLLED_BACK},
     /* the statement never ran, or broke a rule: privileges, names, syntax, constraints */
     {ER_DBACCESS_DENIED_ERROR, INVALID},
     {ER_NO_DB_ERROR, INVALID},

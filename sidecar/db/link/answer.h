@@ -36,6 +36,7 @@ enum {
     WORKER_ERROR_OTHER_CLUSTER = 65009,  /* the node is not in the cluster that init accepted (cluster.h) */
     WORKER_ERROR_MYSQL = 65010,          /* a MySQL or PXC that is not supported, or not allowed */
     WORKER_ERROR_CLEAR_TCP = 65011,      /* this Connector/C cannot protect the password on TCP without TLS */
+    WORKER_ERROR_BROKEN_TRIGGER = 65012, /* this node could not parse a trigger; see link_set_error() */
     WORKER_ERROR_STALLED = 65020,        /* not sent: an earlier statement still waits there (admission.h) */
 };
 

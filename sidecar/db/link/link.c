@@ -96,6 +96,9 @@ bool link_set_error(struct link *link, enum answer_stage stage, struct worker_re
         return fill_error(
             result, outcome, ER_NO_SUCH_USER,
             "the account galera_lease_owner@localhost is missing: the views run with its rights");
+    /* A statement that was interrupted while it opened the table can leave this error in one node's cache. */
+    if (error == ER_PARSE_ERROR && strstr(mysql_error(link->mysql), "has an error in its body"))
+        error = WORKER_ERROR_BROKEN_TRIGGER;
     return fill_error(result, outcome, error, mysql_error(link->mysql));
 }
 
