@@ -46,8 +46,8 @@ def renewal_after(group, run_ddl):
     return "replayed" if counter(local, "wsrep_local_replays") > replays else result
 
 
-def optimize(lab, table):
-    return lambda: lab.nodes[1].query(f"OPTIMIZE TABLE galera_lease.{table}")
+def ddl(lab, sql):
+    return lambda: lab.nodes[1].query(sql)
 
 
 @pytest.fixture
@@ -64,16 +64,20 @@ def member(group, lab):
 def test_galera_orders_ddl_and_renewals(group, lab):
     """For all tables, so that a trigger cannot begin to write one without a link."""
     tables = lab.nodes[0].query("SHOW FULL TABLES FROM galera_lease WHERE table_type = 'BASE TABLE'")
-    results = {table: renewal_after(group, optimize(lab, table)) for table, _ in tables}
+    results = {
+        table: renewal_after(group, ddl(lab, f"OPTIMIZE TABLE galera_lease.{table}")) for table, _ in tables
+    }
     assert [table for table in results if results[table] == "replayed"] == []
     assert (results["request"], results["event"]) == ("refused", "committed")
 
 
-def test_galera_orders_the_ddl_that_adds_a_link(group, lab, member):
+def test_galera_orders_the_ddl_of_an_upgrade(group, lab, member):
     for table in LINKED_TABLES:
         with lease_links_dropped(group, [table]):
-            assert renewal_after(group, optimize(lab, table)) == "replayed", table
-            assert renewal_after(group, lambda: run_init(member)) == "refused", table
+            alter = ddl(lab, f"ALTER TABLE galera_lease.{table} FORCE")
+            steps = alter, lambda: run_init(member), alter
+            results = [renewal_after(group, step) for step in steps]
+        assert results == ["replayed", "refused", "refused"], table
 
 
 @releases.each(in_ci=[releases.LATEST])

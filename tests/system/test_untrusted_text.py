@@ -19,7 +19,7 @@ HOSTILE = "\x9b\u202e" + HOSTILE_ASCII
 TEXT_COLUMNS_SQL = (
     "SELECT column_name, character_maximum_length, character_set_name "
     "FROM information_schema.columns WHERE table_schema = 'galera_lease' AND data_type = 'varchar' "
-    "AND table_name = %s AND column_name NOT IN ('lease', 'name')"
+    "AND table_name = %s AND column_name NOT IN ('lease', 'name', 'lease_link')"
 )
 
 
