@@ -35,6 +35,8 @@ def renewal_after(group, run_ddl):
     """The renewal is ordered just after DDL that its own node has not applied yet. If it is "replayed", it
     needs a lock of that DDL, and Galera did not know. On another node the two could then run at once."""
     local = group.lab.nodes[0]
+    # DDL gets its keys from the foreign keys that its own node has.
+    group.lab.nodes[1].causal("SELECT 1 FROM galera_lease.lease")
     replays = counter(local, "wsrep_local_replays")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         with applier_held(group.lab, 1):
@@ -74,8 +76,11 @@ def test_galera_orders_ddl_and_renewals(group, lab):
 def test_galera_orders_the_ddl_of_an_upgrade(group, lab, member):
     for table in LINKED_TABLES:
         with lease_links_dropped(group, [table]):
-            alter = ddl(lab, f"ALTER TABLE galera_lease.{table} FORCE")
-            steps = alter, lambda: run_init(member), alter
+            steps = (
+                ddl(lab, f"OPTIMIZE TABLE galera_lease.{table}"),  # the control
+                lambda: run_init(member),
+                ddl(lab, f"ALTER TABLE galera_lease.{table} FORCE"),
+            )
             results = [renewal_after(group, step) for step in steps]
         assert results == ["replayed", "refused", "refused"], table
 
