@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "daemon/http_protocol.h"
-#include "daemon/sync_messages.h"
+#include "daemon/children/http_protocol.h"
+#include "daemon/children/sync_messages.h"
 #include "db/link/worker.h"
 
 int main(int argc, char *argv[])

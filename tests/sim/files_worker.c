@@ -1,4 +1,4 @@
-/* The worker process and its sidecar's side: what daemon/sync_main.c and sync_child.c do. */
+/* The worker process and its sidecar's side: what daemon/children/sync_main.c and sync_child.c do. */
 #include <stdlib.h>
 
 #include "check.h"

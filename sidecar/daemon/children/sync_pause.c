@@ -1,4 +1,4 @@
-#include "daemon/sync_pause.h"
+#include "daemon/children/sync_pause.h"
 
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -6,7 +6,7 @@
 #include "controller/freezer.h"
 #include "controller/record.h"
 #include "controller/unit.h"
-#include "daemon/sync_messages.h"
+#include "daemon/children/sync_messages.h"
 #include "proc/priority.h"
 #include "systemd/manager.h"
 #include "util/cleanup.h"

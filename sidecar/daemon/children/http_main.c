@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/http_protocol.h"
+#include "daemon/children/http_protocol.h"
 #include "guardian/page.h"
 #include "http/dashboard.h"
 #include "http/keypair.h"

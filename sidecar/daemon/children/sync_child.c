@@ -1,4 +1,4 @@
-#include "daemon/sync_child.h"
+#include "daemon/children/sync_child.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 
 #include "daemon/node.h"
-#include "daemon/spawn.h"
+#include "daemon/children/spawn.h"
 #include "proc/pidref.h"
 #include "proc/reap.h"
 #include "sync/local.h"

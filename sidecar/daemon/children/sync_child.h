@@ -5,7 +5,7 @@
  */
 #include <sys/types.h>
 
-#include "daemon/sync_messages.h"
+#include "daemon/children/sync_messages.h"
 
 struct node;
 

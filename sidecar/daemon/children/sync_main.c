@@ -16,8 +16,8 @@
 
 #include "config/running.h"
 #include "config/sync.h"
-#include "daemon/sync_messages.h"
-#include "daemon/sync_pause.h"
+#include "daemon/children/sync_messages.h"
+#include "daemon/children/sync_pause.h"
 #include "proc/priority.h"
 #include "sync/local.h"
 #include "sync/loss.h"

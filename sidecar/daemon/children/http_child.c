@@ -1,4 +1,4 @@
-#include "daemon/http_child.h"
+#include "daemon/children/http_child.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -10,9 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "daemon/http_protocol.h"
+#include "daemon/children/http_protocol.h"
 #include "daemon/node.h"
-#include "daemon/spawn.h"
+#include "daemon/children/spawn.h"
 #include "http/keypair.h"
 #include "http/server.h"
 #include "proc/confine.h"
