@@ -2,7 +2,7 @@
 /* The options of file sync, in the form that sidecar/sync takes. */
 
 #include "config/config.h"
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 
 /* Points into itself, and into its configuration. */
 struct config_sync {

@@ -5,7 +5,7 @@
 
 #include "config/sync.h"
 #include "doctor/collect.h"
-#include "sync/disk_database.h"
+#include "sync/disk/database.h"
 #include "sync/local.h"
 #include "sync/store.h"
 #include "util/cleanup.h"

@@ -1,10 +1,10 @@
 # File sync (R18). The disk's side needs no database.
 libsync_disk = static_library('sync_disk',
-  'acl.c', 'busiest.c', 'chunks.c', 'disk.c', 'disk_aside.c', 'disk_backup.c', 'disk_cache.c', 'disk_check.c',
-  'disk_database.c', 'disk_dynamic.c', 'disk_edits.c', 'disk_instant.c', 'disk_known.c', 'disk_lines.c',
-  'disk_parents.c', 'disk_path.c', 'disk_read.c', 'disk_scan.c', 'disk_stage.c', 'disk_watch.c',
-  'disk_write.c', 'disk_xattr.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'review.c', 'seal.c',
-  'selection.c', 'suspects.c',
+  'acl.c', 'busiest.c', 'chunks.c', 'disk/aside.c', 'disk/backup.c', 'disk/cache.c', 'disk/check.c',
+  'disk/database.c', 'disk/disk.c', 'disk/dynamic.c', 'disk/edits.c', 'disk/instant.c', 'disk/known.c',
+  'disk/lines.c', 'disk/parents.c', 'disk/path.c', 'disk/read.c', 'disk/scan.c', 'disk/stage.c',
+  'disk/watch.c', 'disk/write.c', 'disk/xattr.c', 'manifest.c', 'manifest_format.c', 'problem.c', 'review.c',
+  'seal.c', 'selection.c', 'suspects.c',
   include_directories: inc_sidecar, dependencies: [util_dep, dep_crypto])
 sync_disk_dep = declare_dependency(link_with: libsync_disk, include_directories: inc_sidecar,
   dependencies: [util_dep, dep_crypto])

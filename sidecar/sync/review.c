@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <sys/xattr.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 /* What a change of host would not keep of the access to the synced files (R18). For `enable` and `check`. */
 
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 
 enum review_topic {
     REVIEW_UNKNOWN,     /* something cannot be read */

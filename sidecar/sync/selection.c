@@ -1,6 +1,6 @@
 #include "sync/selection.h"
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "sync/sqlite.h"
 #include "util/cleanup.h"
 #include "util/hash.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* Performs the steps of the protocol on the real disk and database. It decides nothing. All calls block. */
 
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 #include "sync/protocol.h"
 #include "sync/store.h"
 

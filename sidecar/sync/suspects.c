@@ -2,7 +2,7 @@
 
 #include <fnmatch.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "sync/head.h"
 #include "util/macro.h"
 #include "util/strbuf.h"

@@ -77,7 +77,7 @@ struct file_disk {
     struct sync_record record;
     struct sync_seed seed;
     uint64_t seed_at;
-    struct tree baseline; /* as sync/disk_edits.c */
+    struct tree baseline; /* as sync/disk/edits.c */
     uint64_t baseline_tag;
     bool chosen; /* for the checkers: edited, trusted or stored since the last apply */
 };

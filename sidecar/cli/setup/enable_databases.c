@@ -2,7 +2,7 @@
 #include "cli/arguments.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/enable_sync.h"
-#include "sync/disk_database.h"
+#include "sync/disk/database.h"
 #include "util/hash.h"
 
 #define REASONS_SHOWN 5

@@ -13,7 +13,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 #include "sync/manifest_internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"

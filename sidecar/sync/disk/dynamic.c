@@ -8,7 +8,7 @@
  */
 #include <errno.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"

@@ -4,7 +4,7 @@
 #include <grp.h>
 #include <pwd.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/macro.h"

@@ -1,4 +1,4 @@
-#include "sync/disk_instant.h"
+#include "sync/disk/instant.h"
 
 #include <errno.h>
 #include <sys/mman.h>

@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <malloc.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -5,7 +5,7 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

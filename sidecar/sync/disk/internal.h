@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 #include "sync/manifest_internal.h"
 #include "sync/problem.h"
 
@@ -75,7 +75,7 @@ struct disk {
     uint64_t read_bytes;  /* by the last scan */
     struct watches watches;
     struct dry_run dry_run;
-    uint64_t *without_acl; /* see disk_xattr.c */
+    uint64_t *without_acl; /* see disk/xattr.c */
     struct stage *stage;   /* waits for disk_apply() */
     bool staged_nothing;   /* the last stage found no change */
 };
@@ -116,7 +116,7 @@ void owners_deinit(struct owners *owners);
 int owners_name(struct owners *owners, enum owner_kind kind, uint32_t id, char **ret); /* @owners keeps it */
 int owners_id(struct owners *owners, enum owner_kind kind, const char *name, uint32_t *ret); /* -ESRCH */
 
-/* ------------------------------------------------------------------ disk_path.c */
+/* ------------------------------------------------------------------ disk/path.c */
 
 /* An open directory. */
 struct folder {
@@ -135,7 +135,7 @@ struct place {
     bool parent_missing, exists;
     struct statx st;
     struct mount_mark mount; /* of the parent, unless the path is a directory */
-    uint32_t dynamic_id;     /* see disk_dynamic.c; 0: none */
+    uint32_t dynamic_id;     /* see disk/dynamic.c; 0: none */
 };
 
 /* Some configured paths. Begins as zero. */
@@ -190,7 +190,7 @@ int place_make_parents(struct place *place, mode_t mode);
 /* The directory that holds @path, and the name in it. Both last until the next call. */
 int tree_enter(struct tree *tree, const char *path, const struct folder **ret, const char **ret_name);
 
-/* ------------------------------------------------------------------ disk_database.c */
+/* ------------------------------------------------------------------ disk/database.c */
 
 /* Refuses @path if @name, an entry in it, shows that it is the directory of MariaDB or MySQL. */
 enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem);
@@ -199,7 +199,7 @@ enum sync_result disk_refuse_database(const char *path, const char *name, struct
 enum sync_result disk_refuse_database_in(const struct folder *folder, const char *path,
                                          struct sync_problem *problem);
 
-/* ------------------------------------------------------------------ disk_read.c */
+/* ------------------------------------------------------------------ disk/read.c */
 
 #define DISK_HARD_LINK   (-EMLINK)    /* a hard link that we must not read */
 #define DISK_LONG_ACL    (-EMSGSIZE)  /* it does not fit into a snapshot */
@@ -245,7 +245,7 @@ struct names {
 void names_deinit(struct names *names);
 int names_read(int fd, struct names *ret); /* -E2BIG: far too many */
 
-/* ------------------------------------------------------------------ disk_cache.c */
+/* ------------------------------------------------------------------ disk/cache.c */
 
 struct cached {
     struct stamp stamp;
@@ -266,7 +266,7 @@ void cache_add(struct stat_cache *cache, const struct stamp *stamp, bool durable
                size_t id_count);
 void cache_sort(struct stat_cache *cache);
 
-/* ------------------------------------------------------------------ disk_watch.c */
+/* ------------------------------------------------------------------ disk/watch.c */
 
 void watches_begin(struct watches *watches);
 
@@ -276,7 +276,7 @@ void watches_add(struct watches *watches, int fd, const char *text, bool one_nam
 /* After a @whole scan, ends the watches that it did not add again. */
 void watches_end(struct watches *watches, bool whole);
 
-/* ------------------------------------------------------------------ disk_scan.c */
+/* ------------------------------------------------------------------ disk/scan.c */
 
 /* All that is at some paths, for an apply. Begins as zero. */
 struct survey {
@@ -295,7 +295,7 @@ void survey_deinit(struct survey *survey);
 enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_list excludes, bool unfinished,
                              bool dry, struct survey *ret, struct sync_problem *problem);
 
-/* ------------------------------------------------------------------ disk_known.c */
+/* ------------------------------------------------------------------ disk/known.c */
 
 struct known_path {
     bool directory;
@@ -330,7 +330,7 @@ void known_mark(const struct disk *disk, struct known *known, const struct tree 
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct tree *tree,
                              bool own_files, struct sync_problem *problem);
 
-/* ------------------------------------------------------------------ disk_check.c */
+/* ------------------------------------------------------------------ disk/check.c */
 
 struct plan;
 
@@ -354,7 +354,7 @@ enum sync_result disk_check_backup(const struct disk *disk, struct need need, st
 size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const struct manifest *manifest,
                          size_t at);
 
-/* ------------------------------------------------------------------ disk_lines.c */
+/* ------------------------------------------------------------------ disk/lines.c */
 
 #define LINES_FILE_SIZE_MAX ((size_t)1 << 20)
 
@@ -379,7 +379,7 @@ uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uin
 /* Are they equal but for the host's own lines? */
 bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const struct blob *b);
 
-/* ------------------------------------------------------------------ disk_write.c */
+/* ------------------------------------------------------------------ disk/write.c */
 
 #define STEP_NO_PARENT SIZE_MAX
 #define STEP_ANY_OWNER UINT32_MAX
@@ -431,13 +431,13 @@ void place_temporary_name(const struct place *place, char ret[DISK_TEMPORARY_SIZ
 /* Removes the temporary files of @leftover, as far as possible. */
 void tree_remove_leftovers(struct tree *tree, const struct manifest *leftover);
 
-/* ------------------------------------------------------------------ disk_backup.c */
+/* ------------------------------------------------------------------ disk/backup.c */
 
 /* Copies the files and links of @local that @chosen marks to a new backup. Fills the directory of @kept. */
 enum sync_result backup_make(const struct disk *disk, struct tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct sync_problem *problem);
 
-/* ------------------------------------------------------------------ disk_stage.c */
+/* ------------------------------------------------------------------ disk/stage.c */
 
 struct stage *stage_free(struct stage *stage);

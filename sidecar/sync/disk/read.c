@@ -1,7 +1,7 @@
 /* Reads one file or one directory, although another user may swap it at any moment. */
 #include <errno.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

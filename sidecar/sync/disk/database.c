@@ -1,8 +1,8 @@
-#include "sync/disk_database.h"
+#include "sync/disk/database.h"
 
 #include <errno.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "sync/sqlite.h"
 #include "util/cleanup.h"
 #include "util/format.h"

@@ -6,7 +6,7 @@
  */
 #include <errno.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 

@@ -4,8 +4,8 @@
 #include <linux/magic.h>
 #include <time.h>
 
-#include "sync/disk_access.h"
-#include "sync/disk_instant.h"
+#include "sync/disk/access.h"
+#include "sync/disk/instant.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 #include "util/strbuf.h"

@@ -4,7 +4,7 @@
  * their mount, so their size does not matter. Nothing ever removes them from there.
  */
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 
 #define ASIDE_NAME_SIZE 64
 

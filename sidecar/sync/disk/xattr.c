@@ -5,7 +5,7 @@
 #include <sys/xattr.h>
 #include <time.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/hash.h"
 #include "util/macro.h"

@@ -7,7 +7,7 @@
  * them. Hashes and syncs come later, so the time in which nothing may change is short.
  */
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 
 /* An entry, as the first walk saw it. */
 struct sighting {

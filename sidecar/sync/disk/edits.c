@@ -8,7 +8,7 @@
  */
 #include <errno.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "sync/suspects.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

@@ -1,11 +1,11 @@
 #pragma once
-/* Who may use the synced files, beyond their modes (R18). A part of disk_internal.h, with its conventions. */
+/* Who may use the synced files, beyond their modes (R18). A part of disk/internal.h, with its conventions. */
 
 #include "sync/acl.h"
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/format.h"
 
-/* ------------------------------------------------------------------ disk_xattr.c. Each @fd may be O_PATH. */
+/* ------------------------------------------------------------------ disk/xattr.c. Each @fd may be O_PATH. */
 
 #define XATTR_ACL         "system.posix_acl_access"
 #define XATTR_DEFAULT_ACL "system.posix_acl_default"
@@ -48,7 +48,7 @@ bool xattr_acl_fits(const struct seen_acl *acl, const struct statx *st);
 int disk_read_access(const struct place *place, int fd, const struct statx *st, struct owners *owners,
                      struct manifest_record *ret);
 
-/* ------------------------------------------------------------------ disk_dynamic.c */
+/* ------------------------------------------------------------------ disk/dynamic.c */
 
 /* Is @path one of the directories in which systemd hides those of its dynamic users? */
 bool dynamic_is_private(const char *path);
@@ -65,7 +65,7 @@ int place_owner_id(const struct place *place, struct owners *owners, enum owner_
 /* Makes the link that systemd would make, if @manifest has @path in the directory of a dynamic user. */
 int dynamic_make_link(const struct manifest *manifest, const char *path);
 
-/* ------------------------------------------------------------------ disk_parents.c */
+/* ------------------------------------------------------------------ disk/parents.c */
 
 /* Adds the directories above the paths of @tree to @manifest, which then has all access. */
 enum sync_result parents_scan(const struct tree *tree, struct owners *owners, struct manifest *manifest,
@@ -84,7 +84,7 @@ enum sync_result parents_check(const struct tree *tree, const struct manifest *m
 enum sync_result parents_apply(const struct tree *tree, const struct manifest *manifest,
                                struct sync_problem *problem);
 
-/* ------------------------------------------------------------------ disk_check.c */
+/* ------------------------------------------------------------------ disk/check.c */
 
 /* Does this host have all users and groups of @entry? Can the file system of @place hold its ACL? */
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,

@@ -1,8 +1,8 @@
 /* Compares a manifest with the disk, keeps what would be lost, and applies the difference. */
 #include <errno.h>
 
-#include "sync/disk_access.h"
-#include "sync/disk_aside.h"
+#include "sync/disk/access.h"
+#include "sync/disk/aside.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/hash.h"

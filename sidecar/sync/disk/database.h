@@ -4,7 +4,7 @@
  * parted from a journal. `enable` and `check` ask for them. The worker goes on syncing them.
  */
 
-#include "sync/disk.h"
+#include "sync/disk/disk.h"
 
 enum disk_remedy { DISK_ADD_PATH, DISK_REMOVE_PATH, DISK_ADD_EXCLUDE, DISK_REMOVE_EXCLUDE };
 

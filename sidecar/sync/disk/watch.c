@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <sys/inotify.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 

@@ -1,7 +1,7 @@
 /* Keeps this host's own lines (ignore_lines) in the text files that an apply writes. */
 #include <errno.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/cleanup.h"
 #include "util/hash.h"
 

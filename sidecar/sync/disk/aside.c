@@ -1,9 +1,9 @@
-#include "sync/disk_aside.h"
+#include "sync/disk/aside.h"
 
 #include <errno.h>
 #include <inttypes.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/macro.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "sync/disk_access.h"
+#include "sync/disk/access.h"
 #include "util/cleanup.h"
 #include "util/format.h"
 #include "util/fsio.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "sync/disk_internal.h"
+#include "sync/disk/internal.h"
 #include "util/clocks.h"
 
 /* The kernel takes file times from a clock that ticks at least every 10 ms. */
