@@ -2,17 +2,17 @@
 cli_deps = [daemon_dep, doctor_dep, selftest_dep, dep_smartcols, dep_jansson]
 libcli = static_library('cli',
   'admin.c', 'all_leases.c', 'arguments.c', 'drill/drill.c', 'drill/drill_print.c', 'drill/verb_drill.c',
-  'files.c', 'files_access.c', 'files_check.c', 'files_diff.c', 'files_paths.c', 'files_restore.c',
-  'files_show.c', 'files_worker.c', 'hook_conf.c', 'listing.c', 'membership.c', 'outcome.c', 'output.c',
-  'print_config.c', 'repair.c', 'restore.c', 'sandbox.c', 'service.c', 'session.c', 'setup/adopt.c',
-  'setup/ca_file.c', 'setup/config_edit.c', 'setup/departure.c', 'setup/enable_config.c',
+  'files/access.c', 'files/check.c', 'files/diff.c', 'files/files.c', 'files/paths.c', 'files/restore.c',
+  'files/show.c', 'files/verb_files.c', 'files/worker.c', 'hook_conf.c', 'listing.c', 'membership.c',
+  'outcome.c', 'output.c', 'print_config.c', 'repair.c', 'restore.c', 'sandbox.c', 'service.c', 'session.c',
+  'setup/adopt.c', 'setup/ca_file.c', 'setup/config_edit.c', 'setup/departure.c', 'setup/enable_config.c',
   'setup/enable_databases.c', 'setup/enable_options.c', 'setup/enable_reload.c', 'setup/enable_selftest.c',
   'setup/enable_sync.c', 'setup/enable_tracking.c', 'setup/floating_ip_setup.c', 'setup/plan.c',
   'setup/plan_json.c', 'setup/service_files.c', 'setup/setup.c', 'setup/setup_probe.c', 'setup/setup_text.c',
   'setup/stray_command.c', 'setup/units.c', 'setup/units_control.c', 'setup/units_drop_in.c',
   'setup/verb_disable.c', 'setup/verb_enable.c', 'snapshot.c', 'successor.c', 'times.c', 'verb_check.c',
-  'verb_files.c', 'verb_forget.c', 'verb_history.c', 'verb_init.c', 'verb_list.c', 'verb_replay.c',
-  'verb_request.c', 'verb_run.c', 'verb_selftest.c', 'verb_status.c', 'verb_stop.c', 'verbs.c',
+  'verb_forget.c', 'verb_history.c', 'verb_init.c', 'verb_list.c', 'verb_replay.c', 'verb_request.c',
+  'verb_run.c', 'verb_selftest.c', 'verb_status.c', 'verb_stop.c', 'verbs.c',
   include_directories: inc_sidecar, dependencies: cli_deps,
   c_args: '-DGALERA_LEASE_UNITDIR="@0@"'.format(unitdir))
 cli_dep = declare_dependency(link_with: libcli, include_directories: inc_sidecar, dependencies: cli_deps)

@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "cli/files.h"
+#include "cli/files/files.h"
 #include "cli/sandbox.h"
 #include "config/running.h"
 #include "proc/pidref.h"

@@ -3,7 +3,7 @@
  * What enable does for file sync (R18). Functions that return an int return CLI_OK, or an exit code after a
  * message on stderr.
  */
-#include "cli/files.h"
+#include "cli/files/files.h"
 #include "cli/membership.h"
 #include "cli/setup/plan.h"
 #include "cli/service.h"

@@ -7,7 +7,7 @@
 
 #include "cli/admin.h"
 #include "cli/setup/departure.h"
-#include "cli/files.h"
+#include "cli/files/files.h"
 #include "cli/setup/floating_ip_setup.h"
 #include "cli/setup/plan_json.h"
 #include "cli/service.h"

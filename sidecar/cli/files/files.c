@@ -1,4 +1,4 @@
-#include "cli/files.h"
+#include "cli/files/files.h"
 
 #include <errno.h>
 #include <inttypes.h>

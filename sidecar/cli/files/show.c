@@ -4,7 +4,7 @@
 #include <libsmartcols.h>
 
 #include "cli/listing.h"
-#include "cli/verb_files.h"
+#include "cli/files/verb_files.h"
 #include "db/sql/files_sql.h"
 #include "db/blocking/report_read.h"
 #include "doctor/lease_facts.h"

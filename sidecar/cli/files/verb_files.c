@@ -1,5 +1,5 @@
 /* files: shows and repairs the synced files (R18). Only a start of the controller ever writes them. */
-#include "cli/verb_files.h"
+#include "cli/files/verb_files.h"
 
 #include <inttypes.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* Refusals that the worker cannot make: it knows only its own lease and host. */
-#include "cli/files.h"
+#include "cli/files/files.h"
 #include "cli/service.h"
 #include "config/sandbox.h"
 #include "db/sql/node_sql.h"

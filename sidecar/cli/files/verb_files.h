@@ -1,6 +1,6 @@
 #pragma once
 /* The actions of the verb `files`. Each returns the exit code. */
-#include "cli/files.h"
+#include "cli/files/files.h"
 
 struct files_job {
     struct files files;

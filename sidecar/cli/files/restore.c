@@ -3,7 +3,7 @@
 #include <mysqld_error.h>
 #include <poll.h>
 
-#include "cli/verb_files.h"
+#include "cli/files/verb_files.h"
 #include "db/sql/files_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"

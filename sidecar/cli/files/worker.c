@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "cli/files.h"
+#include "cli/files/files.h"
 #include "doctor/local_status.h"
 #include "util/clocks.h"
 #include "util/fsio.h"

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 
-#include "cli/verb_files.h"
+#include "cli/files/verb_files.h"
 #include "config/sandbox.h"
 #include "sync/manifest_internal.h"
 #include "sync/selection.h"

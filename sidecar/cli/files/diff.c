@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "cli/verb_files.h"
+#include "cli/files/verb_files.h"
 #include "sync/manifest_internal.h"
 #include "sync/selection.h"
 #include "util/cleanup.h"
