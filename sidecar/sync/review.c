@@ -16,7 +16,7 @@ static const char *const host_attributes[] = {XATTR_LABEL, "security.ima", "secu
 
 struct reviewer {
     struct review *review;
-    struct tree *tree;
+    struct disk_tree *tree;
     struct owners *owners;
     const char *old_reader;
     struct sync_problem ignored;
@@ -59,7 +59,7 @@ static int review_entry(struct reviewer *r, const char *path)
     const struct folder *folder = NULL;
     const char *name = NULL;
     struct statx st = {0};
-    int error = tree_enter(r->tree, path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
+    int error = disk_tree_enter(r->tree, path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
 
     if (error != 0)
         return error;
@@ -86,7 +86,7 @@ static void review_entries(struct reviewer *r, const struct disk *disk, const st
 
         if (error < 0 && error != -ENOENT && error != -ENOTDIR)
             disk_fail(slot(r, REVIEW_UNKNOWN), error, "read", entry->path);
-        disk_check_access(tree_place(r->tree, entry->path), entry, r->owners, &uid, &gid,
+        disk_check_access(disk_tree_place(r->tree, entry->path), entry, r->owners, &uid, &gid,
                           slot(r, REVIEW_NO_START));
     }
 }
@@ -112,7 +112,7 @@ void review_access(const struct disk_settings *settings, const struct manifest *
                    const char *old_reader, struct review *review)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     struct reviewer r = {.review = review, .tree = &tree, .owners = &owners, .old_reader = old_reader};
     const struct disk disk = {.settings = *settings};
     const char *paths[SYNC_PATHS_MAX];
@@ -122,7 +122,7 @@ void review_access(const struct disk_settings *settings, const struct manifest *
     for (size_t i = 0; i < manifest->path_count; i++)
         if (disk_list_find(settings->paths, manifest->paths[i]) >= 0)
             paths[count++] = manifest->paths[i];
-    if (tree_open(&disk, (struct disk_list){paths, count}, &tree, slot(&r, REVIEW_UNKNOWN)) != SYNC_OK)
+    if (disk_tree_open(&disk, (struct disk_list){paths, count}, &tree, slot(&r, REVIEW_UNKNOWN)) != SYNC_OK)
         return;
     review_entries(&r, &disk, manifest);
     review_own_parents(&r, manifest);

@@ -68,7 +68,7 @@ int dynamic_make_link(const struct manifest *manifest, const char *path);
 /* ------------------------------------------------------------------ disk/parents.c */
 
 /* Adds the directories above the paths of @tree to @manifest, which then has all access. */
-enum sync_result parents_scan(const struct tree *tree, struct owners *owners, struct manifest *manifest,
+enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct sync_problem *problem);
 
 struct parents_verdict {
@@ -77,11 +77,11 @@ struct parents_verdict {
 };
 
 /* Fails if a missing directory could not get its access. */
-enum sync_result parents_check(const struct tree *tree, const struct manifest *manifest,
+enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct sync_problem *problem);
 
 /* Makes the missing directories, and changes those that may be changed. Open @tree again afterwards. */
-enum sync_result parents_apply(const struct tree *tree, const struct manifest *manifest,
+enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct sync_problem *problem);
 
 /* ------------------------------------------------------------------ disk/check.c */

@@ -58,7 +58,7 @@ static int add_file(struct aside *a, const struct manifest_entry *want, const st
 
     file.mtime_s = st->stx_mtime.tv_sec;
     file.mtime_ns = st->stx_mtime.tv_nsec;
-    if (may_match && !dry && tree_read(a->tree, want->path, st->stx_size, &blob, &now) == 0) {
+    if (may_match && !dry && disk_tree_read(a->tree, want->path, st->stx_size, &blob, &now) == 0) {
         bool ok = disk_split(a->disk->settings.key, &blob, &contents, &file);
 
         ids = file.chunks;
@@ -79,7 +79,7 @@ static int add_entry(struct aside *a, const struct manifest_entry *want, int fd,
 {
     struct survey *local = a->local;
     struct manifest_record here;
-    int r = disk_read_access(tree_place(a->tree, want->path), fd, st, owners, &here);
+    int r = disk_read_access(disk_tree_place(a->tree, want->path), fd, st, owners, &here);
 
     if (r < 0)
         return r;
@@ -105,12 +105,12 @@ static enum sync_result survey_entry(struct aside *a, const struct manifest_entr
     const struct folder *folder = NULL;
     const char *name = NULL;
     struct statx st = {0};
-    int r = tree_enter(a->tree, want->path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
+    int r = disk_tree_enter(a->tree, want->path, &folder, &name) ?: disk_stat(folder->fd, name, &st);
     _cleanup_(closep) int fd = r < 0 ? r : disk_open_entry(folder, name, st.stx_mode & S_IFMT, &st);
 
     if (fd < 0)
         return fd == -ENOENT || fd == -ENOTDIR ? SYNC_OK : disk_fail(problem, fd, "read", want->path);
-    if (refuse_mount(tree_place(a->tree, want->path), want->path, folder, &st, problem) != SYNC_OK)
+    if (refuse_mount(disk_tree_place(a->tree, want->path), want->path, folder, &st, problem) != SYNC_OK)
         return SYNC_FAILED;
     if (is_special(st.stx_mode))
         r = add_path(&a->local->skipped, want->path);
@@ -416,7 +416,7 @@ static enum sync_result move_planned(struct mover *m, const struct step *step)
     count_visit(m);
     if (!m->kept) /* so the new ctime is no change by another program */
         local->stamps[step->stamp - local->stamps].links++;
-    return check(m, tree_enter(m->aside->tree, m->path, &folder, &name) ?: move(m, folder, name, true));
+    return check(m, disk_tree_enter(m->aside->tree, m->path, &folder, &name) ?: move(m, folder, name, true));
 }
 
 static enum sync_result move_place(struct mover *m, const struct place *place)
@@ -441,7 +441,7 @@ static enum sync_result move_place(struct mover *m, const struct place *place)
 
 static enum sync_result move_places(struct mover *m)
 {
-    struct tree *tree = m->aside->tree;
+    struct disk_tree *tree = m->aside->tree;
     enum sync_result r = SYNC_OK;
 
     for (size_t i = 0; r == SYNC_OK && i < tree->count; i++)

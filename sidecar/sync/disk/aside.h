@@ -17,7 +17,7 @@ struct aside_home {
 /* The caller sets the first block. The rest begins as zero. */
 struct aside {
     const struct disk *disk;
-    struct tree *tree;
+    struct disk_tree *tree;
     const struct manifest *manifest;
     struct survey *local;
     const struct plan *plan;

@@ -18,13 +18,13 @@ static char no_acl[] = "";
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
                                    const char *directory, struct sync_problem *problem)
 {
-    _cleanup_(tree_close) struct tree tree = {0};
-    int r = tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
+    int r = disk_tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
 
     /* Private: the copy is only for the user who makes it. */
     for (size_t i = 0; r == 0 && i < plan->count; i++)
         if (plan->steps[i].parent == STEP_NO_PARENT)
-            r = place_make_parents(tree_place(&tree, plan->steps[i].want.path), 0700);
+            r = place_make_parents(disk_tree_place(&tree, plan->steps[i].want.path), 0700);
     if (r < 0)
         return disk_fail(problem, r, "write", directory);
     if (write_plan_run(plan, &tree, problem) == SYNC_OK)
@@ -227,11 +227,12 @@ static int publish(int backups_fd, int fd, uint64_t epoch, char ret_name[NAME_SI
 
 /* ------------------------------------------------------------------ backups */
 
-static int read_into_step(const struct disk *disk, struct tree *tree, struct plan *plan, struct step *step)
+static int read_into_step(const struct disk *disk, struct disk_tree *tree, struct plan *plan,
+                          struct step *step)
 {
     _cleanup_(blob_deinit) struct blob blob = {0};
     struct statx st;
-    int r = tree_read(tree, step->want.path, SYNC_BYTES_MAX, &blob, &st);
+    int r = disk_tree_read(tree, step->want.path, SYNC_BYTES_MAX, &blob, &st);
 
     if (r == -ENOENT) {
         step->wanted = step->changes = false;
@@ -243,8 +244,9 @@ static int read_into_step(const struct disk *disk, struct tree *tree, struct pla
     return disk_split(disk->settings.key, &blob, &plan->contents, &step->want) ? 0 : -ENOMEM;
 }
 
-static enum sync_result plan_backup(const struct disk *disk, struct tree *tree, const struct manifest *local,
-                                    const bool *chosen, struct plan *plan, struct sync_problem *problem)
+static enum sync_result plan_backup(const struct disk *disk, struct disk_tree *tree,
+                                    const struct manifest *local, const bool *chosen, struct plan *plan,
+                                    struct sync_problem *problem)
 {
     size_t next = 0; /* the first chosen entry from here on */
 
@@ -271,7 +273,7 @@ static enum sync_result plan_backup(const struct disk *disk, struct tree *tree, 
     return SYNC_OK;
 }
 
-enum sync_result backup_make(const struct disk *disk, struct tree *tree, const struct manifest *local,
+enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct sync_problem *problem)
 {

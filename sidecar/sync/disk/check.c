@@ -22,12 +22,12 @@ static size_t skip_below(const struct manifest *manifest, size_t at)
     return end;
 }
 
-size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const struct manifest *manifest,
-                         size_t at)
+size_t disk_next_applied(const struct disk *disk, const struct disk_tree *tree,
+                         const struct manifest *manifest, size_t at)
 {
     for (; at < manifest->entry_count; at = skip_below(manifest, at)) {
         const char *path = manifest->entries[at].path;
-        const struct place *place = tree_place(tree, path);
+        const struct place *place = disk_tree_place(tree, path);
 
         if (place && (strcmp(path, place->path) == 0 ||
                       !(disk_excludes(disk->settings.excludes, path) ||
@@ -39,7 +39,7 @@ size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const
 
 struct checker {
     const struct disk *disk;
-    struct tree *tree;
+    struct disk_tree *tree;
     const struct manifest *manifest;
     struct owners *owners;
     struct sync_problem *problem;
@@ -134,8 +134,8 @@ static enum sync_result check_owners(const struct checker *c)
         const struct manifest_entry *entry = &c->manifest->entries[i];
         uint32_t uid, gid;
 
-        if (disk_check_access(tree_place(c->tree, entry->path), entry, c->owners, &uid, &gid, c->problem) !=
-            SYNC_OK)
+        if (disk_check_access(disk_tree_place(c->tree, entry->path), entry, c->owners, &uid, &gid,
+                              c->problem) != SYNC_OK)
             return SYNC_FAILED;
         if (gid != last_gid)
             own_group = gid == getegid() || group_member(gid);
@@ -158,7 +158,7 @@ static int stat_entry(const struct checker *c, const struct manifest_entry *entr
 {
     const struct folder *folder;
     const char *name;
-    int r = tree_enter(c->tree, entry->path, &folder, &name);
+    int r = disk_tree_enter(c->tree, entry->path, &folder, &name);
 
     return r < 0 ? r : disk_stat(folder->fd, name, ret);
 }
@@ -277,7 +277,7 @@ static struct need need_on(const struct checker *c, uint64_t device, uint64_t bl
         const struct manifest_entry *entry = &c->manifest->entries[i];
         uint64_t size = entry->kind == MANIFEST_DIRECTORY ? 1 : entry->size;
 
-        if (device_of(tree_place(c->tree, entry->path)) != device || seems_here(c, entry))
+        if (device_of(disk_tree_place(c->tree, entry->path)) != device || seems_here(c, entry))
             continue;
         need.bytes += in_whole_blocks(size, block_size);
         need.inodes++;
@@ -316,8 +316,9 @@ static enum sync_result check_place(const struct checker *c, const struct place 
     return r == SYNC_OK ? check_space(c, place, &fs) : r;
 }
 
-enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, const struct manifest *manifest,
-                                 struct owners *owners, struct sync_problem *problem)
+enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree,
+                                 const struct manifest *manifest, struct owners *owners,
+                                 struct sync_problem *problem)
 {
     struct checker c = {
         .disk = disk, .tree = tree, .manifest = manifest, .owners = owners, .problem = problem};
@@ -332,7 +333,7 @@ enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, con
 
 /* ------------------------------------------------------------------ the steps of a plan */
 
-static enum sync_result check_step(struct tree *tree, const struct plan *plan, const struct step *step,
+static enum sync_result check_step(struct disk_tree *tree, const struct plan *plan, const struct step *step,
                                    struct sync_problem *problem)
 {
     bool wants_directory = step->wanted && step->want.kind == MANIFEST_DIRECTORY;
@@ -340,7 +341,7 @@ static enum sync_result check_step(struct tree *tree, const struct plan *plan, c
     const struct folder *folder;
     struct statx st;
 
-    if (tree_enter(tree, path, &folder, &name) < 0) /* the apply makes that directory */
+    if (disk_tree_enter(tree, path, &folder, &name) < 0) /* the apply makes that directory */
         return SYNC_OK;
     if (step->have && disk_stat(folder->fd, name, &st) == 0 && (st.stx_attributes & DISK_LOCKED))
         return disk_fail_locked(problem, &st, path);
@@ -358,7 +359,8 @@ static enum sync_result check_step(struct tree *tree, const struct plan *plan, c
     return disk_fail(problem, -EACCES, "write", path);
 }
 
-enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, struct sync_problem *problem)
+enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan,
+                                 struct sync_problem *problem)
 {
     enum sync_result r = SYNC_OK;
 
@@ -383,7 +385,7 @@ int disk_open_nearest(const char *path)
 }
 
 /* What the apply takes on @device at its peak, at least: a new file is written before the old one goes. */
-static uint64_t peak_bytes(const struct tree *tree, const struct plan *plan, uint64_t device,
+static uint64_t peak_bytes(const struct disk_tree *tree, const struct plan *plan, uint64_t device,
                            uint64_t block_size)
 {
     uint64_t written = 0, replaced = 0, removed_first = 0, peak = 0;
@@ -391,7 +393,7 @@ static uint64_t peak_bytes(const struct tree *tree, const struct plan *plan, uin
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
         uint64_t old = step->have ? in_whole_blocks(step->have->size, block_size) : 0;
 
-        if (!step->changes || device_of(tree_place(tree, step->want.path)) != device)
+        if (!step->changes || device_of(disk_tree_place(tree, step->want.path)) != device)
             continue;
         written += in_whole_blocks(step->want.size, block_size);
         peak = max_u64(peak, sub_u64(written, replaced));
@@ -403,7 +405,7 @@ static uint64_t peak_bytes(const struct tree *tree, const struct plan *plan, uin
     return sub_u64(peak, removed_first);
 }
 
-struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan)
+struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan)
 {
     _cleanup_(closep) int fd = disk_open_nearest(FSIO_PATH(disk->settings.directory, DISK_BACKUPS));
     struct need need = {0};

@@ -266,11 +266,11 @@ static int search_directory(struct search *s, const struct folder *parent, const
 
 static enum sync_result search_path(struct search *s, const struct disk *disk, struct sync_problem *problem)
 {
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
 
     if (report_server_above(s))
         return SYNC_OK;
-    enum sync_result r = tree_open(disk, (struct disk_list){&s->configured, 1}, &tree, problem);
+    enum sync_result r = disk_tree_open(disk, (struct disk_list){&s->configured, 1}, &tree, problem);
 
     if (r != SYNC_OK)
         return r;

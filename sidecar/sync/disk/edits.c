@@ -30,7 +30,7 @@ struct search {
     const struct manifest *head;
     const struct chunk_source *source;
     struct manifest paths;
-    struct tree tree;
+    struct disk_tree tree;
     struct survey local;
     struct wire old, next; /* the baseline. Without data: there is none */
     struct sync_found_edits *found;
@@ -39,7 +39,7 @@ struct search {
 
 static void search_deinit(struct search *s)
 {
-    tree_close(&s->tree);
+    disk_tree_close(&s->tree);
     manifest_deinit(&s->paths);
     survey_deinit(&s->local);
     free(s->old.data);
@@ -93,7 +93,8 @@ static struct hashes hash_local(struct search *s, const struct manifest_entry *e
     struct hashes hashes = {hash_whole(e), hash_whole(e)};
     struct statx st;
 
-    if (may_have_own_lines(s, e) && tree_read(&s->tree, e->path, LINES_FILE_SIZE_MAX, &content, &st) == 0)
+    if (may_have_own_lines(s, e) &&
+        disk_tree_read(&s->tree, e->path, LINES_FILE_SIZE_MAX, &content, &st) == 0)
         hashes.shared = hash_shared(s, e, &content);
     return hashes;
 }
@@ -278,7 +279,7 @@ static enum sync_result survey(struct search *s)
     enum sync_result r = known_load(s->disk, false, &known, s->problem);
 
     if (r == SYNC_OK)
-        r = tree_open(s->disk, disk_list_of(s->paths.paths, s->paths.path_count), &s->tree, s->problem);
+        r = disk_tree_open(s->disk, disk_list_of(s->paths.paths, s->paths.path_count), &s->tree, s->problem);
     if (r == SYNC_OK)
         r = known_check(s->disk, &known, &s->tree, false, s->problem);
     if (r == SYNC_OK)

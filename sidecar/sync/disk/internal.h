@@ -139,10 +139,10 @@ struct place {
 };
 
 /* Some configured paths. Begins as zero. */
-struct tree {
+struct disk_tree {
     struct place *places; /* in the order of a manifest */
     size_t count;
-    struct folder current; /* the last answer of tree_enter() */
+    struct folder current; /* the last answer of disk_tree_enter() */
     char current_path[PATH_MAX];
 };
 
@@ -176,19 +176,20 @@ enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *
 bool disk_is_system_directory(const char *path);
 
 /* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
-enum sync_result tree_open(const struct disk *disk, struct disk_list paths, struct tree *ret,
-                           struct sync_problem *problem);
+enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
+                                struct sync_problem *problem);
 
 /* The same paths below the directory @fd, for a copy. */
-int tree_open_below(int fd, struct disk_list paths, struct tree *ret);
-void tree_close(struct tree *tree);
+int disk_tree_open_below(int fd, struct disk_list paths, struct disk_tree *ret);
+void disk_tree_close(struct disk_tree *tree);
 
 /* The place at or above @path; NULL: none. */
-struct place *tree_place(const struct tree *tree, const char *path);
+struct place *disk_tree_place(const struct disk_tree *tree, const char *path);
 int place_make_parents(struct place *place, mode_t mode);
 
 /* The directory that holds @path, and the name in it. Both last until the next call. */
-int tree_enter(struct tree *tree, const char *path, const struct folder **ret, const char **ret_name);
+int disk_tree_enter(struct disk_tree *tree, const char *path, const struct folder **ret,
+                    const char **ret_name);
 
 /* ------------------------------------------------------------------ disk/database.c */
 
@@ -227,7 +228,8 @@ struct blob {
 void blob_deinit(struct blob *blob);
 
 /* Reads the whole file @path. Fails like disk_open_file(), or with -EFBIG. */
-int tree_read(struct tree *tree, const char *path, size_t size_max, struct blob *ret, struct statx *ret_st);
+int disk_tree_read(struct disk_tree *tree, const char *path, size_t size_max, struct blob *ret,
+                   struct statx *ret_st);
 
 /* Adds the chunks of @blob to @into. Sets the size and the chunks of @file; the caller frees those. */
 bool disk_split(const struct seal_key *key, const struct blob *blob, struct chunks *into,
@@ -292,8 +294,8 @@ void survey_deinit(struct survey *survey);
  * Leaves out @excludes, too. After an @unfinished apply the limits are higher: old and new files are here. A
  * @dry one reads only the files whose times have changed.
  */
-enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_list excludes, bool unfinished,
-                             bool dry, struct survey *ret, struct sync_problem *problem);
+enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
+                             bool unfinished, bool dry, struct survey *ret, struct sync_problem *problem);
 
 /* ------------------------------------------------------------------ disk/known.c */
 
@@ -323,11 +325,11 @@ enum sync_result known_save(const struct disk *disk, const struct known *known, 
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest);
 
 /* Notes that the paths of @tree are as in @manifest, on their present mounts. */
-void known_mark(const struct disk *disk, struct known *known, const struct tree *tree,
+void known_mark(const struct disk *disk, struct known *known, const struct disk_tree *tree,
                 const struct manifest *manifest);
 
 /* Is each path on its mount? For @own_files, each directory must also be there. */
-enum sync_result known_check(const struct disk *disk, const struct known *known, const struct tree *tree,
+enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
                              bool own_files, struct sync_problem *problem);
 
 /* ------------------------------------------------------------------ disk/check.c */
@@ -335,24 +337,26 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 struct plan;
 
 /* The checks that read no directory: users and groups, the right to write and to change owners, space. */
-enum sync_result disk_check_tree(const struct disk *disk, struct tree *tree, const struct manifest *manifest,
-                                 struct owners *owners, struct sync_problem *problem);
+enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree,
+                                 const struct manifest *manifest, struct owners *owners,
+                                 struct sync_problem *problem);
 
 /* Would the kernel allow each step of @plan? */
-enum sync_result disk_check_plan(struct tree *tree, const struct plan *plan, struct sync_problem *problem);
+enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan,
+                                 struct sync_problem *problem);
 
 /* Opens the directory @path, or else the one in which it would be made. */
 int disk_open_nearest(const char *path);
 
 /* The least that the backup of @plan takes, with what the apply then adds to the same file system. */
-struct need disk_backup_need(const struct disk *disk, const struct tree *tree, const struct plan *plan);
+struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
 
 /* Can our own directory be written, and take a backup of that size? */
 enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct sync_problem *problem);
 
 /* The position of the first entry from @at on that an apply to @tree does not leave out. */
-size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const struct manifest *manifest,
-                         size_t at);
+size_t disk_next_applied(const struct disk *disk, const struct disk_tree *tree,
+                         const struct manifest *manifest, size_t at);
 
 /* ------------------------------------------------------------------ disk/lines.c */
 
@@ -360,7 +364,7 @@ size_t disk_next_applied(const struct disk *disk, const struct tree *tree, const
 
 struct lines {
     const struct disk *disk;
-    struct tree *tree;
+    struct disk_tree *tree;
     const struct manifest *local;
     struct spare_line *spares; /* this host's lines in other files; read when first needed */
 };
@@ -423,18 +427,18 @@ enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source
                             struct sync_problem *problem);
 
 /* Carries out the steps that change something, and syncs them to the disk. */
-enum sync_result write_plan_run(struct plan *plan, struct tree *tree, struct sync_problem *problem);
+enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct sync_problem *problem);
 
 /* The name of the temporary file for the configured path of @place. It lies beside that path. */
 void place_temporary_name(const struct place *place, char ret[DISK_TEMPORARY_SIZE]);
 
 /* Removes the temporary files of @leftover, as far as possible. */
-void tree_remove_leftovers(struct tree *tree, const struct manifest *leftover);
+void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *leftover);
 
 /* ------------------------------------------------------------------ disk/backup.c */
 
 /* Copies the files and links of @local that @chosen marks to a new backup. Fills the directory of @kept. */
-enum sync_result backup_make(const struct disk *disk, struct tree *tree, const struct manifest *local,
+enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
                              struct sync_problem *problem);
 

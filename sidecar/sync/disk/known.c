@@ -288,7 +288,7 @@ static struct known_path mark_of(const struct manifest *manifest, const char *pa
     return (struct known_path){.directory = entry->kind == MANIFEST_DIRECTORY, .mount = mount};
 }
 
-void known_mark(const struct disk *disk, struct known *known, const struct tree *tree,
+void known_mark(const struct disk *disk, struct known *known, const struct disk_tree *tree,
                 const struct manifest *manifest)
 {
     for (size_t i = 0; i < tree->count; i++) {
@@ -306,7 +306,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
     enum sync_result r = known_load(disk, true, &known, ret_problem);
 
     for (size_t i = 0; r == SYNC_OK && i < manifest->path_count; i++) {
-        _cleanup_(tree_close) struct tree tree = {0};
+        _cleanup_(disk_tree_close) struct disk_tree tree = {0};
         int index = disk_list_find(disk->settings.paths, manifest->paths[i]);
 
         if (index < 0)
@@ -316,7 +316,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
         struct mount_mark mount = disk->scanned[index];
 
         if (mount.type == 0) {
-            r = tree_open(disk, disk_list_of(&manifest->paths[i], 1), &tree, ret_problem);
+            r = disk_tree_open(disk, disk_list_of(&manifest->paths[i], 1), &tree, ret_problem);
             mount = r == SYNC_OK ? tree.places[0].mount : mount;
         }
         known.paths[index] = mark_of(manifest, manifest->paths[i], mount);
@@ -335,7 +335,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
 
 #define REMEDY_SEED "to store this host's files as they are now, run `galera-lease files seed`"
 
-enum sync_result known_check(const struct disk *disk, const struct known *known, const struct tree *tree,
+enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
                              bool own_files, struct sync_problem *problem)
 {
     if (known->damaged && own_files)
@@ -367,7 +367,7 @@ enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be
 {
     _cleanup_(manifest_deinit) struct manifest marked = {0};
     _cleanup_(known_deinit) struct known known = {0};
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     enum sync_result r = known_load(disk, false, &known, ret_problem);
 
     for (size_t i = 0; r == SYNC_OK && i < disk->settings.paths.count; i++)
@@ -376,7 +376,7 @@ enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be
     for (size_t i = 0; i < may_be_gone.count; i++)
         known.paths[disk_list_find(disk->settings.paths, may_be_gone.items[i])].directory = false;
     if (r == SYNC_OK)
-        r = tree_open(disk, disk_list_of(marked.paths, marked.path_count), &tree, ret_problem);
+        r = disk_tree_open(disk, disk_list_of(marked.paths, marked.path_count), &tree, ret_problem);
     return r == SYNC_OK ? known_check(disk, &known, &tree, true, ret_problem) : r;
 }
 

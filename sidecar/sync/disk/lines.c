@@ -128,12 +128,12 @@ static int collect_spares_of(struct lines *lines, const char *path)
     const char *name;
     struct statx st = {0};
     struct line line;
-    int r = tree_enter(lines->tree, path, &folder, &name);
+    int r = disk_tree_enter(lines->tree, path, &folder, &name);
 
     if (r == 0 && !folder_trusted(folder))
         return 0;
     if (r == 0)
-        r = tree_read(lines->tree, path, LINES_FILE_SIZE_MAX, &blob, &st);
+        r = disk_tree_read(lines->tree, path, LINES_FILE_SIZE_MAX, &blob, &st);
     if (r < 0 || !only_root_can_write(folder, &st) || !lines_is_text(&blob))
         return r;
     for (size_t at = 0; next_line(lines->disk, &blob, &at, &line);) {

@@ -14,7 +14,7 @@
 
 /* A walk from "/" down to a place. */
 struct way {
-    const struct tree *tree;
+    const struct disk_tree *tree;
     const struct place *place;
     struct owners *owners;
     struct sync_problem *problem;
@@ -111,7 +111,7 @@ static enum sync_result add_parent(struct way *w)
     return sync_no_memory(w->problem);
 }
 
-enum sync_result parents_scan(const struct tree *tree, struct owners *owners, struct manifest *manifest,
+enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
                               struct sync_problem *problem)
 {
     struct way w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
@@ -122,7 +122,7 @@ enum sync_result parents_scan(const struct tree *tree, struct owners *owners, st
 
 /* ------------------------------------------------------------------ what may be changed */
 
-static bool leads_to_a_place(const struct tree *tree, const char *path)
+static bool leads_to_a_place(const struct disk_tree *tree, const char *path)
 {
     for (size_t i = 0; i < tree->count; i++)
         if (sync_path_within(tree->places[i].real, path))
@@ -130,7 +130,7 @@ static bool leads_to_a_place(const struct tree *tree, const char *path)
     return false;
 }
 
-static bool has_other_entries(const struct tree *tree, const char *path)
+static bool has_other_entries(const struct disk_tree *tree, const char *path)
 {
     _cleanup_(closedirp) DIR *directory = opendir(path);
     const struct dirent *item;
@@ -169,7 +169,7 @@ static bool holds_only_synced_paths(const struct way *w)
 }
 
 /* A closed directory that a link put above the leader's files, and that is not above ours; NULL: none. */
-static const char *find_bypassed(const struct tree *tree, const struct manifest *manifest)
+static const char *find_bypassed(const struct disk_tree *tree, const struct manifest *manifest)
 {
     for (size_t i = 0; i < manifest->parent_count; i++) {
         const char *path = manifest->parents[i].path;
@@ -296,7 +296,7 @@ static enum sync_result match_parent(struct way *w)
     return r < 0 ? disk_fail(w->problem, r, "make the directory for", w->place->path) : SYNC_OK;
 }
 
-enum sync_result parents_check(const struct tree *tree, const struct manifest *manifest,
+enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
                                struct parents_verdict *ret, struct sync_problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
@@ -313,7 +313,7 @@ enum sync_result parents_check(const struct tree *tree, const struct manifest *m
     return r;
 }
 
-enum sync_result parents_apply(const struct tree *tree, const struct manifest *manifest,
+enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
                                struct sync_problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};

@@ -217,7 +217,7 @@ static void resolve_loosely(const char *path, char ret[PATH_MAX])
     snprintf(ret, PATH_MAX, "%s%s", real, path + strlen(head));
 }
 
-static enum sync_result refuse_reserved(const struct tree *tree, const char *reserved,
+static enum sync_result refuse_reserved(const struct disk_tree *tree, const char *reserved,
                                         struct sync_problem *problem)
 {
     char real[PATH_MAX];
@@ -235,7 +235,7 @@ static enum sync_result refuse_reserved(const struct tree *tree, const char *res
     return SYNC_OK;
 }
 
-static enum sync_result refuse_overlaps(const struct disk *disk, const struct tree *tree,
+static enum sync_result refuse_overlaps(const struct disk *disk, const struct disk_tree *tree,
                                         struct sync_problem *problem)
 {
     enum sync_result r = refuse_reserved(tree, disk->settings.directory, problem);
@@ -439,9 +439,9 @@ enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *
 
 /* ------------------------------------------------------------------ trees */
 
-static bool tree_init(struct tree *tree, struct disk_list paths)
+static bool disk_tree_init(struct disk_tree *tree, struct disk_list paths)
 {
-    *tree = (struct tree){.places = sync_array(paths.count, sizeof *tree->places), .current.fd = -1};
+    *tree = (struct disk_tree){.places = sync_array(paths.count, sizeof *tree->places), .current.fd = -1};
     for (; tree->places && tree->count < paths.count; tree->count++) {
         tree->places[tree->count].path = paths.items[tree->count];
         tree->places[tree->count].parent.fd = -1;
@@ -449,7 +449,7 @@ static bool tree_init(struct tree *tree, struct disk_list paths)
     return tree->places != NULL;
 }
 
-void tree_close(struct tree *tree)
+void disk_tree_close(struct disk_tree *tree)
 {
     if (!tree->places)
         return;
@@ -460,10 +460,10 @@ void tree_close(struct tree *tree)
     tree->count = 0;
 }
 
-enum sync_result tree_open(const struct disk *disk, struct disk_list paths, struct tree *ret,
-                           struct sync_problem *problem)
+enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
+                                struct sync_problem *problem)
 {
-    enum sync_result r = tree_init(ret, paths) ? SYNC_OK : sync_no_memory(problem);
+    enum sync_result r = disk_tree_init(ret, paths) ? SYNC_OK : sync_no_memory(problem);
 
     for (size_t i = 0; r == SYNC_OK && i < ret->count; i++) {
         if (disk_list_find(disk->settings.paths, paths.items[i]) < 0)
@@ -475,10 +475,10 @@ enum sync_result tree_open(const struct disk *disk, struct disk_list paths, stru
     return r == SYNC_OK ? refuse_overlaps(disk, ret, problem) : r;
 }
 
-int tree_open_below(int fd, struct disk_list paths, struct tree *ret)
+int disk_tree_open_below(int fd, struct disk_list paths, struct disk_tree *ret)
 {
     struct folder top = {.fd = fd};
-    int r = tree_init(ret, paths) ? 0 : -ENOMEM;
+    int r = disk_tree_init(ret, paths) ? 0 : -ENOMEM;
 
     for (size_t i = 0; r == 0 && i < ret->count; i++) {
         struct place *place = &ret->places[i];
@@ -491,7 +491,7 @@ int tree_open_below(int fd, struct disk_list paths, struct tree *ret)
     return r;
 }
 
-struct place *tree_place(const struct tree *tree, const char *path)
+struct place *disk_tree_place(const struct disk_tree *tree, const char *path)
 {
     for (size_t i = 0; i < tree->count; i++)
         if (sync_path_within(path, tree->places[i].path))
@@ -520,7 +520,7 @@ int place_make_parents(struct place *place, mode_t mode)
     return 0;
 }
 
-static int open_current(struct tree *tree, const struct place *place, const char *path, size_t length)
+static int open_current(struct disk_tree *tree, const struct place *place, const char *path, size_t length)
 {
     char name[NAME_MAX + 1];
     int r;
@@ -539,9 +539,10 @@ static int open_current(struct tree *tree, const struct place *place, const char
     return r;
 }
 
-int tree_enter(struct tree *tree, const char *path, const struct folder **ret, const char **ret_name)
+int disk_tree_enter(struct disk_tree *tree, const char *path, const struct folder **ret,
+                    const char **ret_name)
 {
-    const struct place *place = tree_place(tree, path);
+    const struct place *place = disk_tree_place(tree, path);
 
     if (!place || place->parent_missing)
         return -ENOENT;

@@ -92,11 +92,12 @@ void blob_deinit(struct blob *blob)
     *blob = (struct blob){0};
 }
 
-int tree_read(struct tree *tree, const char *path, size_t size_max, struct blob *ret, struct statx *ret_st)
+int disk_tree_read(struct disk_tree *tree, const char *path, size_t size_max, struct blob *ret,
+                   struct statx *ret_st)
 {
     const struct folder *folder;
     const char *name;
-    int r = tree_enter(tree, path, &folder, &name);
+    int r = disk_tree_enter(tree, path, &folder, &name);
     _cleanup_(closep) int fd = r < 0 ? r : disk_open_file(folder, name, ret_st);
 
     if (fd < 0)

@@ -535,7 +535,7 @@ static enum sync_result check_still_there(struct scanner *s, const struct place 
     return disk_fail(s->problem, -ESTALE, "read", place->path);
 }
 
-static enum sync_result walk_tree(struct scanner *s, const struct tree *tree, enum walk walk)
+static enum sync_result walk_tree(struct scanner *s, const struct disk_tree *tree, enum walk walk)
 {
     enum sync_result r = SYNC_OK;
 
@@ -570,7 +570,7 @@ static enum sync_result hash_copy(struct scanner *s, const struct sighting *seen
 }
 
 /* The comparison is made in a pause, too: that may end early, and it does not stop other writers. */
-static enum sync_result read_instant(struct scanner *s, const struct tree *tree)
+static enum sync_result read_instant(struct scanner *s, const struct disk_tree *tree)
 {
     const struct disk_settings *settings = &s->disk->settings;
 
@@ -594,7 +594,7 @@ static enum sync_result read_instant(struct scanner *s, const struct tree *tree)
     return r == SYNC_OK && s->needs_sync && (s->flags & DISK_DURABLE) ? walk_tree(s, tree, WALK_SYNC) : r;
 }
 
-static enum sync_result scan_tree(struct scanner *s, const struct tree *tree)
+static enum sync_result scan_tree(struct scanner *s, const struct disk_tree *tree)
 {
     struct disk *disk = s->disk;
     enum sync_result r = s->flags & DISK_INSTANT ? read_instant(s, tree) : walk_tree(s, tree, WALK_READ);
@@ -663,7 +663,7 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
     _cleanup_(manifest_deinit) struct manifest manifest = {0};
     _cleanup_(scanner_freep) struct scanner *s = scanner_new(disk, flags, &manifest, ret_problem);
     _cleanup_(known_deinit) struct known known = {0};
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
 
     if (!s || !add_lists(&manifest, paths, disk->settings.excludes))
         return sync_no_memory(ret_problem);
@@ -673,7 +673,7 @@ enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const stru
         disk->watches.complete = false;
 
     enum sync_result r =
-        tree_open(disk, disk_list_of(manifest.paths, manifest.path_count), &tree, ret_problem);
+        disk_tree_open(disk, disk_list_of(manifest.paths, manifest.path_count), &tree, ret_problem);
 
     if (r == SYNC_OK && !(flags & DISK_ACCEPT))
         r = known_load(disk, false, &known, ret_problem);
@@ -702,8 +702,8 @@ void survey_deinit(struct survey *survey)
     free(steal_ptr(survey->stamps));
 }
 
-enum sync_result disk_survey(struct disk *disk, struct tree *tree, struct disk_list excludes, bool unfinished,
-                             bool dry, struct survey *ret, struct sync_problem *problem)
+enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
+                             bool unfinished, bool dry, struct survey *ret, struct sync_problem *problem)
 {
     _cleanup_(scanner_freep) struct scanner *s =
         scanner_new(disk, dry ? DISK_WATCH : DISK_FINAL, &ret->manifest, problem);

@@ -18,7 +18,7 @@ struct stage {
     struct disk *disk;
     const struct manifest *manifest;
     struct manifest result; /* the paths to apply; later, also what they will hold */
-    struct tree tree;       /* closed between the stage and the apply, so it blocks no unmount */
+    struct disk_tree tree;  /* closed between the stage and the apply, so it blocks no unmount */
     struct survey local;
     struct known known;
     struct owners owners;
@@ -34,7 +34,7 @@ struct stage *stage_free(struct stage *s)
 {
     if (!s)
         return NULL;
-    tree_close(&s->tree);
+    disk_tree_close(&s->tree);
     manifest_deinit(&s->result);
     survey_deinit(&s->local);
     known_deinit(&s->known);
@@ -52,7 +52,7 @@ static void stage_freep(struct stage **s)
 static enum sync_result open_tree(struct stage *s)
 {
     enum sync_result r =
-        tree_open(s->disk, disk_list_of(s->result.paths, s->result.path_count), &s->tree, s->problem);
+        disk_tree_open(s->disk, disk_list_of(s->result.paths, s->result.path_count), &s->tree, s->problem);
 
     return r == SYNC_OK ? known_check(s->disk, &s->known, &s->tree, false, s->problem) : r;
 }
@@ -85,7 +85,7 @@ static enum sync_result stage_new(struct disk *disk, const struct manifest *mani
 /* Gives *@name the spelling of a scan on this host. */
 static int localise(struct stage *s, const char *path, enum owner_kind kind, char **name, uint32_t *ret_id)
 {
-    const struct place *place = tree_place(&s->tree, path);
+    const struct place *place = disk_tree_place(&s->tree, path);
     int r = place_owner_id(place, &s->owners, kind, *name, ret_id);
 
     return r == 0 ? place_owner_name(place, &s->owners, kind, *ret_id, name) : r;
@@ -233,7 +233,7 @@ static enum sync_result reuse_local_contents(struct stage *s)
         struct statx st;
 
         if (!writes_file(step) || !step->have || !manifest_same_content(&step->want, step->have) ||
-            tree_read(&s->tree, step->want.path, step->want.size, &blob, &st) < 0)
+            disk_tree_read(&s->tree, step->want.path, step->want.size, &blob, &st) < 0)
             continue;
 
         bool ok = disk_split(s->disk->settings.key, &blob, &s->plan.contents, &file);
@@ -275,10 +275,10 @@ static int read_own(struct stage *s, struct step *step, struct blob *ret)
     if (!step->have || step->have->kind != MANIFEST_FILE || step->have->size > LINES_FILE_SIZE_MAX)
         return 0;
 
-    int r = tree_read(&s->tree, step->want.path, LINES_FILE_SIZE_MAX, ret, &st);
+    int r = disk_tree_read(&s->tree, step->want.path, LINES_FILE_SIZE_MAX, ret, &st);
 
     if (r == 0)
-        r = tree_enter(&s->tree, step->want.path, &folder, &name);
+        r = disk_tree_enter(&s->tree, step->want.path, &folder, &name);
     if (r != 0)
         return r;
     step->loses_lines =
@@ -445,7 +445,7 @@ static int sync_entry(struct stage *s, const struct manifest_entry *entry)
     const struct folder *folder;
     const char *name;
     struct statx st;
-    int r = tree_enter(&s->tree, entry->path, &folder, &name);
+    int r = disk_tree_enter(&s->tree, entry->path, &folder, &name);
 
     if (r < 0 || entry->kind == MANIFEST_LINK)
         return r;
@@ -471,7 +471,7 @@ static enum sync_result sync_unknown(struct stage *s)
         int r = unknown || (directory && (below[i] || s->known.unfinished)) ? sync_entry(s, step->have) : 0;
 
         if (r == 0 && unknown && step->parent == STEP_NO_PARENT)
-            r = disk_sync(tree_place(&s->tree, step->want.path)->parent.fd);
+            r = disk_sync(disk_tree_place(&s->tree, step->want.path)->parent.fd);
         else if (unknown && step->parent != STEP_NO_PARENT)
             below[step->parent] = true;
         if (r < 0 && r != -EACCES)
@@ -606,7 +606,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
         r = forget_lost_snapshot(s, backup);
     else
         r = *ret_changes > 0 ? remember_local(s, backup, true) : remember_result(s);
-    tree_close(&s->tree);
+    disk_tree_close(&s->tree);
     if (r == SYNC_OK && *ret_changes > 0)
         disk->stage = steal_ptr(s);
     disk->staged_nothing = r == SYNC_OK && *ret_changes == 0;
@@ -628,21 +628,21 @@ enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem)
 
     if (r == SYNC_OK && s->parents.changes > 0) {
         r = parents_apply(&s->tree, s->manifest, ret_problem);
-        tree_close(&s->tree);
+        disk_tree_close(&s->tree);
         r = r ?: open_tree(s);
     }
     if (r == SYNC_OK && s->moves)
         r = aside_run(&s->aside, ret_problem) ?: remember_local(s, (struct disk_backup){0}, true);
     if (r != SYNC_OK)
         return r;
-    tree_remove_leftovers(&s->tree, &s->local.leftover);
+    disk_tree_remove_leftovers(&s->tree, &s->local.leftover);
     r = write_plan_run(&s->plan, &s->tree, ret_problem);
     return r == SYNC_OK ? remember_result(s) : r;
 }
 
 /* ------------------------------------------------------------------ dry runs */
 
-static uint64_t hash_inputs(const struct manifest *manifest, const struct tree *tree)
+static uint64_t hash_inputs(const struct manifest *manifest, const struct disk_tree *tree)
 {
     uint64_t hash = hash_bytes(HASH_INIT, &manifest->root, sizeof manifest->root);
 
@@ -685,12 +685,13 @@ const char *disk_access_warning(const struct disk *disk)
 static bool seems_unchanged(const struct disk *disk, const struct manifest *manifest)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     struct parents_verdict parents;
     struct sync_problem ignored;
 
     return disk->dry_run.settled && !disk->dry_run.problem.reason[0] &&
-           tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) == SYNC_OK &&
+           disk_tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) ==
+               SYNC_OK &&
            hash_inputs(manifest, &tree) == disk->dry_run.inputs &&
            disk_check_tree(disk, &tree, manifest, &owners, &ignored) == SYNC_OK &&
            parents_check(&tree, manifest, &parents, &ignored) == SYNC_OK &&

@@ -114,7 +114,7 @@ struct pending {
 
 struct writer {
     struct plan *plan;
-    struct tree *tree;
+    struct disk_tree *tree;
     struct owners *owners;
     struct pending batch[BATCH_FILES];
     size_t batch_count;
@@ -140,15 +140,15 @@ static void make_writable(const struct folder *folder)
         fchmod(folder->fd, (folder->st.stx_mode & 07777) | S_IRWXU);
 }
 
-void tree_remove_leftovers(struct tree *tree, const struct manifest *leftover)
+void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *leftover)
 {
     for (size_t i = 0; i < leftover->entry_count; i++) {
-        const struct place *place = tree_place(tree, leftover->entries[i].path);
+        const struct place *place = disk_tree_place(tree, leftover->entries[i].path);
         char temporary[DISK_TEMPORARY_SIZE];
         const struct folder *folder;
         const char *name;
 
-        if (tree_enter(tree, leftover->entries[i].path, &folder, &name) < 0)
+        if (disk_tree_enter(tree, leftover->entries[i].path, &folder, &name) < 0)
             continue;
         place_temporary_name(place, temporary);
         unlinkat(folder->fd, folder == &place->parent ? temporary : name, 0);
@@ -169,7 +169,7 @@ static bool is_the_planned_one(const struct folder *folder, const struct step *s
 /* Opens the directory of @step, to change an entry in it. */
 static int enter(struct writer *w, const struct step *step, const struct folder **ret, const char **ret_name)
 {
-    int r = tree_enter(w->tree, step->want.path, ret, ret_name);
+    int r = disk_tree_enter(w->tree, step->want.path, ret, ret_name);
 
     w->current = step;
     if (r < 0)
@@ -177,7 +177,7 @@ static int enter(struct writer *w, const struct step *step, const struct folder 
     if (step->parent != STEP_NO_PARENT && !is_the_planned_one(*ret, &w->plan->steps[step->parent]))
         return -ESTALE;
     if (step->parent == STEP_NO_PARENT) {
-        w->touched_places[tree_place(w->tree, step->want.path) - w->tree->places] = true;
+        w->touched_places[disk_tree_place(w->tree, step->want.path) - w->tree->places] = true;
     } else if (!w->plan->steps[step->parent].touched) {
         w->plan->steps[step->parent].touched = true;
         make_writable(*ret);
@@ -300,7 +300,7 @@ static int write_temporary(struct writer *w, struct step *step)
         return r;
     *pending = (struct pending){.step = step, .fd = -1};
     if (step->parent == STEP_NO_PARENT)
-        place_temporary_name(tree_place(w->tree, step->want.path), pending->name);
+        place_temporary_name(disk_tree_place(w->tree, step->want.path), pending->name);
     else
         temporary_name((uint64_t)(step - w->plan->steps), pending->name);
     if (step->want.kind == MANIFEST_LINK)
@@ -432,7 +432,7 @@ static void abandon_batch(struct writer *w)
         const char *name;
 
         closep(&w->batch[i].fd);
-        if (w->batch[i].step && tree_enter(w->tree, w->batch[i].step->want.path, &folder, &name) == 0)
+        if (w->batch[i].step && disk_tree_enter(w->tree, w->batch[i].step->want.path, &folder, &name) == 0)
             unlinkat(folder->fd, w->batch[i].name, 0);
     }
 }
@@ -487,7 +487,7 @@ static int with_directory(struct writer *w, const struct step *step, directory_f
     _cleanup_(folder_close) struct folder folder = {.fd = -1};
     const struct folder *parent;
     const char *name;
-    int r = tree_enter(w->tree, step->want.path, &parent, &name);
+    int r = disk_tree_enter(w->tree, step->want.path, &parent, &name);
 
     w->current = step;
     if (r == 0)
@@ -512,7 +512,7 @@ static int for_changed_directories(struct writer *w, directory_fn fn)
     return r;
 }
 
-enum sync_result write_plan_run(struct plan *plan, struct tree *tree, struct sync_problem *problem)
+enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct sync_problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     struct writer w = {.plan = plan, .tree = tree, .owners = &owners};

@@ -9,10 +9,10 @@
 /* Only resolves: a guard that fails must not make this test read the system's directories. */
 static enum sync_result resolve(const char *name)
 {
-    _cleanup_(tree_close) struct tree tree = {0};
+    _cleanup_(disk_tree_close) struct disk_tree tree = {0};
 
     sync_paths(LIST(name));
-    return tree_open(t.disk, t.settings.paths, &tree, &t.problem);
+    return disk_tree_open(t.disk, t.settings.paths, &tree, &t.problem);
 }
 
 static void test_paths_of_the_system_are_refused(void **state)
