@@ -26,7 +26,7 @@ static int exit_code(const struct findings *f, bool unreadable_password)
     case FINDING_OK:
     case FINDING_SKIP:
     case FINDING_NOTE:
-    case FINDING_NOTICE:
+    case FINDING_WARN_EXIT_0:
     case FINDING_LEVELS: break;
     }
     return unreadable_password ? CHECK_UNKNOWN : CHECK_OK;
@@ -40,7 +40,7 @@ static void format_summary(const struct findings *f, bool json, char *buf, size_
     const struct finding *worst = findings_first_worst(f);
 
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
-             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_NOTICE],
+             f->level_counts[FINDING_WARN] + f->level_counts[FINDING_WARN_EXIT_0],
              f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], json ? "well" : "passed",
              f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
     if (worst)

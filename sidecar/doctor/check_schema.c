@@ -52,15 +52,15 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
 static size_t check_schema_objects(const struct schema_report *r, struct findings *f)
 {
     if (!r->known)
-        findings_add(f, FINDING_NOTICE, "schema", NULL, DOCTOR_INIT_ADVICE,
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, DOCTOR_INIT_ADVICE,
                      "the schema is from an earlier version of galera-lease, or parts of it are missing");
     if (r->missing_count > 0)
         findings_add(f, FINDING_FAIL, "schema", NULL, DOCTOR_INIT_ADVICE, "%u part(s) are missing: %s",
                      r->missing_count, r->missing);
     if (r->outdated_count > 0)
-        findings_add(f, r->older_revision ? FINDING_NOTICE : FINDING_WARN, "schema", NULL, DOCTOR_INIT_ADVICE,
-                     "%u part(s) are from an earlier version of galera-lease: %s", r->outdated_count,
-                     r->outdated);
+        findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
+                     DOCTOR_INIT_ADVICE, "%u part(s) are from an earlier version of galera-lease: %s",
+                     r->outdated_count, r->outdated);
     return !r->known + r->missing_count + r->outdated_count;
 }
 
@@ -80,7 +80,8 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
             return;
         }
     if (r->known)
-        findings_add(f, FINDING_NOTICE, "schema", NULL, "run galera-lease init before you upgrade a server",
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL,
+                     "run galera-lease init before you upgrade a server",
                      "MariaDB 12.3 and later cannot parse the function file_drift of this schema");
 }
 

@@ -13,7 +13,7 @@ static void report_pass(const struct doctor_database *d, struct findings *f)
                    (!d->unknown[DOCTOR_PART_SCHEMA][0] && pass->revision != d->schema.revision);
 
     if (changed && !version_is_tested(d->server.version))
-        findings_add(f, FINDING_NOTICE, "selftest", NULL, RUN_IT " again",
+        findings_add(f, FINDING_WARN_EXIT_0, "selftest", NULL, RUN_IT " again",
                      "passed at %s UTC with %s, but the server or the schema has changed since",
                      pass->tested_at, pass->version);
     else

@@ -27,7 +27,7 @@ static size_t report_at(enum finding_level level, struct findings *f, const char
 
 static size_t report_unprotected(struct findings *f, const char *where, const char *cause, const char *remedy)
 {
-    return report_at(FINDING_NOTICE, f, where, cause, remedy);
+    return report_at(FINDING_WARN_EXIT_0, f, where, cause, remedy);
 }
 
 static size_t check_members_read_pulse(const struct doctor_database *d, struct findings *f)
@@ -160,7 +160,7 @@ void doctor_check_stall_protection(const struct doctor_facts *facts, struct find
                      d->row.holder);
     else
         report_at(/* only the leader's host can tell a fault from the limit of its set-up */
-                  doctor_sidecar_leads(&facts->host) ? FINDING_NOTICE : FINDING_NOTE, f, d->row.holder,
+                  doctor_sidecar_leads(&facts->host) ? FINDING_WARN_EXIT_0 : FINDING_NOTE, f, d->row.holder,
                   "the leader is not ready to pulse",
                   "after a change, wait one ttl. Then run galera-lease check on the leader's host. If that "
                   "finds "

@@ -97,7 +97,7 @@ static void check_access(const struct review *review, struct findings *f)
             findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the access to the synced files is unknown: %s",
                          p->reason);
         else
-            findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_NOTICE : FINDING_WARN, TOPIC, NULL,
+            findings_add(f, topic == REVIEW_USER_ATTRIBUTES ? FINDING_WARN_EXIT_0 : FINDING_WARN, TOPIC, NULL,
                          p->remedy, "%s", p->reason);
     }
 }
@@ -126,7 +126,7 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
     bool healthy = !d->files.torn && !report_has(report, REPORT_FILES_UNSTORED);
 
     if (d->files.torn)
-        findings_add(f, FINDING_NOTICE, TOPIC, NULL, torn_remedy(facts->config),
+        findings_add(f, FINDING_WARN_EXIT_0, TOPIC, NULL, torn_remedy(facts->config),
                      "%s. The files kept changing while they were read, so they may not fit together", text);
     if (healthy)
         findings_add(f, FINDING_OK, TOPIC, NULL, NULL, "%s; %s", text, cost);

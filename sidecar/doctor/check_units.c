@@ -30,7 +30,7 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
                      "systemd has not read the newest files of the controller's unit: the unit might start "
                      "without the lease");
     else if (u->outdated && facts->host.legacy_drop_in)
-        findings_add(f, FINDING_NOTICE, "unit", u->name, fix,
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, fix,
                      "its drop-in is from an earlier version: a second ExecReload= command fails under it");
     else if (u->outdated)
         findings_add(f, FINDING_WARN, "unit", u->name, fix,
@@ -54,7 +54,7 @@ static void check_startable(const struct doctor_facts *facts, const struct docto
         findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
                      "%s: the controller cannot start here, so this member is not elected", problem->reason);
     else if (u->startable != STARTABLE_YES)
-        findings_add(f, FINDING_NOTICE, "unit", u->name, problem->remedy,
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, problem->remedy,
                      "%s: the unit fails here, unless its start provides that program", problem->reason);
 }
 
@@ -87,9 +87,10 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
 
     for (const struct shape_problem *p = h->shape.list; p < h->shape.list + h->shape.count; p++) {
         if (p->is_advice)
-            findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "it %s", p->reason);
+            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "it %s", p->reason);
         else if (p->is_acceptable_risk && facts->config->controller_accept_risk)
-            findings_add(f, FINDING_NOTICE, "unit", p->unit, p->remedy, "accepted risk: it %s", p->reason);
+            findings_add(f, FINDING_WARN_EXIT_0, "unit", p->unit, p->remedy, "accepted risk: it %s",
+                         p->reason);
         else
             findings_add(f, h->legacy_drop_in ? FINDING_WARN : FINDING_FAIL, "unit", p->unit, p->remedy,
                          "it %s", p->reason);

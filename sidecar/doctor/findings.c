@@ -50,7 +50,7 @@ enum finding_level findings_worst_level(const struct findings *f)
         return FINDING_FAIL;
     if (f->level_counts[FINDING_WARN] > 0)
         return FINDING_WARN;
-    return f->level_counts[FINDING_NOTICE] > 0 ? FINDING_NOTICE : FINDING_OK;
+    return f->level_counts[FINDING_WARN_EXIT_0] > 0 ? FINDING_WARN_EXIT_0 : FINDING_OK;
 }
 
 const struct finding *findings_first_worst(const struct findings *f)

@@ -11,11 +11,11 @@
 
 enum finding_level {
     FINDING_OK,
-    FINDING_SKIP,   /* not checked; the text says why */
-    FINDING_NOTE,   /* nothing is wrong, but this set-up has a limit. It counts as OK */
-    FINDING_NOTICE, /* it works; fix it when convenient. A warning that needs no alarm */
-    FINDING_WARN,   /* it works, but needs attention */
-    FINDING_FAIL,   /* it does not work, or will fail when needed */
+    FINDING_SKIP,        /* not checked; the text says why */
+    FINDING_NOTE,        /* nothing is wrong, but this set-up has a limit. It counts as OK */
+    FINDING_WARN_EXIT_0, /* it works; fix it when convenient. A warning that needs no alarm */
+    FINDING_WARN,        /* it works, but needs attention */
+    FINDING_FAIL,        /* it does not work, or will fail when needed */
     FINDING_LEVELS
 };
 

@@ -119,16 +119,16 @@ static const struct {
      "cannot be read: The user specified as a definer does not exist (error 1449)", "run galera-lease init"},
     {CASE(tables_not_listed), FINDING_SKIP, "schema", "may not list the tables", NULL},
     {CASE(table_missing), FINDING_FAIL, "schema", "the table is missing", "run galera-lease init"},
-    {CASE(old_schema), FINDING_NOTICE, "schema", "from an earlier version of galera-lease, or parts",
+    {CASE(old_schema), FINDING_WARN_EXIT_0, "schema", "from an earlier version of galera-lease, or parts",
      "run galera-lease init"},
     {CASE(part_missing), FINDING_FAIL, "schema", "1 part(s) are missing: VIEW leader",
      "run galera-lease init"},
     {CASE(later_revision), FINDING_OK, "schema", "version 1, revision 99;", NULL},
-    {CASE(part_outdated), FINDING_NOTICE, "schema", "earlier version of galera-lease: PROCEDURE ask",
+    {CASE(part_outdated), FINDING_WARN_EXIT_0, "schema", "earlier version of galera-lease: PROCEDURE ask",
      "run galera-lease init"},
     {CASE(unparsable_function), FINDING_FAIL, "schema", "12.3.2-MariaDB-log cannot parse",
      "run galera-lease init"},
-    {CASE(function_for_older_servers), FINDING_NOTICE, "schema", "12.3 and later cannot parse",
+    {CASE(function_for_older_servers), FINDING_WARN_EXIT_0, "schema", "12.3 and later cannot parse",
      "before you upgrade"},
     {CASE(epochs_differ), FINDING_FAIL, "lease", "epoch 42, the epoch table 43", "edited"},
     {CASE(other_ttl), FINDING_WARN, "lease", "the leader's ttl is 6000 ms", "same ttl"},
@@ -320,9 +320,9 @@ static void test_older_schema_is_only_a_notice(void **state)
     fixture_reset();
     old_schema();
     doctor_check_all(&facts, &findings);
-    assert_int_equal(findings_worst_level(&findings), FINDING_NOTICE);
+    assert_int_equal(findings_worst_level(&findings), FINDING_WARN_EXIT_0);
     assert_string_equal(findings_first_worst(&findings)->topic, "schema");
-    assert_string_equal(finding_level_name(FINDING_NOTICE), "WARN");
+    assert_string_equal(finding_level_name(FINDING_WARN_EXIT_0), "WARN");
 }
 
 /* Text from servers and files is printed to a terminal, so it must be sanitized. */

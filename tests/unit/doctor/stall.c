@@ -70,7 +70,7 @@ static void assert_unprotected_at(enum finding_level level, const char *cause, c
 
 static void assert_unprotected(const char *cause, const char *remedy)
 {
-    assert_unprotected_at(FINDING_NOTICE, cause, remedy);
+    assert_unprotected_at(FINDING_WARN_EXIT_0, cause, remedy);
 }
 
 static void assert_no_warning(const char *cause, const char *remedy)

@@ -46,7 +46,7 @@ static void test_old_snapshot_is_healthy_and_torn_one_is_a_notice(void **state)
     files->torn = true;
     for (int pauses = 0; pauses <= 1; pauses++) {
         config.sync_pause = pauses;
-        assert_only_finding(FINDING_NOTICE, "snapshot 7 (torn)");
+        assert_only_finding(FINDING_WARN_EXIT_0, "snapshot 7 (torn)");
         assert_non_null(strstr(findings.list[0].fix, pauses ? "other programs" : "sync_pause = true"));
     }
 }
