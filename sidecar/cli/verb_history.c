@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cli/cli.h"
-#include "cli/snapshot.h"
+#include "cli/lease_rows.h"
 #include "db/report/reason.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
@@ -110,13 +110,13 @@ static int print_json(const struct table *t)
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
-static int read_current_snapshot(const struct cli_options *o, const struct config *c, struct snapshot *s)
+static int read_current_snapshot(const struct cli_options *o, const struct config *c, struct lease_rows *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options options = *o;
     struct blocking_error error;
     bool found;
-    int r = snapshot_read(o, c, s);
+    int r = lease_rows_read(o, c, s);
     uint64_t now_ns = clocks_boot_ns();
 
     if (r != CLI_OK || s->freshness.stale_ms > 0 || now_ns >= end_ns)
@@ -128,30 +128,30 @@ static int read_current_snapshot(const struct cli_options *o, const struct confi
         return CLI_OK;
     }
     output_error("%s did not catch up in time: %s", error.endpoint, error.text);
-    snapshot_deinit(s);
-    return snapshot_read(&options, c, s);
+    lease_rows_deinit(s);
+    return lease_rows_read(&options, c, s);
 }
 
 int verb_history(const struct cli_options *o)
 {
     static struct config config;
-    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
     _cleanup_(table_freep) struct table *table = NULL;
     char text[FRESHNESS_TEXT_SIZE];
     int r = session_load_config(o, false, &config);
 
     if (r == CLI_OK)
-        r = read_current_snapshot(o, &config, &snapshot);
+        r = read_current_snapshot(o, &config, &rows);
     if (r == CLI_OK)
-        r = read_history(snapshot.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
+        r = read_history(rows.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
     if (r != CLI_OK || !table)
         return r != CLI_OK ? r : CLI_FAILED;
     if ((o->json ? print_json(table) : print_table(table)) != 0)
         return CLI_FAILED;
     fflush(stdout);
-    if (snapshot.freshness.stale_ms > 0)
+    if (rows.freshness.stale_ms > 0)
         output_error("%s. Newer events appear when writes arrive again",
-                     freshness_describe(&snapshot.freshness, &snapshot.row, text, sizeof text));
+                     freshness_describe(&rows.freshness, &rows.row, text, sizeof text));
     if (first_shown_row(table) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",

@@ -6,7 +6,7 @@
 
 #include "cli/admin.h"
 #include "cli/cli.h"
-#include "cli/restore.h"
+#include "cli/raise_epoch.h"
 #include "db/link/advice.h"
 #include "db/blocking/cluster.h"
 #include "schema/login.h"
@@ -215,7 +215,7 @@ static int report_guard_failure(const struct blocking_error *error)
 static int raise_epoch_if_restored(const struct config *c, struct blocking *db, bool told)
 {
     uint64_t epoch = 0;
-    int r = restore_raise_epoch(db, c, told, &epoch);
+    int r = raise_epoch_after_restore(db, c, told, &epoch);
 
     if (epoch != 0)
         output_error("%s. The next controller of %s starts above epoch %" PRIu64

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/snapshot.h"
+#include "cli/lease_rows.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -13,21 +13,21 @@
 /* Reads the database once and prints the list. */
 static int print_list(const struct cli_options *o, const struct config *config)
 {
-    static struct snapshot_report report;
-    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
+    static struct lease_rows_report report;
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
     _cleanup_(table_freep) struct table *alarms = NULL;
-    int r = snapshot_read(o, config, &snapshot);
+    int r = lease_rows_read(o, config, &rows);
 
     /* Not the view of alarms: in an older schema it is slow with a long history. */
     if (r == CLI_OK)
-        r = session_query(snapshot.db, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, config->name,
+        r = session_query(rows.db, "cannot read the alarms", &alarms, OPEN_ALARMS_SQL, config->name,
                           LISTING_ALARMS_MAX + 1);
     if (r == CLI_OK)
-        r = snapshot_make_report(&snapshot, config, &report);
+        r = lease_rows_make_report(&rows, config, &report);
     if (r != CLI_OK)
         return r;
 
-    struct listing listing = snapshot_listing(&snapshot, config);
+    struct listing listing = lease_rows_listing(&rows, config);
     bool leader_unknown = listing_leader_unknown(&listing);
     int code = listing_has_leader(&listing) ? CLI_OK : leader_unknown ? CLI_UNREACHABLE : CLI_NO_LEADER;
 

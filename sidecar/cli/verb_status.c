@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "cli/cli.h"
-#include "cli/snapshot.h"
+#include "cli/lease_rows.h"
 #include "report/view_json.h"
 #include "doctor/status_file.h"
 #include "util/cleanup.h"
@@ -356,15 +356,15 @@ static int show_member_status(const struct cli_options *o, const char *member, c
 
 static int show_database_status(const struct cli_options *o, const struct config *c)
 {
-    static struct snapshot_report report;
-    _cleanup_(snapshot_deinit) struct snapshot snapshot = {0};
-    int r = snapshot_read(o, c, &snapshot);
+    static struct lease_rows_report report;
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
+    int r = lease_rows_read(o, c, &rows);
 
     if (r == CLI_OK)
-        r = snapshot_make_report(&snapshot, c, &report);
+        r = lease_rows_make_report(&rows, c, &report);
     if (r != CLI_OK)
         return r;
-    struct listing listing = snapshot_listing(&snapshot, c);
+    struct listing listing = lease_rows_listing(&rows, c);
 
     listing.report = &report.report;
     return show_member_status(o, c->member, &listing);

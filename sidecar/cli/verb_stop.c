@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/snapshot.h"
+#include "cli/lease_rows.h"
 #include "report/stop_text.h"
 #include "db/sql/files_sql.h"
 #include "db/sql/verb_sql.h"
@@ -25,14 +25,14 @@ struct bar_job {
     uint64_t until_ns; /* CLOCK_BOOTTIME */
     bool bar_changed;  /* by this call */
     bool latest_valid; /* @latest was read after the call */
-    struct snapshot latest;
+    struct lease_rows latest;
     struct blocking_error read_error; /* of the last read */
     unsigned read_failures;           /* of reads: each moves us to the next endpoint */
 };
 
 static void job_deinit(struct bar_job *job)
 {
-    snapshot_deinit(&job->latest);
+    lease_rows_deinit(&job->latest);
 }
 
 static int report_refusal(const struct bar_job *job, int r, const struct blocking_error *error)
@@ -66,7 +66,7 @@ static int call_procedure(struct bar_job *job, const char *reason)
 /* Reads causally: a lagging node may show a free row that is held by now. */
 static void read_state(struct bar_job *job)
 {
-    struct snapshot *s = &job->latest;
+    struct lease_rows *s = &job->latest;
     struct cli_options opts = *job->options;
     struct blocking_error *error = &job->read_error;
     uint64_t left_ns = max_u64(sub_u64(job->until_ns, clocks_boot_ns()), LEASE_NS_PER_S);
@@ -111,7 +111,7 @@ static void read_first_state(struct bar_job *job)
 
 static bool has_leader(const struct bar_job *job)
 {
-    const struct listing listing = snapshot_listing(&job->latest, job->config);
+    const struct listing listing = lease_rows_listing(&job->latest, job->config);
 
     return job->latest_valid && job->latest.row.state == LEASE_ROW_HELD && listing_has_leader(&listing);
 }
@@ -141,7 +141,7 @@ static int report_unreadable(const struct bar_job *job)
 /* ------------------------------------------------------------------ stop */
 
 /* It changes while the holder's sidecar runs. After a restart that one does not renew, but will release. */
-static uint64_t sum_holder_counters(const struct snapshot *s)
+static uint64_t sum_holder_counters(const struct lease_rows *s)
 {
     for (const struct rows_member *m = s->members; m < s->members + s->count; m++)
         if (strcmp(m->member.name, s->row.holder) == 0)
@@ -249,7 +249,7 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
 /* Earlier versions repeat their rejected claim, which interrupts the check for a rogue controller (R13). */
 static void warn_about_legacy_members(const struct bar_job *job)
 {
-    const struct listing listing = snapshot_listing(&job->latest, job->config);
+    const struct listing listing = lease_rows_listing(&job->latest, job->config);
 
     for (size_t i = 0; i < listing.count; i++) {
         const struct rows_member *m = &listing.members[i];
@@ -314,7 +314,7 @@ static bool stays_barred(const struct bar_job *job)
 
 static int check_started(const struct bar_job *job)
 {
-    const struct listing listing = snapshot_listing(&job->latest, job->config);
+    const struct listing listing = lease_rows_listing(&job->latest, job->config);
     char text[2 * ROWS_TEXT_MAX + 128], advice[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)

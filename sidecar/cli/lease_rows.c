@@ -1,4 +1,4 @@
-#include "cli/snapshot.h"
+#include "cli/lease_rows.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "util/macro.h"
 
 /* Reads the freshness first. If a stall ends in between, the members are then newer than reported. */
-static int read_members(const struct config *c, struct snapshot *s, struct blocking_error *ret_error)
+static int read_members(const struct config *c, struct lease_rows *s, struct blocking_error *ret_error)
 {
     s->freshness = freshness_read_watched(s->db, c->name, &s->row, c->timing.ttl_ns / LEASE_NS_PER_MS,
                                           blocking_time_left_ns(s->db) / 4 * 3);
@@ -24,9 +24,9 @@ static int read_members(const struct config *c, struct snapshot *s, struct block
 
 /* Replaces @best if that endpoint shows who leads. */
 static void try_endpoint(const struct cli_options *o, const struct config *c, size_t index,
-                         struct snapshot *best)
+                         struct lease_rows *best)
 {
-    _cleanup_(snapshot_deinit) struct snapshot s = {0};
+    _cleanup_(lease_rows_deinit) struct lease_rows s = {0};
     struct blocking_error error;
     bool found = false;
 
@@ -34,7 +34,7 @@ static void try_endpoint(const struct cli_options *o, const struct config *c, si
         blocking_read_lease(s.db, false, c->name, &s.row, &found, &error) != BLOCKING_OK || !found ||
         read_members(c, &s, &error) != BLOCKING_OK || freshness_leader_unknown(&s.freshness))
         return;
-    const struct snapshot replaced = *best;
+    const struct lease_rows replaced = *best;
 
     *best = s;
     s = replaced; /* the cleanup frees it */
@@ -48,7 +48,7 @@ static bool leads_here(const struct config *c, const struct lease_row *row)
            strcmp(row->holder, c->member) == 0;
 }
 
-int snapshot_read(const struct cli_options *o, const struct config *c, struct snapshot *s)
+int lease_rows_read(const struct cli_options *o, const struct config *c, struct lease_rows *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options opts = *o;
@@ -71,14 +71,14 @@ int snapshot_read(const struct cli_options *o, const struct config *c, struct sn
     return CLI_OK;
 }
 
-void snapshot_deinit(struct snapshot *s)
+void lease_rows_deinit(struct lease_rows *s)
 {
     blocking_close(s->db);
     free(s->members);
-    *s = (struct snapshot){0};
+    *s = (struct lease_rows){0};
 }
 
-struct listing snapshot_listing(const struct snapshot *s, const struct config *c)
+struct listing lease_rows_listing(const struct lease_rows *s, const struct config *c)
 {
     return (struct listing){.lease = c->name,
                             .row = &s->row,
@@ -90,7 +90,7 @@ struct listing snapshot_listing(const struct snapshot *s, const struct config *c
 }
 
 /* If writes are not replicated, the members cannot report that: their rows also stay on their node. */
-static void find_obstacle(struct blocking *db, struct snapshot_report *r)
+static void find_obstacle(struct blocking *db, struct lease_rows_report *r)
 {
     if (blocking_check_replication(db, LEASE_NS_PER_S, &r->obstacle) == BLOCKING_OK)
         return;
@@ -103,9 +103,9 @@ static void find_obstacle(struct blocking *db, struct snapshot_report *r)
     }
 }
 
-int snapshot_make_report(const struct snapshot *s, const struct config *c, struct snapshot_report *r)
+int lease_rows_make_report(const struct lease_rows *s, const struct config *c, struct lease_rows_report *r)
 {
-    const struct listing listing = snapshot_listing(s, c);
+    const struct listing listing = lease_rows_listing(s, c);
 
     r->facts =
         (struct lease_facts){.context = {.row = &s->row, .ttl_ms = listing.ttl_ms, .freshness = s->freshness},

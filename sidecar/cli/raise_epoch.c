@@ -1,4 +1,4 @@
-#include "cli/restore.h"
+#include "cli/raise_epoch.h"
 
 #include <inttypes.h>
 #include <mysqld_error.h>
@@ -62,7 +62,7 @@ static int raise_epoch(struct blocking *db, const char *lease, uint64_t epoch)
                                 &error);
 }
 
-int restore_raise_epoch(struct blocking *db, const struct config *c, bool told, uint64_t *ret_epoch)
+int raise_epoch_after_restore(struct blocking *db, const struct config *c, bool told, uint64_t *ret_epoch)
 {
     struct restored_row row = {0}, later = {0};
     int r = read_row(db, c->name, told, &row);

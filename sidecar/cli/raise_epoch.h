@@ -9,4 +9,5 @@
  * Raises the epoch if the lease looks restored, or if @told. @ret_epoch is 0 if it was left as it is. CLI_OK,
  * or an exit code after a line on stderr.
  */
-int restore_raise_epoch(struct blocking *db, const struct config *config, bool told, uint64_t *ret_epoch);
+int raise_epoch_after_restore(struct blocking *db, const struct config *config, bool told,
+                              uint64_t *ret_epoch);

@@ -1,0 +1,34 @@
+#pragma once
+/* The lease and its members, read from the most current endpoint. No read waits for a stalled node. */
+#include "cli/cli.h"
+#include "cli/listing.h"
+#include "doctor/local_status.h"
+
+struct lease_rows {
+    struct blocking *db; /* open, for further reads on the same node */
+    struct lease_row row;
+    struct rows_member *members;
+    size_t count;
+    struct freshness freshness;
+};
+
+/* @rows must be zeroed. Returns CLI_OK, or an exit code after a line on stderr. */
+int lease_rows_read(const struct cli_options *options, const struct config *config, struct lease_rows *rows);
+void lease_rows_deinit(struct lease_rows *rows);
+
+/* Borrows from both arguments. */
+struct listing lease_rows_listing(const struct lease_rows *rows, const struct config *config);
+
+/* The report of these rows, and what its facts point to. It is too large for the stack. */
+struct lease_rows_report {
+    struct lease_facts facts;
+    struct lease_summary summary;
+    struct files_summary files;
+    struct blocking_error obstacle;
+    struct local_status local;
+    struct lease_report report;
+};
+
+/* Reads the other facts. Returns as lease_rows_read() does. The connection may be unusable afterwards. */
+int lease_rows_make_report(const struct lease_rows *rows, const struct config *config,
+                           struct lease_rows_report *ret);
