@@ -28,7 +28,7 @@ FORMS = [
     ("ROWS", r"(?:INSERT IGNORE|REPLACE) INTO galera_lease\.(\w+)", r"ROWS \1"),
 ]
 SERVERS = ("mariadb", "mysql", "pxc")
-# Never dropped. Controllers call the first two (002_fencing.sql), and renewals on PXC need the others.
+# Never dropped. Controllers call the first two (30_fencing.sql), and renewals on PXC need the others.
 PERMANENT = (
     "PROCEDURE guard",
     "PROCEDURE refuse_writes",

@@ -20,7 +20,7 @@
 #define LEASE_FLUSH_NS      (LEASE_NS_PER_S * 20) /* a planned release waits this long for the files */
 #define LEASE_NEVER         UINT64_MAX
 /*
- * Normal use never gets near these limits; sql/002_repair.sql has them, too. A row with a higher counter is
+ * Normal use never gets near these limits; sql/35_repair.sql has them, too. A row with a higher counter is
  * malformed. Its epoch may exceed LEASE_COUNTER_MAX by no more than its counter. So an epoch that was edited
  * to just below the limit, and then used, can still rise with every start (R8).
  */

@@ -12,7 +12,7 @@
 #include "util/macro.h"
 #include "util/strbuf.h"
 
-/* The rights of the role galera_lease_sidecar in sql/004_roles.sql. */
+/* The rights of the role galera_lease_sidecar in sql/80_roles.sql. */
 static const struct need {
     const char *right, *object, *column; /* column NULL: of the whole object */
 } needed_grants[] = {

@@ -14,6 +14,7 @@ enum schema_file {
     SCHEMA_FILE_FENCING,
     SCHEMA_FILE_REPAIR,
     SCHEMA_FILE_OPERATOR,
+    SCHEMA_FILE_VIEWS,
     SCHEMA_FILE_SELFTEST,
     SCHEMA_FILE_STOP,
     SCHEMA_FILE_SYNC,
@@ -37,7 +38,7 @@ enum schema_part_kind {
 struct schema_part {
     enum schema_part_kind kind;
     enum schema_file file;
-    const char *step;           /* like "001_tables.sql, statement 3" */
+    const char *step;           /* like "10_tables.sql, statement 3" */
     const char *name;           /* like "TABLE lease", "VIEW leader", "ROLE galera_lease_reader" */
     const char *const *sql;     /* one statement, or on MySQL the steps that replace code; ends with NULL */
     const char *permanent_body; /* SHA-256: a procedure with this body must not be dropped; mostly NULL */

@@ -3,7 +3,7 @@
 
 #include "sync/head.h"
 
-#define SYNC_SNAPSHOTS_MAX 128 /* as in sql/003_sync.sql */
+#define SYNC_SNAPSHOTS_MAX 128 /* as in sql/70_sync.sql */
 
 struct sync_snapshot {
     uint64_t number;

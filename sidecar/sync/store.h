@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The synced files in the database (sql/003_sync.sql). Seals what it writes, and trusts only what it can
+ * The synced files in the database (sql/70_sync.sql). Seals what it writes, and trusts only what it can
  * open. All calls block, each statement for at most limit_ns.
  *
  * Each write compares and sets the token of the last store_read(). SYNC_RETRY: read again. Then `broken`

@@ -10,7 +10,7 @@
 #define SYNC_EXCLUDES_MAX 64
 #define SYNC_ENTRIES_MAX  10000 /* files and links; the same number of directories */
 #define SYNC_BYTES_MAX    (UINT64_C(64) << 20)
-#define SYNC_TABLES_MAX   (UINT64_C(320) << 20) /* as in sql/003_sync.sql */
+#define SYNC_TABLES_MAX   (UINT64_C(320) << 20) /* as in sql/70_sync.sql */
 #define SYNC_CHUNK_MAX    ((size_t)64 << 10)    /* bytes before sealing */
 #define SYNC_ID_SIZE      16
 #define SYNC_TEXT_SIZE    256

@@ -64,7 +64,7 @@ def test_marks_select_the_lines_of_a_server():
 @pytest.mark.parametrize("server", ["mysql", "pxc"])
 def test_permanent_procedures_never_change(server):
     """init would have to drop them, and a stale controller could commit meanwhile. Keep the digests."""
-    text = "".join(path.read_text() for path in pathlib.Path(embed.__file__).parent.glob("002_*.sql"))
+    text = "".join(path.read_text() for path in pathlib.Path(embed.__file__).parent.glob("[23]?_*.sql"))
     digests = {
         part.name: part.digest for part in map(embed.classify, embed.split(embed.select(text, server)))
     }

@@ -1,4 +1,4 @@
-/* The files' tables (sql/003_sync.sql), and the worker's statements on their node. */
+/* The files' tables (sql/70_sync.sql), and the worker's statements on their node. */
 #include "check.h"
 #include "files.h"
 

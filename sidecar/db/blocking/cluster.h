@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The cluster that the leases belong to, as init accepted it (sql/005_cluster.sql). The row is copied with
+ * The cluster that the leases belong to, as init accepted it (sql/90_cluster.sql). The row is copied with
  * the data. So its uuid differs from the node's in a restored copy, or on a node that was bootstrapped as a
  * new cluster. An ordinary restart of the whole cluster keeps the uuid.
  */

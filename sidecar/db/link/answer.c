@@ -125,7 +125,7 @@ bool answer_must_close(unsigned error)
 
 bool answer_barred(unsigned error, const char *text)
 {
-    static const char begin[] = "galera_lease: the lease is "; /* as in sql/003_stop.sql */
+    static const char begin[] = "galera_lease: the lease is "; /* as in sql/65_stop.sql */
 
     return error == ER_SIGNAL_EXCEPTION && starts_with(text, begin);
 }

@@ -14,5 +14,5 @@ bool session_start(struct link *link, struct worker_result *result);
 /* Call before each operation. False: the link is closed, because the setting is not known. */
 bool session_set_causal(struct link *link, bool causal, struct worker_result *result);
 
-/* Restores the text of an error that MySQL allowed only in part: see fail() in sql/002_dialect.sql. */
+/* Restores the text of an error that MySQL allowed only in part: see fail() in sql/20_dialect.sql. */
 void session_complete_error(struct link *link, struct worker_result *result);

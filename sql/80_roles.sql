@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, part 4: roles with minimal privileges. No role may access the tables epoch
+-- galera-lease, schema version 1: roles with minimal privileges. No role may access the tables epoch
 -- and guard. Triggers and procedures write them, with the privileges of their owner.
 CREATE ROLE IF NOT EXISTS galera_lease_reader;
 CREATE ROLE IF NOT EXISTS galera_lease_operator;

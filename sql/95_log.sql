@@ -1,5 +1,5 @@
 -- only: mariadb
--- galera-lease, schema version 1, part 6: shrinks the sidecars' write sets and binary logs.
+-- galera-lease, schema version 1: shrinks the sidecars' write sets and binary logs.
 -- By default each write carries the text of its statement. That is more than half of all that is replicated.
 -- Turning it off needs BINLOG ADMIN. The owner cannot log in, and only this procedure uses the privilege. If
 -- you may not grant it, skip this file: the leases work without it.

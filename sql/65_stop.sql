@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, also part 3: a lease that is stopped or retired cannot be claimed (R16).
+-- galera-lease, schema version 1: a lease that is stopped or retired cannot be claimed (R16).
 -- Stopped: the controller runs on no host. Retired: it runs on the last member's host, without the lease.
 -- Both are columns of the lease row, so Galera certifies them against a claim. Neither changes its version.
 -- @galera_lease_written stands in for ROW_COUNT(): see after_conflict.

@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, also part 3: the procedures of galera-lease selftest (R21).
+-- galera-lease, schema version 1: the procedures of galera-lease selftest (R21).
 DELIMITER $$
 
 -- Tries the real triggers and the real guard on a scratch lease. No lease can have its name, and all is

@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, part 1: tables.
+-- galera-lease, schema version 1: tables.
 -- Every table is InnoDB and has a primary key: Galera certifies by primary key.
 -- All DATETIME columns are UTC. The lease does not depend on them; the time of a failback does (R20).
 
@@ -411,7 +411,7 @@ CREATE TABLE IF NOT EXISTS galera_lease.schema_version (
     PRIMARY KEY (version)
 ) ENGINE = InnoDB;
 
--- The cluster that the leases belong to: one row, written by part 5.
+-- The cluster that the leases belong to: one row, written by 90_cluster.sql.
 CREATE TABLE IF NOT EXISTS galera_lease.cluster (
     id          TINYINT UNSIGNED NOT NULL,
     uuid        VARCHAR(36) CHARACTER SET ascii COLLATE ascii_bin NOT NULL COMMENT 'wsrep_cluster_state_uuid',

@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, part 0: the session, and the lock of init.
+-- galera-lease, schema version 1: the session, and the lock of init.
 SET SESSION sql_mode = 'STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION';
 -- only: mysql pxc
 -- This script drops routines and creates them again. Afterwards repeat your own GRANTs on single routines.

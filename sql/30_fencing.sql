@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, also part 2: fencing inside the database.
+-- galera-lease, schema version 1: fencing inside the database.
 
 DELIMITER $$
 

@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, also part 3: the controller's files move with the lease (R18).
+-- galera-lease, schema version 1: the controller's files move with the lease (R18).
 -- Only these procedures write the files' tables. The sealed values are opaque here.
 
 DELIMITER $$

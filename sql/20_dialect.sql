@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, part 2: the owner, and what each kind of server does in its own way.
+-- galera-lease, schema version 1: the owner, and what each kind of server does in its own way.
 
 -- The definer of all triggers, procedures and views. It is locked, and has no password that a password plugin
 -- could refuse. With an administrator as the definer, every takeover would fail with error 1449 once that

@@ -1,4 +1,4 @@
--- galera-lease, schema version 1, part 5: assigns the leases to the cluster in which this file runs.
+-- galera-lease, schema version 1: assigns the leases to the cluster in which this file runs.
 -- The row is copied with the data. In a restored copy, or on a node that was bootstrapped as a new cluster,
 -- it names another cluster. No member leads there until this file has run again.
 REPLACE INTO galera_lease.cluster (id, uuid, accepted_at)
