@@ -68,7 +68,7 @@ int admin_refuse_cluster(const struct blocking *db, const char *accepted)
 {
     if (cluster_lacks_uuid(blocking_facts(db)))
         return output_fail(CLI_FAILED, CLUSTER_LACKS_UUID_TEXT ". Nothing was changed\n"
-                                                               "      do: " CLUSTER_LACKS_UUID_ADVICE);
+                                                               "      do: " CLUSTER_LACKS_UUID_REMEDY);
     return output_fail(
         CLI_FAILED,
         "the leases in this database belong to cluster %s, but %s is in another one, %s. Nothing was "

@@ -122,7 +122,7 @@ int lease_rows_make_report(const struct lease_rows *s, const struct config *c, s
     r->local = local_status_fresh(c);
     lease_facts_add_host(
         &r->facts, c,
-        (struct local_sidecar){r->local.exists, r->local.role, r->local.why_not, r->local.action});
+        (struct local_sidecar){r->local.exists, r->local.role, r->local.why_not, r->local.remedy});
     if (!listing_has_leader(&listing) && !listing_leader_unknown(&listing))
         find_obstacle(s->db, r);
     lease_report_make(&r->facts, &r->report);

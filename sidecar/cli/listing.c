@@ -327,7 +327,7 @@ int listing_print_json(const struct listing *l, FILE *f)
     json_t *list = json_array();
     const struct lease_facts *facts = l->facts;
     bool explains = facts->local.runs && !listing_has_leader(l) && !listing_leader_unknown(l);
-    const char *action = facts->local.action ? facts->local.action : "";
+    const char *remedy = facts->local.remedy ? facts->local.remedy : "";
 
     for (size_t i = 0; i < l->count; i++) {
         const struct rows_member *m = &l->members[i];
@@ -343,7 +343,7 @@ int listing_print_json(const struct listing *l, FILE *f)
         l->row->state != LEASE_ROW_FREE ? l->row->holder : "", "epoch", (json_int_t)l->row->version.epoch,
         "members", list, "hold", hold_json(&facts->summary->hold), "alarms", alarms_json(l), "more_alarms",
         l->alarms->rows > LISTING_ALARMS_MAX, "obstacle", facts->unusable_reason, "why_not_leader",
-        explains ? facts->local.reason : NULL, "action", explains ? action : NULL, "crash_loop",
+        explains ? facts->local.reason : NULL, "action", explains ? remedy : NULL, "crash_loop",
         crash_loop_json(l), "write_stall", view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
         report_has(l->report, REPORT_BLOCKED_BY_MARK));
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/report/freshness.h"
 #include "db/blocking/report_read.h"
 #include "hook/hook.h"
@@ -263,10 +263,10 @@ int session_report_error(const char *what, int result, const struct blocking_err
         e->non_primary
             ? " (this node has no quorum, so it cannot tell who leads: a controller may run on another host)"
             : "");
-    const char *advice = result == BLOCKING_UNREACHABLE ? advice_for_connect(e->error) : advice_for(e->error);
+    const char *remedy = result == BLOCKING_UNREACHABLE ? remedy_for_connect(e->error) : remedy_for(e->error);
 
-    if (advice)
-        fprintf(stderr, "      do: %s\n", advice);
+    if (remedy)
+        fprintf(stderr, "      do: %s\n", remedy);
     if (result == BLOCKING_TIMEOUT)
         return CLI_TIMEOUT;
     return result == BLOCKING_UNREACHABLE || e->non_primary ? CLI_UNREACHABLE : CLI_FAILED;

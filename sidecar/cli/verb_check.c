@@ -62,12 +62,12 @@ static void print_text(const char *lease, const struct findings *f, int code)
 
         printf("%-4s  %s%s%s: %s\n", finding_level_name(finding->level), finding->topic,
                finding->where[0] ? " " : "", finding->where, finding->text);
-        if (finding->fix[0])
-            printf("      do: %s\n", finding->fix);
+        if (finding->remedy[0])
+            printf("      do: %s\n", finding->remedy);
     }
 }
 
-/* Programs know only four levels. A note is the one "OK" that has a fix. */
+/* Programs know only four levels. A note is the one "OK" that has a remedy. */
 static const char *json_level(enum finding_level level)
 {
     return finding_level_name(level == FINDING_NOTE ? FINDING_OK : level);
@@ -83,7 +83,7 @@ static int print_json(const char *lease, const struct findings *f, int code)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?}", "level",
                                               json_level(f->list[i].level), "topic", f->list[i].topic,
                                               "where", f->list[i].where, "text", f->list[i].text, "fix",
-                                              f->list[i].fix, "code", f->list[i].code));
+                                              f->list[i].remedy, "code", f->list[i].code));
     return output_json(stdout,
                        json_pack("{s:s, s:s, s:i, s:s, s:o}", "lease", lease, "result", check_exit_name(code),
                                  "exit", code, "summary", text, "findings", list));
@@ -174,12 +174,12 @@ static void check_files(const struct cli_options *o, const struct config *c, str
 static void check_floating_ips(const struct config *c, struct findings *f)
 {
     struct view_floating_ips reported = {0};
-    struct start_problem problem;
+    struct problem problem;
 
     if (c->floating_ip.count > 0)
         reported = local_status_fresh(c).floating_ips;
     if (!config_find_floating_ip_problem(c, &problem))
-        start_problem_set(&problem, "%s\n%s", reported.problem, reported.remedy);
+        problem_set(&problem, "%s\n%s", reported.problem, reported.remedy);
     if (problem.reason[0]) {
         findings_add(f, FINDING_FAIL, "address", NULL, problem.remedy, "%s", problem.reason);
         return;

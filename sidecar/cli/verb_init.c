@@ -7,7 +7,7 @@
 #include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/raise_epoch.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/blocking/cluster.h"
 #include "schema/login.h"
 #include "schema/schema.h"
@@ -199,7 +199,7 @@ static int report_failure(const struct cli_options *o, int r, bool timed_out, bo
     output_error("init stopped at %s: %s; the completed steps stay, and init may be repeated", step,
                  r < 0 ? strerror(-r) : error->text);
     if (r == SCHEMA_FAILED && error->error == ER_NOT_VALID_PASSWORD)
-        fprintf(stderr, "      do: %s\n", advice_for(error->error));
+        fprintf(stderr, "      do: %s\n", remedy_for(error->error));
     return timed_out ? CLI_TIMEOUT : error->non_primary ? CLI_UNREACHABLE : CLI_FAILED;
 }
 

@@ -48,7 +48,7 @@ static int print_errors_json(const char *path, const struct config *c, const str
 static void check_host(const struct config *c, struct config_errors *errors)
 {
     size_t nonfatal = errors->nonfatal_count, warnings = errors->warning_count;
-    struct start_problem problem;
+    struct problem problem;
 
     hook_conf_check(c, errors);
     if (sandbox_is_outdated(c))

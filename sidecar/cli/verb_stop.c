@@ -315,7 +315,7 @@ static bool stays_barred(const struct bar_job *job)
 static int check_started(const struct bar_job *job)
 {
     const struct listing listing = lease_rows_listing(&job->latest, job->config);
-    char text[2 * ROWS_TEXT_MAX + 128], advice[STOP_TEXT_SIZE];
+    char text[2 * ROWS_TEXT_MAX + 128], remedy[STOP_TEXT_SIZE];
 
     if (!job->latest_valid)
         return report_unreadable(job);
@@ -328,7 +328,7 @@ static int check_started(const struct bar_job *job)
     if (listing.row->retired)
         return output_verb_fail(CLI_NO_LEADER, "start", "no member leads, because %s\n      do: %s",
                                 stop_text_retired(listing.row, text, sizeof text),
-                                stop_text_retired_advice(listing.row, advice, sizeof advice));
+                                stop_text_retired_remedy(listing.row, remedy, sizeof remedy));
     fprintf(stderr,
             "galera-lease start: no leader is seen yet: galera-lease list will show the new leader\n");
     for (size_t i = 0; i < listing.count; i++) {

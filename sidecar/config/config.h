@@ -28,7 +28,6 @@
 #define CONFIG_ERRORS_MAX    64
 #define CONFIG_WARNINGS_MAX  16
 #define CONFIG_OPTIONS_MAX   96
-#define CONFIG_ADVICE_MAX    448
 #define CONFIG_MESSAGE_SIZE  768
 
 /* Where an option's value was read. */
@@ -155,7 +154,7 @@ struct neighbour_list config_neighbours(const struct config *config);
 bool config_ttl_fits_floating_ip(const struct config *config);
 
 /* True: a floating IP would not work on this host now. */
-bool config_find_floating_ip_problem(const struct config *config, struct start_problem *ret);
+bool config_find_floating_ip_problem(const struct config *config, struct problem *ret);
 
 /* libexec_dir, or else the installed directory. */
 const char *config_libexec_dir(const struct config *config);

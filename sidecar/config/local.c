@@ -91,7 +91,7 @@ void config_adapt_to_host(struct config *c)
     resolve_address(c);
 }
 
-bool config_find_floating_ip_problem(const struct config *c, struct start_problem *ret)
+bool config_find_floating_ip_problem(const struct config *c, struct problem *ret)
 {
     const struct floating_ip_list ips = config_floating_ips(&c->floating_ip);
     _cleanup_(interfaces_deinit) struct interfaces host = {0};

@@ -71,10 +71,11 @@ static void store_duration(struct config_reader *r, const struct option_row *o, 
     if (zero_turns_off(o) && strcmp(text, "0") == 0)
         text = "0s";
     if (parse_duration_ns(text, &ns) < 0) {
-        const char *advice = parse_suggest_duration(text, min, sizeof min);
+        const char *suggestion = parse_suggest_duration(text, min, sizeof min);
 
         config_error(r, where, o->name, "\"%s\" is not a duration: write %s", text,
-                     advice ? advice : "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
+                     suggestion ? suggestion
+                                : "whole numbers with ms, s, m, h or d, like \"20s\" or \"1m30s\"");
         r->errors->timing_invalid = r->errors->timing_invalid || (o->flags & OPTION_TIMING);
     } else if (o->max != 0 && (ns < o->min * LEASE_NS_PER_MS || ns > o->max * LEASE_NS_PER_MS)) {
         format_duration(o->min * LEASE_NS_PER_MS, min, sizeof min);

@@ -52,59 +52,59 @@ static void advise_driver(const char *verb, enum device_driver driver, char *buf
              verb, module ? module : "this device's driver");
 }
 
-void config_watchdog_format_advice(const struct config *c, enum device_state state, enum device_driver driver,
+void config_watchdog_format_remedy(const struct config *c, enum device_state state, enum device_driver driver,
                                    uint32_t min_timeout_s, char *buf, size_t size)
 {
     uint32_t expiries = device_driver_expiries(driver);
     const char *module = device_driver_module(driver);
     struct lease_timing t;
-    char margin[32], driver_advice[192];
+    char margin[32], driver_remedy[192];
 
     buf[0] = '\0';
     if (state != DEVICE_TOO_SLOW && state != DEVICE_UNDESCRIBED && state != DEVICE_NO_MAGIC_CLOSE)
         return;
     if (state != DEVICE_TOO_SLOW || !find_fitting_times(c, min_timeout_s, expiries, &t)) {
-        advise_driver("Use", driver, driver_advice, sizeof driver_advice);
-        snprintf(buf, size, "%s%s", driver_advice,
+        advise_driver("Use", driver, driver_remedy, sizeof driver_remedy);
+        snprintf(buf, size, "%s%s", driver_remedy,
                  state == DEVICE_UNDESCRIBED && !module ? ". The kernel needs CONFIG_WATCHDOG_SYSFS" : "");
         return;
     }
     format_duration(t.margin_ns, margin, sizeof margin);
-    advise_driver("Or use", driver, driver_advice, sizeof driver_advice);
+    advise_driver("Or use", driver, driver_remedy, sizeof driver_remedy);
     snprintf(buf, size,
              "Set margin = \"%s\" and ttl = \"%" PRIu64 "s\" on all members, and restart their sidecars: %s "
              "may need %" PRIu64 "s for a reset. %s",
              margin, t.ttl_ns / LEASE_NS_PER_S, module ? module : "the device",
-             (uint64_t)min_timeout_s * expiries, driver_advice);
+             (uint64_t)min_timeout_s * expiries, driver_remedy);
 }
 
-void config_watchdog_probe(const struct config *c, struct config_watchdog_verdict *ret)
+void config_watchdog_probe(const struct config *c, struct problem *ret)
 {
     const struct feed_lease lease = config_watchdog_lease_times(&c->timing);
     struct device_facts facts;
 
-    *ret = (struct config_watchdog_verdict){0};
+    *ret = (struct problem){0};
     if (!config_enables_watchdog(c))
         return;
     enum device_state state = device_probe(c->watchdog_device, c->run_dir, &lease, &facts);
 
     if (state == DEVICE_DENIED)
         return;
-    snprintf(ret->fault, sizeof ret->fault, "%s", device_state_text(state));
-    config_watchdog_format_advice(c, state, facts.driver, facts.times.min_timeout_s, ret->advice,
-                                  sizeof ret->advice);
+    snprintf(ret->reason, sizeof ret->reason, "%s", device_state_text(state));
+    config_watchdog_format_remedy(c, state, facts.driver, facts.times.min_timeout_s, ret->remedy,
+                                  sizeof ret->remedy);
 }
 
 void config_watchdog_check(const struct config *c, struct config_errors *e)
 {
-    struct config_watchdog_verdict w;
+    struct problem w;
 
     config_watchdog_probe(c, &w);
-    bool needed = config_requires_watchdog(c), is_error = needed && w.advice[0];
+    bool needed = config_requires_watchdog(c), is_error = needed && w.remedy[0];
 
-    if (w.fault[0])
+    if (w.reason[0])
         config_errors_add(e, is_error ? CONFIG_NONFATAL : CONFIG_WARNING,
                           "%s: %swatchdog: %s cannot be used: %s. A sidecar that starts now %s%s%s", c->file,
-                          is_error ? "" : "warning: ", c->watchdog_device, w.fault,
-                          needed ? "does not lead" : "leads without it", w.advice[0] ? ". " : "", w.advice);
+                          is_error ? "" : "warning: ", c->watchdog_device, w.reason,
+                          needed ? "does not lead" : "leads without it", w.remedy[0] ? ". " : "", w.remedy);
 }

@@ -2,14 +2,13 @@
 /* Does this host's watchdog fit the configured times? If not, which times or which driver would? */
 #include "config/config.h"
 #include "guardian/device.h"
+#include "util/problem.h"
 
-struct config_watchdog_verdict {
-    char fault[CONFIG_TEXT_MAX];    /* why it cannot be used; empty: it can, or none is configured */
-    char advice[CONFIG_ADVICE_MAX]; /* the times or the driver that would fit; empty: none helps */
-};
-
-/* Reads sysfs, and does not open the device. Ignores faults that depend on the calling user. */
-void config_watchdog_probe(const struct config *config, struct config_watchdog_verdict *ret);
+/*
+ * Says why the watchdog cannot be used. The remedy is empty if no other times and no other driver would help.
+ * Reads sysfs, and does not open the device. Ignores faults that depend on the calling user.
+ */
+void config_watchdog_probe(const struct config *config, struct problem *ret);
 
 /* For --check-config. Adds a non-fatal error if a required device does not fit, else a warning. */
 void config_watchdog_check(const struct config *config, struct config_errors *errors);
@@ -18,5 +17,5 @@ void config_watchdog_check(const struct config *config, struct config_errors *er
 struct feed_lease config_watchdog_lease_times(const struct lease_timing *timing);
 
 /* Empty, unless @state calls for other times or another driver. @min_timeout_s is that of the device. */
-void config_watchdog_format_advice(const struct config *config, enum device_state state,
+void config_watchdog_format_remedy(const struct config *config, enum device_state state,
                                    enum device_driver driver, uint32_t min_timeout_s, char *buf, size_t size);

@@ -41,7 +41,7 @@
 static struct sync_record load_sync_record(const struct config *c)
 {
     struct sync_record record;
-    struct sync_problem ignored;
+    struct problem ignored;
 
     if (c->sync.count == 0 || local_load_record(c->state_dir, &record, &ignored) != SYNC_OK)
         return (struct sync_record){0};

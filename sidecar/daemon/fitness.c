@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/link/answer.h"
 #include "util/log.h"
 #include "util/utf8.h"
@@ -13,10 +13,10 @@
 #define START_CHECK_WAIT_NS LEASE_NS_PER_S /* a start check that hangs proves nothing */
 
 /* The reason is empty if there is none. */
-static const struct start_problem *first_start_problem(const struct fitness *f)
+static const struct problem *first_start_problem(const struct fitness *f)
 {
-    static const struct start_problem package = {"a package manager has stopped it here, and still runs",
-                                                 "let that finish"};
+    static const struct problem package = {"a package manager has stopped it here, and still runs",
+                                           "let that finish"};
 
     if (f->package_unfinished)
         return &package;
@@ -60,7 +60,7 @@ static bool is_fit(const struct node *n)
 static bool cannot_start(const struct node *n)
 {
     const struct fitness *f = &n->fitness;
-    const struct start_problem *problem = first_start_problem(f);
+    const struct problem *problem = first_start_problem(f);
 
     return !is_fit(n) && ((f->endpoint_checked && !f->endpoint_reachable) || f->watchdog_missing ||
                           (problem->reason[0] && problem != &f->tracked_problem && !n->packages.restarts));
@@ -97,7 +97,7 @@ void fitness_report_if_changed(struct node *n)
 
 static void log_start_problem(const struct node *n)
 {
-    const struct start_problem *problem = first_start_problem(&n->fitness);
+    const struct problem *problem = first_start_problem(&n->fitness);
 
     if (!problem->reason[0])
         log_info("startable", "The controller can start on this host again", NULL,
@@ -119,10 +119,10 @@ static void update_read_only(struct node *n)
 
     if (read_only == (f->node_problem.reason[0] != '\0'))
         return;
-    f->node_problem = (struct start_problem){0};
+    f->node_problem = (struct problem){0};
     if (read_only)
-        start_problem_set(&f->node_problem, "read_only is on at its database node, %.120s\n%s",
-                          config_controller_endpoint(n->config), advice_for(ER_OPTION_PREVENTS_STATEMENT));
+        problem_set(&f->node_problem, "read_only is on at its database node, %.120s\n%s",
+                    config_controller_endpoint(n->config), remedy_for(ER_OPTION_PREVENTS_STATEMENT));
     if (!f->start_problem.reason[0])
         log_start_problem(n);
     report_fitness(n);
@@ -175,7 +175,7 @@ void fitness_update_endpoint(struct node *n)
 void fitness_update_floating_ips(struct node *n)
 {
     struct fitness *f = &n->fitness;
-    const struct start_problem *problem = &n->floating_ips.report.problem;
+    const struct problem *problem = &n->floating_ips.report.problem;
 
     if (strcmp(problem->reason, f->address_problem.reason) == 0) {
         fitness_report_if_changed(n);
@@ -312,7 +312,7 @@ static void on_precheck(void *userdata)
 static void run_start_check(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
-    struct start_problem problem = {0};
+    struct problem problem = {0};
     struct member_setting extra_hooks;
 
     pthread_mutex_lock(&n->config_lock);
@@ -332,14 +332,14 @@ static void on_start_check(void *userdata)
     struct node *n = userdata;
     struct fitness *f = &n->fitness;
     struct poller_result result;
-    struct start_problem problem = {0};
+    struct problem problem = {0};
 
     if (!poller_take_result(f->start_poller, &result))
         return;
     pthread_mutex_lock(&n->config_lock);
     f->extra_hooks = f->listed_extra_hooks;
     pthread_mutex_unlock(&n->config_lock);
-    start_problem_set(&problem, "%s", result.text);
+    problem_set(&problem, "%s", result.text);
     utf8_sanitise(problem.reason);
     utf8_sanitise(problem.remedy);
     f->start_wait_end_ns = 0;

@@ -21,12 +21,12 @@ struct fitness {
     bool reported_fit, reported_address_lost, reported_upgrading; /* as last reported to the core */
 
     struct poller *start_poller;
-    struct start_check start_check;       /* belongs to that poller */
-    uint64_t start_wait_end_ns;           /* its first result is awaited until then; 0: no longer */
-    struct start_problem start_problem;   /* its last result */
-    struct start_problem node_problem;    /* the controller's database node has read_only on */
-    struct start_problem address_problem; /* a floating IP does not work here */
-    struct start_problem tracked_problem; /* a tracked unit is down */
+    struct start_check start_check; /* belongs to that poller */
+    uint64_t start_wait_end_ns;     /* its first result is awaited until then; 0: no longer */
+    struct problem start_problem;   /* its last result */
+    struct problem node_problem;    /* the controller's database node has read_only on */
+    struct problem address_problem; /* a floating IP does not work here */
+    struct problem tracked_problem; /* a tracked unit is down */
 
     /* That poller also lists the extra hooks. It passes them on under config_lock. */
     struct member_setting extra_hooks, listed_extra_hooks;

@@ -49,10 +49,10 @@ void floating_ips_reload(struct node *n)
     int r = f->keeper ? 0 : start_keeper(n);
 
     if (r < 0) {
-        start_problem_set(&f->report.problem,
-                          "the thread for the floating IPs cannot start: %s\n"
-                          "check the limit on processes, and restart the sidecar",
-                          strerror(-r));
+        problem_set(&f->report.problem,
+                    "the thread for the floating IPs cannot start: %s\n"
+                    "check the limit on processes, and restart the sidecar",
+                    strerror(-r));
         eventfd_write(f->fd, 1);
     }
     give_order(n, f->order.task);

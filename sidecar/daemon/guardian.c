@@ -263,9 +263,9 @@ void guardian_watchdog_status(const struct node *n, struct view_watchdog *ret)
     snprintf(ret->device, sizeof ret->device, "%s", n->config->watchdog_device);
     snprintf(ret->fault, sizeof ret->fault, "%s", fault ? fault : "");
     snprintf(ret->fault_name, sizeof ret->fault_name, "%s", fault ? device_state_name(state) : "");
-    config_watchdog_format_advice(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
-                                  atomic_load(&page->watchdog_min_timeout_s), ret->advice,
-                                  sizeof ret->advice);
+    config_watchdog_format_remedy(n->config, state, (enum device_driver)atomic_load(&page->watchdog_driver),
+                                  atomic_load(&page->watchdog_min_timeout_s), ret->remedy,
+                                  sizeof ret->remedy);
 }
 
 void guardian_mark_stop_confirmed(struct node *n)

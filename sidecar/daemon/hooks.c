@@ -306,7 +306,7 @@ static void run_deferred_command(struct node *n)
 
 void hooks_continue(struct node *n)
 {
-    const struct start_problem *problem = &n->floating_ips.report.problem;
+    const struct problem *problem = &n->floating_ips.report.problem;
 
     if (n->hooks.waiting_stop_id != 0)
         queue_result(n, n->hooks.waiting_stop_id, HOOK_STOPPED);

@@ -91,17 +91,17 @@ static int read_records(struct ip_keeper *k)
 /* Returns false. */
 static bool fail(struct ip_keeper *k, const struct address *address, const char *what, int error)
 {
-    start_problem_set(&k->report.problem,
-                      "the floating IP %s cannot be %s: %s\nsee ip address show, and the kernel log",
-                      ADDRESS_TEXT(address), what, strerror(-error));
+    problem_set(&k->report.problem,
+                "the floating IP %s cannot be %s: %s\nsee ip address show, and the kernel log",
+                ADDRESS_TEXT(address), what, strerror(-error));
     return false;
 }
 
 /* Returns false. */
 static bool fail_record(struct ip_keeper *k, const struct address *address, int error)
 {
-    start_problem_set(&k->report.problem, "the floating IP %s cannot be recorded in run_dir: %s\nrepair %s",
-                      ADDRESS_TEXT(address), strerror(-error), k->run_dir);
+    problem_set(&k->report.problem, "the floating IP %s cannot be recorded in run_dir: %s\nrepair %s",
+                ADDRESS_TEXT(address), strerror(-error), k->run_dir);
     return false;
 }
 
@@ -317,10 +317,10 @@ static bool has_rights(struct ip_keeper *k)
     if (k->announce_fd < 0)
         k->announce_fd = interfaces_may_change() ? neighbour_open() : -EPERM;
     if (k->announce_fd < 0)
-        start_problem_set(&k->report.problem,
-                          "the sidecar may not add and announce a floating IP: %s\n"
-                          "it needs CAP_NET_ADMIN and CAP_NET_RAW: run galera-lease enable, then restart it",
-                          strerror(-k->announce_fd));
+        problem_set(&k->report.problem,
+                    "the sidecar may not add and announce a floating IP: %s\n"
+                    "it needs CAP_NET_ADMIN and CAP_NET_RAW: run galera-lease enable, then restart it",
+                    strerror(-k->announce_fd));
     return k->announce_fd >= 0;
 }
 
@@ -352,10 +352,10 @@ static void run_pass(struct ip_keeper *k)
     if (r == 0)
         r = interfaces_read(&host);
     if (r < 0)
-        start_problem_set(&report->problem,
-                          "this host's addresses cannot be read: %s\n"
-                          "check the sidecar's limits on memory and open files",
-                          strerror(-r));
+        problem_set(&report->problem,
+                    "this host's addresses cannot be read: %s\n"
+                    "check the sidecar's limits on memory and open files",
+                    strerror(-r));
     for (size_t i = 0; i < k->order.ips.count; i++) {
         struct ip_keeper_address *a = &report->addresses[report->count++];
 

@@ -25,7 +25,7 @@ struct ip_keeper_report {
     uint32_t order_id;
     bool done; /* all addresses are added and announced, or all are removed */
     bool lost; /* it cannot restore an address that it had */
-    struct start_problem problem;
+    struct problem problem;
     struct ip_keeper_address {
         struct address address;
         char interface[IF_NAMESIZE]; /* empty: none fits */

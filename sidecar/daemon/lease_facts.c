@@ -97,7 +97,7 @@ void lease_facts_make_report(struct node *n)
                                           .runs = true,
                                           .leads = v->role == LEASE_LEADER,
                                           .reason = v->details.why_not[0] ? v->details.why_not : NULL,
-                                          .action = v->details.action[0] ? v->details.action : NULL}};
+                                          .remedy = v->details.remedy[0] ? v->details.remedy : NULL}};
     const struct rows_member *read = client_members(n->client, &facts.member_count);
 
     memcpy(members, read, facts.member_count * sizeof *read);

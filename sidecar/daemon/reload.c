@@ -46,8 +46,8 @@ struct reload {
     /* owned by the thread while it reads */
     struct config loaded;
     struct config_errors errors;
-    struct start_problem address_problem; /* of its floating IPs */
-    bool refused;                         /* see CONFIG_REFUSED_FILE */
+    struct problem address_problem; /* of its floating IPs */
+    bool refused;                   /* see CONFIG_REFUSED_FILE */
 
     struct view_reload status;
 };
@@ -74,7 +74,7 @@ static void *read_file(void *userdata)
     r->refused = unlink(FSIO_PATH(r->config->run_dir, CONFIG_REFUSED_FILE)) == 0;
     config_load(r->config->file, hook_verify, &r->loaded, &r->errors);
     prepare_for(r, &r->loaded);
-    r->address_problem = (struct start_problem){0};
+    r->address_problem = (struct problem){0};
     config_find_floating_ip_problem(&r->loaded, &r->address_problem);
     eventfd_write(r->fd, 1);
     return NULL;

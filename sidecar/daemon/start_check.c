@@ -30,7 +30,7 @@ static bool seems_writable(const char *directory)
 }
 
 /* Only a write is proof: root has reserved blocks, and some file systems only estimate their free space. */
-static bool test_write_fails(const char *option, const char *directory, struct start_problem *ret)
+static bool test_write_fails(const char *option, const char *directory, struct problem *ret)
 {
     static const char text[STATE_TEXT_MAX] = "galera-lease tests whether it can write here\n";
     const char *path = FSIO_PATH(directory, "probe");
@@ -40,22 +40,22 @@ static bool test_write_fails(const char *option, const char *directory, struct s
     switch (-r) {
     case ENOSPC:
     case EDQUOT:
-        return start_problem_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
+        return problem_set(ret, "%s %s is full\nfree some space in %s", option, directory, directory);
     case EROFS:
-        return start_problem_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
-                                 option, directory);
+        return problem_set(ret, "%s %s is read-only\nfind the cause in the kernel log, then remount it",
+                           option, directory);
     case EACCES:
     case EPERM:
     case ENOENT:
     case EIO:
-        return start_problem_set(ret, "%s %s cannot be written: %s\nrepair that directory", option, directory,
-                                 strerror(-r));
+        return problem_set(ret, "%s %s cannot be written: %s\nrepair that directory", option, directory,
+                           strerror(-r));
     default: return false;
     }
 }
 
 /* R8: the epoch is saved before each start. Only a failed save shows a quota or a broken disk. */
-static bool state_dir_broken(struct start_check *s, const struct config *c, struct start_problem *ret)
+static bool state_dir_broken(struct start_check *s, const struct config *c, struct problem *ret)
 {
     if (!atomic_exchange(&s->save_failed, false) && seems_writable(c->state_dir))
         return false;
@@ -65,7 +65,7 @@ static bool state_dir_broken(struct start_check *s, const struct config *c, stru
     return true;
 }
 
-static bool run_dir_broken(const struct config *c, struct start_problem *ret)
+static bool run_dir_broken(const struct config *c, struct problem *ret)
 {
     return !seems_writable(c->run_dir) && test_write_fails("run_dir", c->run_dir, ret);
 }
@@ -81,18 +81,18 @@ static bool has_process_record(const struct config *c)
 
 /* ---------------------------------------------------------------- programs */
 
-static bool log_unwritable(const char *path, struct start_problem *ret)
+static bool log_unwritable(const char *path, struct problem *ret)
 {
     int r = fsio_check_writable(path);
 
-    return r < 0 && start_problem_set(ret,
-                                      "the controller's log %s cannot be written: %s\n"
-                                      "move it away, or repair its directory",
-                                      path, strerror(-r));
+    return r < 0 && problem_set(ret,
+                                "the controller's log %s cannot be written: %s\n"
+                                "move it away, or repair its directory",
+                                path, strerror(-r));
 }
 
 /* As in hooks/process: process.conf replaces the command, and only a shell understands other characters. */
-static bool command_would_fail(const struct config *c, struct start_problem *ret)
+static bool command_would_fail(const struct config *c, struct problem *ret)
 {
     const char *line = c->controller_command + strspn(c->controller_command, " \t");
     size_t length = strspn(line, SHELL_SAFE_CHARS);
@@ -108,14 +108,14 @@ static bool command_would_fail(const struct config *c, struct start_problem *ret
     snprintf(program, sizeof program, "%.*s", (int)length, line);
     const char *fault = executable_find_problem(program);
 
-    return fault && start_problem_set(ret,
-                                      "controller_command runs %s, which %s\n"
-                                      "install %s on this host, and make it executable",
-                                      program, fault, program);
+    return fault && problem_set(ret,
+                                "controller_command runs %s, which %s\n"
+                                "install %s on this host, and make it executable",
+                                program, fault, program);
 }
 
 /* A custom hook may mount, install or unmask what it starts. So only shipped hooks get further checks. */
-bool start_check_fails(struct start_check *s, const struct config *c, struct start_problem *ret)
+bool start_check_fails(struct start_check *s, const struct config *c, struct problem *ret)
 {
     if (state_dir_broken(s, c, ret) || hook_promote_would_fail(c->promote, s->extra_hooks, ret))
         return true;

@@ -18,5 +18,5 @@ struct start_check {
 };
 
 /* True: the controller cannot start. */
-bool start_check_fails(struct start_check *check, const struct config *config, struct start_problem *ret);
+bool start_check_fails(struct start_check *check, const struct config *config, struct problem *ret);
 void start_check_deinit(struct start_check *check);

@@ -107,7 +107,7 @@ static void collect_details(struct node *n, struct view_details *d)
     d->takeover_ns = lease_takeover_ns(l);
     d->guardian_pid = n->guardian.process.pid;
     utf8_copy(d->why_not, sizeof d->why_not, why_not_reason(n, text, sizeof text));
-    utf8_copy(d->action, sizeof d->action, why_not_action(n, text, sizeof text));
+    utf8_copy(d->remedy, sizeof d->remedy, why_not_remedy(n, text, sizeof text));
     utf8_copy(d->health_text, sizeof d->health_text, n->monitors.last_health.text);
     utf8_copy(d->drift, sizeof d->drift, n->monitors.drift_list);
     utf8_copy(d->last_error, sizeof d->last_error, n->errors.last);

@@ -62,12 +62,11 @@ void tracking_take_report(struct node *n)
     t->down = r->state != TRACK_UP && grace_ns == 0;
     if (r->state != TRACK_UP && !t->down)
         loop_set_timer(n->loop, NODE_TIMER_TRACKING, grace_ns, t->on_change, n);
-    t->problem = (struct start_problem){0};
+    t->problem = (struct problem){0};
     if (t->down || r->state == TRACK_RESTARTING) /* a unit that reloads still serves */
-        start_problem_set(
-            &t->problem,
-            "the tracked unit %s %s\nsee systemctl status %s, and start it: galera-lease never does", r->unit,
-            r->how, r->unit);
+        problem_set(&t->problem,
+                    "the tracked unit %s %s\nsee systemctl status %s, and start it: galera-lease never does",
+                    r->unit, r->how, r->unit);
     if (t->down != was_down)
         log_change(n);
 }

@@ -6,7 +6,7 @@
  */
 #include "systemd/track.h"
 #include "util/loop.h"
-#include "util/start_problem.h"
+#include "util/problem.h"
 
 struct node;
 
@@ -14,10 +14,10 @@ struct tracking {
     int fds[2]; /* ours, and the thread's */
     loop_fn on_change;
     struct track_report report;
-    uint64_t since_ns;            /* when they were last up; 0: they are */
-    bool unchecked;               /* no report has come yet */
-    bool down;                    /* a leader must hand over */
-    struct start_problem problem; /* why this member is not elected */
+    uint64_t since_ns;      /* when they were last up; 0: they are */
+    bool unchecked;         /* no report has come yet */
+    bool down;              /* a leader must hand over */
+    struct problem problem; /* why this member is not elected */
 };
 
 /* @on_change must call tracking_take_report(). 0 or -errno. */

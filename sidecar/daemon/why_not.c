@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "daemon/node.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "report/stop_text.h"
 #include "db/report/files_summary.h"
 #include "util/format.h"
@@ -147,29 +147,29 @@ static bool is_waiting_for_long_ttl(const struct lease *l)
     return waits && unchanged_ns > ttl_ns && left_ns > 2 * ttl_ns;
 }
 
-const char *why_not_action(const struct node *n, char *buf, size_t size)
+const char *why_not_remedy(const struct node *n, char *buf, size_t size)
 {
-    const char *advice = client_unusable_advice(n->client);
+    const char *remedy = client_unusable_remedy(n->client);
     enum lease_status status = lease_status(&n->lease);
 
-    if (!advice && (status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT ||
+    if (!remedy && (status == LEASE_STATUS_ROW_UNREAD || status == LEASE_STATUS_DATABASE_SILENT ||
                     (status == LEASE_STATUS_UNFIT && client_unreachable_reason(n->client))))
-        advice = advice_for(n->errors.database_code);
+        remedy = remedy_for(n->errors.database_code);
 
-    if (!advice && is_waiting_for_long_ttl(&n->lease))
-        return "wait; or " ADVICE_RELEASE;
+    if (!remedy && is_waiting_for_long_ttl(&n->lease))
+        return "wait; or " REMEDY_RELEASE;
     if (n->lease.role == LEASE_LEADER || status == LEASE_STATUS_HELD)
         return "";
-    if (advice)
-        return advice;
+    if (remedy)
+        return remedy;
     if (status == LEASE_STATUS_UNFIT && fitness_remedy(n))
         return fitness_remedy(n);
     if (status == LEASE_STATUS_NO_SYNC)
-        return FILES_SUMMARY_JOIN_ADVICE;
+        return FILES_SUMMARY_JOIN_REMEDY;
     if (status == LEASE_STATUS_STOPPED)
-        return STOP_TEXT_START_ADVICE;
+        return STOP_TEXT_START_REMEDY;
     if (status == LEASE_STATUS_RETIRED)
-        return stop_text_retired_advice(&n->lease.row, buf, size);
+        return stop_text_retired_remedy(&n->lease.row, buf, size);
     return check_hook_misbehaves(n)
                ? "run the check hook by hand (galera-lease check --hooks), and fix what it reports"
                : "";

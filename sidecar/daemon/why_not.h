@@ -11,5 +11,5 @@ enum rows_reason why_not_code(const struct node *node);
 
 const char *why_not_reason(const struct node *node, char *buf, size_t size);
 
-/* The first thing to do about it; "": nothing, or the reason already has the advice. */
-const char *why_not_action(const struct node *node, char *buf, size_t size);
+/* The first thing to do about it; "": nothing, or the reason already has the remedy. */
+const char *why_not_remedy(const struct node *node, char *buf, size_t size);

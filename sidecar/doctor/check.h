@@ -1,10 +1,10 @@
 #pragma once
-/* Turns facts into findings, each with a reason and a fix. Pure: no clock, no file, no database. */
+/* Turns facts into findings, each with a reason and a remedy. Pure: no clock, no file, no database. */
 #include "doctor/facts.h"
 #include "doctor/findings.h"
 #include "report/lease_report.h"
 
-#define DOCTOR_INIT_ADVICE "run galera-lease init with this configuration"
+#define DOCTOR_INIT_REMEDY "run galera-lease init with this configuration"
 
 /*
  * Adds the findings of the lease's report that have @topic, but none about the member @except, which may be

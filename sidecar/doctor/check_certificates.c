@@ -7,7 +7,7 @@
 #define EXPIRY_WARNING_S (INT64_C(14) * 86400)
 
 static const struct {
-    const char *name, *effect, *fix;
+    const char *name, *effect, *remedy;
 } texts_by_use[] = {
     [CERTIFICATE_SERVER] = {"the server's certificate", "no sidecar can connect to that server through TLS",
                             "replace the files that ssl_cert and ssl_key of that server name, then run "
@@ -34,8 +34,8 @@ static void check_expiry(const struct doctor_certificate *c, int64_t now, struct
     if (c->expires_s - now > EXPIRY_WARNING_S)
         return;
     format_utc((time_t)c->expires_s, "%F %R UTC", date);
-    findings_add(f, FINDING_WARN, "certificate", c->path, texts_by_use[c->use].fix, "%s%s%s %s on %s: %s%s",
-                 texts_by_use[c->use].name, c->subject[0] ? " " : "", c->subject,
+    findings_add(f, FINDING_WARN, "certificate", c->path, texts_by_use[c->use].remedy,
+                 "%s%s%s %s on %s: %s%s", texts_by_use[c->use].name, c->subject[0] ? " " : "", c->subject,
                  c->expires_s > now ? "expires" : "expired", date, c->expires_s > now ? "after that, " : "",
                  texts_by_use[c->use].effect);
 }

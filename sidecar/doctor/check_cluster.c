@@ -49,7 +49,7 @@ static bool more_servers_than_view_size(const struct doctor_facts *facts, const 
 static bool check_single_component(const struct doctor_facts *facts, const struct doctor_node *first,
                                    struct findings *f)
 {
-    static const char fix[] =
+    static const char remedy[] =
         "check again in half a minute, while no DDL runs: a node that was frozen or cut off may not know "
         "yet. If the result is the same, the cluster was bootstrapped twice. Choose the side whose writes "
         "may be lost, and stop mariadbd there at once (no kill -9: it would come up as Primary again). "
@@ -63,14 +63,14 @@ static bool check_single_component(const struct doctor_facts *facts, const struc
         if (!same_cluster_uuid(first, n) || !both_steady(&first->view, &n->view) ||
             same_view(&first->view, &n->view))
             continue;
-        findings_add(f, FINDING_FAIL, "cluster", n->endpoint, fix,
+        findings_add(f, FINDING_FAIL, "cluster", n->endpoint, remedy,
                      "it is Primary in a component of %" PRIu64 " node(s) (change %" PRIu64
                      "), and %s in another, of %" PRIu64 " (change %" PRIu64 "): each may have a leader",
                      n->view.size, n->view.conf_id, first->endpoint, first->view.size, first->view.conf_id);
         single = false;
     }
     if (single && more_servers_than_view_size(facts, first)) {
-        findings_add(f, FINDING_FAIL, "cluster", NULL, fix,
+        findings_add(f, FINDING_FAIL, "cluster", NULL, remedy,
                      "more servers say that they are Primary than the %" PRIu64
                      " node(s) of their component: there are two components, and each may have a leader",
                      first->view.size);
@@ -118,7 +118,7 @@ static bool is_listed_before(const struct doctor_facts *facts, const struct doct
 static void check_weights(const struct doctor_facts *facts, const struct doctor_node *first,
                           struct findings *f)
 {
-    static const char fix[] =
+    static const char remedy[] =
         "set pc.weight in wsrep_provider_options so that each node has less than half of "
         "the sum, for example 1 on every node";
     uint64_t total, weight, unseen_nodes = first->view.size;
@@ -134,7 +134,7 @@ static void check_weights(const struct doctor_facts *facts, const struct doctor_
         unseen_nodes = sub_u64(unseen_nodes, 1);
         unseen_weight = sub_u64(unseen_weight, weight);
         if (2 * weight >= total)
-            findings_add(f, FINDING_WARN, "quorum", n->endpoint, fix,
+            findings_add(f, FINDING_WARN, "quorum", n->endpoint, remedy,
                          "this node alone carries the quorum (pc.weight %" PRIu64 " of %" PRIu64
                          "): if it fails, the controller is stopped everywhere",
                          weight, total);
@@ -144,7 +144,7 @@ static void check_weights(const struct doctor_facts *facts, const struct doctor_
     uint64_t heaviest_min = (unseen_weight + unseen_nodes - 1) / unseen_nodes;
 
     if (2 * heaviest_min >= total)
-        findings_add(f, FINDING_WARN, "quorum", NULL, fix,
+        findings_add(f, FINDING_WARN, "quorum", NULL, remedy,
                      "a node that this host does not reach alone carries the quorum (pc.weight %" PRIu64
                      " or more of %" PRIu64 "): if it fails, the controller is stopped everywhere",
                      heaviest_min, total);

@@ -2,7 +2,7 @@
 #include <mysqld_error.h>
 #include <string.h>
 
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/blocking/cluster.h"
 #include "schema/schema.h"
 #include "db/sql/version.h"
@@ -15,14 +15,14 @@ static enum finding_level endpoint_problem_level(const struct doctor_facts *fact
     return doctor_any_node_usable(facts) ? FINDING_WARN : FINDING_FAIL;
 }
 
-static const char *connect_advice(const struct doctor_facts *facts, const struct doctor_node *n)
+static const char *connect_remedy(const struct doctor_facts *facts, const struct doctor_node *n)
 {
-    const char *advice = advice_for_connect(n->error);
+    const char *remedy = remedy_for_connect(n->error);
 
     if (facts->password_unknown && n->error == ER_ACCESS_DENIED_ERROR)
         return "repair password_file first: this login had no password";
 
-    return advice ? advice
+    return remedy ? remedy
                   : "check that mariadbd runs there, and that this host can reach its port or socket";
 }
 
@@ -59,7 +59,7 @@ static void check_node_state(const struct doctor_facts *facts, const struct doct
         return;
     }
     if (n->unusable_error == WORKER_ERROR_OTHER_CLUSTER && cluster_lacks_uuid(&n->server)) {
-        findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_ADVICE,
+        findings_add(f, endpoint_problem_level(facts), "cluster", n->endpoint, CLUSTER_LACKS_UUID_REMEDY,
                      CLUSTER_LACKS_UUID_TEXT);
         return;
     }
@@ -78,7 +78,7 @@ static void check_node_state(const struct doctor_facts *facts, const struct doct
         return;
     }
     if (n->server.galera && !n->server.primary)
-        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint, ADVICE_NO_QUORUM,
+        findings_add(f, endpoint_problem_level(facts), "quorum", n->endpoint, REMEDY_NO_QUORUM,
                      "it is in a component that is %s: without a quorum no member can lead through it, and "
                      "it cannot tell who leads",
                      n->server.cluster_status[0] ? n->server.cluster_status : "not Primary");
@@ -112,7 +112,7 @@ static void check_controller_endpoint(const struct doctor_facts *facts, struct f
         if (strcmp(n->endpoint, endpoint) != 0)
             continue;
         if (!n->reached && n->error == ER_ACCESS_DENIED_ERROR)
-            findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_advice(facts, n),
+            findings_add(f, FINDING_FAIL, "endpoint", endpoint, connect_remedy(facts, n),
                          "the controller of this host uses this node, and it refuses the sidecar's login. "
                          "Open connections keep working; after a restart this member is not elected");
         else if (!n->reached || (n->server.galera && !n->server.primary))
@@ -127,7 +127,7 @@ void doctor_check_endpoints(const struct doctor_facts *facts, struct findings *f
 {
     DOCTOR_FOREACH_NODE (n, facts) {
         if (!n->reached) {
-            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_advice(facts, n),
+            findings_add(f, endpoint_problem_level(facts), "endpoint", n->endpoint, connect_remedy(facts, n),
                          "a sidecar cannot use it: %s (error %u)",
                          n->error_text[0] ? n->error_text : "no answer in time", n->error);
             continue;
@@ -167,7 +167,7 @@ static void report_write_failure(const struct doctor_node *n, bool writable, str
                      "lease through it");
     else
         findings_add(f, writable ? FINDING_WARN : FINDING_FAIL, "replication", n->endpoint,
-                     advice_for(n->unusable_error),
+                     remedy_for(n->unusable_error),
                      "it answers reads, but refuses a write of the lease: %s (error %u)", n->unusable_reason,
                      n->unusable_error);
 }

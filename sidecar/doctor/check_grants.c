@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "db/sql/action.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/sql/version.h"
 #include "doctor/check.h"
 #include "schema/grants.h"
@@ -123,7 +123,7 @@ static size_t check_missing_grants(const struct doctor_facts *facts, struct find
         count += add_if_missing(d, &sync_grants[i], missing);
     if (count > 0)
         findings_add(f, FINDING_FAIL, "rights", NULL,
-                     DOCTOR_INIT_ADVICE
+                     DOCTOR_INIT_REMEDY
                      ": it grants the role galera_lease_sidecar, and adds the role's missing rights",
                      "the account lacks %zu right(s): %s", count, missing);
     return count;
@@ -178,7 +178,7 @@ static void check_hourly_limits(const struct doctor_database *d, struct findings
             const char *at = strstr(d->grants[i], " ON *.* TO ") ? strstr(d->grants[i], limits[l]) : NULL;
 
             if (at)
-                findings_add(f, FINDING_FAIL, "rights", NULL, advice_for(ER_USER_LIMIT_REACHED),
+                findings_add(f, FINDING_FAIL, "rights", NULL, remedy_for(ER_USER_LIMIT_REACHED),
                              "the account has a limit, %.*s: once it is used up, no member leads for the "
                              "rest of the hour",
                              (int)(strlen(limits[l]) + strspn(at + strlen(limits[l]), "0123456789")), at);
@@ -199,9 +199,9 @@ void doctor_check_grants(const struct doctor_facts *facts, struct findings *f)
     check_hourly_limits(d, f);
     if (has_sidecar_role(d) && d->role[0] == '\0') {
         findings_add(f, FINDING_FAIL, "rights", NULL,
-                     d->server.server == SERVER_MARIADB ? DOCTOR_INIT_ADVICE
+                     d->server.server == SERVER_MARIADB ? DOCTOR_INIT_REMEDY
                          ", or SET DEFAULT ROLE galera_lease_sidecar FOR the account"
-                                                        : DOCTOR_INIT_ADVICE,
+                                                        : DOCTOR_INIT_REMEDY,
                      "the account has the role galera_lease_sidecar, but not as its default: the role's "
                      "rights do not apply");
         return;

@@ -5,7 +5,7 @@
 #include "doctor/check.h"
 #include "util/format.h"
 
-#define RESTART_ADVICE "restart it: on a follower at once, on the leader after galera-lease switchover"
+#define RESTART_REMEDY "restart it: on a follower at once, on the leader after galera-lease switchover"
 
 static void check_executables(const struct doctor_facts *facts, struct findings *f)
 {
@@ -75,7 +75,7 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
             "find out which commits were lost, then run galera-lease alarm ack --lease NAME --reason TEXT",
             "the epoch in the database went back: commits were lost");
     if (h->old_build)
-        findings_add(f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
+        findings_add(f, FINDING_WARN, "sidecar", NULL, RESTART_REMEDY,
                      "another build is installed: this sidecar runs the old one until it is restarted");
     if (h->changes.need_reload[0])
         findings_add(
@@ -83,7 +83,7 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
             "the configuration has changed, but the sidecar has not reloaded it: %s", h->changes.need_reload);
     if (h->changes.need_restart[0])
         findings_add(
-            f, FINDING_WARN, "sidecar", NULL, RESTART_ADVICE,
+            f, FINDING_WARN, "sidecar", NULL, RESTART_REMEDY,
             "the configuration has changed, but the sidecar keeps the old value until it is restarted: %s",
             h->changes.need_restart);
     if (!h->guardian_up)

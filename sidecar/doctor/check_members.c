@@ -13,18 +13,18 @@ static bool is_alive(const struct doctor_facts *facts, const struct rows_member 
 static void check_own_name_is_unique(const struct doctor_facts *facts, const struct rows_member *m,
                                      struct findings *f)
 {
-    static const char fix[] = "give each host its own name: member = \"...\"";
+    static const char remedy[] = "give each host its own name: member = \"...\"";
     const struct config *c = facts->config;
 
     if (!is_alive(facts, m) || m->pace == ROWS_PACE_UNKNOWN)
         return;
     if (strcmp(m->address, c->address) != 0)
-        findings_add(f, FINDING_FAIL, "members", m->member.name, fix,
+        findings_add(f, FINDING_FAIL, "members", m->member.name, remedy,
                      "a live sidecar with another address uses this member's name (\"%s\", here \"%s\"): the "
                      "sidecar that starts later exits",
                      m->address, c->address);
     else if (!facts->host.sidecar_running && !facts->host.status_unknown)
-        findings_add(f, FINDING_WARN, "members", m->member.name, fix,
+        findings_add(f, FINDING_WARN, "members", m->member.name, remedy,
                      "no sidecar runs here, but this member was seen %.1f s ago: its sidecar has just "
                      "exited, or another host uses its name",
                      (double)m->seen_ms / 1e3);

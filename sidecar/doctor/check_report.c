@@ -32,7 +32,7 @@ static void make_report(const struct doctor_facts *facts, struct lease_report *r
     lease_facts_add_host(&lease, facts->config,
                          (struct local_sidecar){h->sidecar_running || h->status_unknown,
                                                 responds ? h->role : "", responds ? h->reason : "",
-                                                responds ? h->action : ""});
+                                                responds ? h->remedy : ""});
     lease_report_make(&lease, ret);
 }
 

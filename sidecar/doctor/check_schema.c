@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "schema/schema.h"
 #include "doctor/check.h"
 #include "util/macro.h"
@@ -13,7 +13,7 @@ static void check_schema_version(const struct doctor_node *n, struct findings *f
     if (n->server.schema == SCHEMA_VERSION)
         return;
     if (n->server.schema == WORKER_SCHEMA_NONE)
-        findings_add(f, FINDING_FAIL, "schema", n->endpoint, DOCTOR_INIT_ADVICE,
+        findings_add(f, FINDING_FAIL, "schema", n->endpoint, DOCTOR_INIT_REMEDY,
                      "there is no schema galera_lease, or the account may not see it");
     else
         findings_add(
@@ -42,7 +42,7 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
         if (exists)
             continue;
         missing++;
-        findings_add(f, FINDING_FAIL, "schema", names[i], DOCTOR_INIT_ADVICE,
+        findings_add(f, FINDING_FAIL, "schema", names[i], DOCTOR_INIT_REMEDY,
                      "the table is missing, or the account may not see it");
     }
     return missing;
@@ -52,14 +52,14 @@ static size_t check_tables_exist(const struct doctor_database *d, struct finding
 static size_t check_schema_objects(const struct schema_report *r, struct findings *f)
 {
     if (!r->known)
-        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, DOCTOR_INIT_ADVICE,
+        findings_add(f, FINDING_WARN_EXIT_0, "schema", NULL, DOCTOR_INIT_REMEDY,
                      "the schema is from an earlier version of galera-lease, or parts of it are missing");
     if (r->missing_count > 0)
-        findings_add(f, FINDING_FAIL, "schema", NULL, DOCTOR_INIT_ADVICE, "%u part(s) are missing: %s",
+        findings_add(f, FINDING_FAIL, "schema", NULL, DOCTOR_INIT_REMEDY, "%u part(s) are missing: %s",
                      r->missing_count, r->missing);
     if (r->outdated_count > 0)
         findings_add(f, r->older_revision ? FINDING_WARN_EXIT_0 : FINDING_WARN, "schema", NULL,
-                     DOCTOR_INIT_ADVICE, "%u part(s) are from an earlier version of galera-lease: %s",
+                     DOCTOR_INIT_REMEDY, "%u part(s) are from an earlier version of galera-lease: %s",
                      r->outdated_count, r->outdated);
     return !r->known + r->missing_count + r->outdated_count;
 }
@@ -73,7 +73,7 @@ static void check_schema_parses(const struct doctor_facts *facts, struct finding
         return;
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].reached && version_has_set_path(facts->nodes[i].server.version)) {
-            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, DOCTOR_INIT_ADVICE,
+            findings_add(f, FINDING_FAIL, "schema", facts->nodes[i].endpoint, DOCTOR_INIT_REMEDY,
                          "MariaDB %s cannot parse the function file_drift of an earlier version of "
                          "galera-lease: a member that reads through this server never takes the lease",
                          facts->nodes[i].server.version);
@@ -126,18 +126,18 @@ static void check_lease(const struct doctor_facts *facts, struct findings *f)
     uint64_t ttl_ms = doctor_ttl_ms(facts);
 
     if (d->lease_error) {
-        const char *advice = DOCTOR_INIT_ADVICE " if a part of the schema was dropped (a view, or its owner "
+        const char *remedy = DOCTOR_INIT_REMEDY " if a part of the schema was dropped (a view, or its owner "
                                                 "galera_lease_owner@localhost): init creates it again";
 
         findings_add(f, FINDING_FAIL, "lease", NULL,
-                     d->lease_error == WORKER_ERROR_MALFORMED ? advice_for(d->lease_error) : advice,
+                     d->lease_error == WORKER_ERROR_MALFORMED ? remedy_for(d->lease_error) : remedy,
                      "the lease cannot be read: %s (error %u)", d->lease_error_text, d->lease_error);
         return;
     }
     if (!doctor_knows(facts, DOCTOR_PART_LEASE))
         return;
     if (!d->lease_found) {
-        findings_add(f, FINDING_FAIL, "lease", NULL, DOCTOR_INIT_ADVICE, "there is no row for the lease %s",
+        findings_add(f, FINDING_FAIL, "lease", NULL, DOCTOR_INIT_REMEDY, "there is no row for the lease %s",
                      facts->config->name);
         return;
     }

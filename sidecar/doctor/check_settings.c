@@ -15,7 +15,7 @@
 static const struct {
     const char *name, *wanted; /* a name with a dot is a provider option */
     enum finding_level level;
-    const char *effect, *fix; /* fix NULL: set the provider option at run time */
+    const char *effect, *remedy; /* remedy NULL: set the provider option at run time */
 } wanted_settings[] = {
     {"pc.ignore_sb", "false", FINDING_FAIL,
      "both halves of a split cluster keep running, and each has a leader", NULL},
@@ -38,8 +38,8 @@ static const struct {
 
 /* Where the provider is a plugin (MariaDB 11.8), each option has a variable of its own, and the old way is
  * refused. */
-static void format_provider_fix(const struct doctor_node *n, const char *name, const char *value, char *buf,
-                                size_t size)
+static void format_provider_remedy(const struct doctor_node *n, const char *name, const char *value,
+                                   char *buf, size_t size)
 {
     char variable[64];
 
@@ -56,7 +56,7 @@ static void format_provider_fix(const struct doctor_node *n, const char *name, c
 
 static void check_setting(const struct doctor_node *n, size_t i, struct findings *f)
 {
-    char value[96] = "", fix[FINDINGS_TEXT_MAX];
+    char value[96] = "", remedy[FINDINGS_TEXT_MAX];
 
     if (n->server.server != SERVER_MARIADB && strcmp(wanted_settings[i].name, MARIADB_ONLY_SETTING) == 0)
         return;
@@ -68,9 +68,9 @@ static void check_setting(const struct doctor_node *n, size_t i, struct findings
         findings_add(f, FINDING_SKIP, "setting", n->endpoint, NULL, "%s could not be read",
                      wanted_settings[i].name);
     else if (!provider_value_equals(value, wanted_settings[i].wanted)) {
-        format_provider_fix(n, wanted_settings[i].name, wanted_settings[i].wanted, fix, sizeof fix);
+        format_provider_remedy(n, wanted_settings[i].name, wanted_settings[i].wanted, remedy, sizeof remedy);
         findings_add(f, wanted_settings[i].level, "setting", n->endpoint,
-                     wanted_settings[i].fix ? wanted_settings[i].fix : fix, "%s is %s, not %s: %s",
+                     wanted_settings[i].remedy ? wanted_settings[i].remedy : remedy, "%s is %s, not %s: %s",
                      wanted_settings[i].name, value, wanted_settings[i].wanted, wanted_settings[i].effect);
     }
 }

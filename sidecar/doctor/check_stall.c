@@ -80,7 +80,7 @@ void doctor_check_current_stall(const struct doctor_facts *facts, struct finding
         return;
     for (size_t i = 0; i < facts->node_count; i++)
         if (facts->nodes[i].freshness.stale_ms > 0)
-            findings_add(f, FINDING_WARN, "stall", facts->nodes[i].endpoint, FRESHNESS_ADVICE,
+            findings_add(f, FINDING_WARN, "stall", facts->nodes[i].endpoint, FRESHNESS_REMEDY,
                          "this node is behind: its last write of the lease is %" PRIu64 " s old",
                          facts->nodes[i].freshness.stale_ms / 1000);
 }

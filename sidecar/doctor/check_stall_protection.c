@@ -17,11 +17,11 @@
 static size_t report_at(enum finding_level level, struct findings *f, const char *where, const char *cause,
                         const char *remedy)
 {
-    const char *fix = FORMAT(
+    const char *full_remedy = FORMAT(
         FINDINGS_TEXT_MAX,
         "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT", remedy);
 
-    findings_add(f, level, "stall", where, fix, "a long write stall stops the controller: %s", cause);
+    findings_add(f, level, "stall", where, full_remedy, "a long write stall stops the controller: %s", cause);
     return 1;
 }
 
@@ -72,7 +72,7 @@ static size_t check_node_accepts_pulse(const struct doctor_node *n, struct findi
 
     return report_unprotected(
         f, n->endpoint, cause,
-        missing ? DOCTOR_INIT_ADVICE : "wait for the end of its backup or state transfer, or fix that error");
+        missing ? DOCTOR_INIT_REMEDY : "wait for the end of its backup or state transfer, or fix that error");
 }
 
 static bool in_primary_component(const struct doctor_node *n)
@@ -136,10 +136,10 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
 
     if (schema_report_is_before(&d->schema, SCHEMA_REVISION_FOR_PULSES))
         return count +
-               report_unprotected(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_ADVICE);
+               report_unprotected(f, NULL, "the schema is from an earlier version", DOCTOR_INIT_REMEDY);
     if (!d->pulse_readable)
         return count + report_unprotected(f, NULL, "the pulse table of this lease is missing or unreadable",
-                                          DOCTOR_INIT_ADVICE);
+                                          DOCTOR_INIT_REMEDY);
     for (size_t i = 0; i < facts->node_count; i++)
         count += check_node_accepts_pulse(&facts->nodes[i], f);
     return count + check_members_read_pulse(d, f);

@@ -30,7 +30,7 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
 
     if (d->lease_found && d->files.mode == FILES_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
         d->schema.revision < SCHEMA_REVISION_FOR_SYNC)
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, DOCTOR_INIT_ADVICE,
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, DOCTOR_INIT_REMEDY,
                      "the schema is too old for the option sync, so this member is not elected");
     else if (d->files.mode == FILES_UNKNOWN)
         findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
@@ -50,7 +50,7 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
         findings_add(f, FINDING_FAIL, TOPIC, NULL, "run galera-lease files seed on the host that led last",
                      "the head of the stored files is damaged or forged, so no other host can get them");
     if (s->unconfigured_paths[0])
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_ADVICE,
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_REMEDY,
                      "the lease syncs %s, but the option sync of this host lacks it", s->unconfigured_paths);
     if (s->unstored_paths[0])
         findings_add(f, FINDING_WARN, TOPIC, NULL, "run galera-lease enable --sync PATH on the leader",
@@ -89,7 +89,7 @@ static void check_disk(const struct doctor_facts *facts, struct findings *f)
 static void check_access(const struct review *review, struct findings *f)
 {
     for (enum review_topic topic = 0; topic < REVIEW_TOPICS; topic++) {
-        const struct sync_problem *p = &review->topics[topic];
+        const struct problem *p = &review->topics[topic];
 
         if (!p->reason[0] || topic == REVIEW_NO_START)
             continue;
@@ -142,7 +142,7 @@ void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
     if (facts->config->sync.count > 0)
         own_is_reported = check_this_host(facts, f);
     else if (d->row.syncs)
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_ADVICE,
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_REMEDY,
                      "the lease syncs files, but this host lacks the option sync: it cannot take over");
     else
         return;

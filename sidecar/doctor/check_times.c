@@ -127,7 +127,7 @@ static void check_timeout_ratios(const struct doctor_node *n, const struct galer
 
 /* ---- against the ttl ---- */
 
-static void format_ttl_advice(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf,
+static void format_ttl_remedy(const struct config *c, uint64_t stall_ns, uint64_t silent_ns, char *buf,
                               size_t size)
 {
     uint64_t ttl_s = doctor_ttl_needed_s(c, stall_ns);
@@ -153,7 +153,7 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
 {
     const struct lease_timing *t = &c->timing;
     uint64_t stall_ns = node_death_stall_ns(e), silent_ns = lease_timing_silence_ns(t);
-    char stall_text[192], fix[FINDINGS_TEXT_MAX];
+    char stall_text[192], remedy[FINDINGS_TEXT_MAX];
 
     snprintf(
         stall_text, sizeof stall_text,
@@ -162,8 +162,8 @@ static void check_ttl_survives_stall(const struct config *c, const char *endpoin
         FORMAT_DURATION(stall_ns), FORMAT_DURATION(e->ns[SUSPECT]), FORMAT_DURATION(e->ns[INACTIVE_CHECK]),
         FORMAT_DURATION(e->ns[RETRANS]));
     if (silent_ns < stall_ns) {
-        format_ttl_advice(c, stall_ns, silent_ns, fix, sizeof fix);
-        findings_add(f, FINDING_FAIL, TOPIC, endpoint, fix,
+        format_ttl_remedy(c, stall_ns, silent_ns, remedy, sizeof remedy);
+        findings_add(f, FINDING_FAIL, TOPIC, endpoint, remedy,
                      "%s, but ttl %s tolerates a silence of only %s: the controller is stopped each time",
                      stall_text, FORMAT_DURATION(t->ttl_ns), FORMAT_DURATION(silent_ns));
         return;

@@ -5,7 +5,7 @@
 #include "util/format.h"
 #include "util/wordlist.h"
 
-#define FIX_SIZE (UNIT_NAME_SIZE + 128)
+#define REMEDY_SIZE (UNIT_NAME_SIZE + 128)
 
 /* A disabled unit runs until it is stopped. Hooks that check only their own processes do not see it. */
 static void check_active_without_lease(const struct doctor_host *h, const struct doctor_unit *u,
@@ -14,15 +14,15 @@ static void check_active_without_lease(const struct doctor_host *h, const struct
     if (!wordlist_has("active activating reloading", u->active_state) || h->status_unknown ||
         (doctor_sidecar_responds(h) && strcmp(h->role, "follower") != 0))
         return;
-    findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl stop %s", u->name),
+    findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(REMEDY_SIZE, "systemctl stop %s", u->name),
                  "the controller's unit is %s, and this member does not lead", u->active_state);
 }
 
 /* With the drop-in of `galera-lease enable`, systemd starts the unit only for the lease. */
 static void check_gate(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    const char *fix =
-        FORMAT(FIX_SIZE, "%sgalera-lease enable --lease %s",
+    const char *remedy =
+        FORMAT(REMEDY_SIZE, "%sgalera-lease enable --lease %s",
                facts->host.old_build ? "restart the sidecar, and then: " : "", facts->config->name);
 
     if (u->needs_reload)
@@ -30,10 +30,10 @@ static void check_gate(const struct doctor_facts *facts, const struct doctor_uni
                      "systemd has not read the newest files of the controller's unit: the unit might start "
                      "without the lease");
     else if (u->outdated && facts->host.legacy_drop_in)
-        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, fix,
+        findings_add(f, FINDING_WARN_EXIT_0, "unit", u->name, remedy,
                      "its drop-in is from an earlier version: a second ExecReload= command fails under it");
     else if (u->outdated)
-        findings_add(f, FINDING_WARN, "unit", u->name, fix,
+        findings_add(f, FINDING_WARN, "unit", u->name, remedy,
                      "its drop-in no longer fits the unit or the configuration");
     else
         findings_add(f, FINDING_OK, "unit", u->name, NULL, "only galera-lease starts the controller's unit");
@@ -48,7 +48,7 @@ static bool needs_gate(const struct doctor_facts *facts)
 /* R11. Only a notice with a custom promote hook, which may fix the problem. */
 static void check_startable(const struct doctor_facts *facts, const struct doctor_unit *u, struct findings *f)
 {
-    const struct start_problem *problem = &u->start_problem;
+    const struct problem *problem = &u->start_problem;
 
     if (u->startable == STARTABLE_NO && needs_gate(facts))
         findings_add(f, FINDING_FAIL, "unit", u->name, problem->remedy,
@@ -73,7 +73,7 @@ static void check_autostart(const struct doctor_facts *facts, const struct docto
                      "its drop-in is missing: systemd may start the controller's unit on a member that does "
                      "not lead, and this member cannot start it");
     else if (wordlist_has("enabled enabled-runtime alias generated", u->file_state))
-        findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(FIX_SIZE, "systemctl disable %s", u->name),
+        findings_add(f, FINDING_FAIL, "unit", u->name, FORMAT(REMEDY_SIZE, "systemctl disable %s", u->name),
                      "the controller's unit is %s: it starts at boot, even if another member leads",
                      u->file_state);
     else
@@ -98,7 +98,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
     if (h->stopped_requirement[0])
         findings_add(
             f, FINDING_WARN, "unit", h->stopped_requirement,
-            FORMAT(FIX_SIZE, "systemctl start %s", h->stopped_requirement),
+            FORMAT(REMEDY_SIZE, "systemctl start %s", h->stopped_requirement),
             "the controller requires this service, which was stopped here: this member cannot start the "
             "controller");
     if (h->unlisted_gated_unit[0])
@@ -109,7 +109,7 @@ static void check_shape(const struct doctor_facts *facts, struct findings *f)
     if (h->units_changed)
         findings_add(
             f, FINDING_FAIL, "unit", NULL,
-            FORMAT(FIX_SIZE, "systemctl restart galera-lease@%s", facts->config->name),
+            FORMAT(REMEDY_SIZE, "systemctl restart galera-lease@%s", facts->config->name),
             "controller_unit has changed since the sidecar started: it would not stop the new units");
 }
 

@@ -1,7 +1,7 @@
 /* Names the facts that could not be read. The other checks leave them out. */
 #include "doctor/check.h"
 
-#define REPEAT_ADVICE "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
+#define REPEAT_REMEDY "run check again. If this stays, look for a lock or an overload: SHOW PROCESSLIST"
 
 static const char *const part_names[DOCTOR_PARTS] = {
     [DOCTOR_PART_CONNECTION] = "the schema, the lease and its members",
@@ -38,12 +38,12 @@ void doctor_check_unknown(const struct doctor_facts *facts, struct findings *f)
 
     DOCTOR_FOREACH_NODE (n, facts)
         if (n->unknown[0])
-            findings_add(f, FINDING_WARN, "unknown", n->endpoint, REPEAT_ADVICE,
+            findings_add(f, FINDING_WARN, "unknown", n->endpoint, REPEAT_REMEDY,
                          "a query failed, so this node's settings and state are not fully checked: %s",
                          n->unknown);
     for (enum doctor_part part = 0; part < DOCTOR_PARTS; part++)
         if (d->unknown[part][0])
-            findings_add(f, FINDING_WARN, "unknown", d->endpoint, REPEAT_ADVICE, "cannot read %s: %s",
+            findings_add(f, FINDING_WARN, "unknown", d->endpoint, REPEAT_REMEDY, "cannot read %s: %s",
                          part_names[part], d->unknown[part]);
     check_local_files(facts, f);
 }

@@ -35,9 +35,9 @@ static void read_status(struct doctor_facts *facts)
     h->units_changed = s.names_units && strcmp(s.units, c->controller_unit) != 0;
     utf8_copy(h->role, sizeof h->role, s.role);
     utf8_copy(h->reason, sizeof h->reason, s.why_not);
-    utf8_copy(h->action, sizeof h->action, s.action);
-    utf8_copy(h->watchdog.fault, sizeof h->watchdog.fault, s.watchdog_fault);
-    utf8_copy(h->watchdog.advice, sizeof h->watchdog.advice, s.watchdog_advice);
+    utf8_copy(h->remedy, sizeof h->remedy, s.remedy);
+    utf8_copy(h->watchdog.reason, sizeof h->watchdog.reason, s.watchdog_fault);
+    utf8_copy(h->watchdog.remedy, sizeof h->watchdog.remedy, s.watchdog_remedy);
     utf8_copy(h->health_error, sizeof h->health_error, s.health_error);
     if (s.exists && !config_running_compare(c, &h->changes)) /* then only a reload shows what has changed */
         utf8_copy(h->changes.need_restart, sizeof h->changes.need_restart, s.waits_for_restart);

@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "db/blocking/blocking.h"
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/sql/node_sql.h"
 #include "db/sql/pulse.h"
 #include "db/blocking/report_read.h"
@@ -143,7 +143,7 @@ static void probe_replication(const struct doctor_login *l, struct doctor_node *
                error.error == ER_LOCK_DEADLOCK) {
         }
     if (error.error != WORKER_ERROR_NOT_REPLICATED && error.error != WORKER_ERROR_ENGINE &&
-        error.error != WORKER_ERROR_OTHER_CLUSTER && !advice_for(error.error)) {
+        error.error != WORKER_ERROR_OTHER_CLUSTER && !remedy_for(error.error)) {
         if (error.error != 0)
             set_unknown(n, &error);
         return;

@@ -27,7 +27,7 @@ static void append_path(char list[DOCTOR_TEXT_MAX], const char *path)
 
 static enum sync_result collect_access(struct store *store, const struct config *c,
                                        const struct manifest *head, struct review *ret,
-                                       struct sync_problem *problem)
+                                       struct problem *problem)
 {
     static struct config_sync settings;
     char old_reader[LEASE_NAME_MAX + 1];
@@ -40,7 +40,7 @@ static enum sync_result collect_access(struct store *store, const struct config 
 
 /* Reads the list of the files, and none of their contents. The workers report a damaged list. */
 static enum sync_result compare_paths(struct store *store, const struct config *c, struct doctor_sync *s,
-                                      struct sync_problem *problem)
+                                      struct problem *problem)
 {
     const struct chunk_source source = store_source(store);
     _cleanup_(manifest_deinit) struct manifest head = {0};
@@ -59,7 +59,7 @@ static enum sync_result compare_paths(struct store *store, const struct config *
 
 static void read_head(struct store *store, struct doctor_facts *facts)
 {
-    struct sync_problem problem;
+    struct problem problem;
     enum sync_result r = store_read(store, false, &problem);
 
     if (r == SYNC_OK)

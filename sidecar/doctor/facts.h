@@ -26,7 +26,7 @@
 #define DOCTOR_GRANT_TEXT_MAX       1024
 #define DOCTOR_TABLES_MAX           64
 #define DOCTOR_TEXT_MAX             256
-#define DOCTOR_ACTION_MAX           512
+#define DOCTOR_REMEDY_MAX           512
 
 #define DOCTOR_CERTIFICATES_MAX (4 + CONFIG_WEBHOOKS_MAX) /* options that name a certificate */
 
@@ -128,7 +128,7 @@ struct doctor_unit {
     bool outdated;                         /* enable would write another drop-in */
     bool unloaded;                         /* masked, not installed, or with a bad setting */
     enum startable startable;
-    struct start_problem start_problem; /* why not */
+    struct problem start_problem; /* why not */
 };
 
 enum doctor_hook_result {
@@ -146,7 +146,7 @@ struct doctor_host {
     bool run_dir_full;                        /* run_dir is too full for the status file */
     bool state_dir_full, state_dir_read_only; /* state_dir, if it is there */
     char role[64];                            /* from the status file */
-    char reason[DOCTOR_TEXT_MAX], action[DOCTOR_ACTION_MAX]; /* why it does not lead, and what to do */
+    char reason[DOCTOR_TEXT_MAX], remedy[DOCTOR_REMEDY_MAX]; /* why it does not lead, and what to do */
     char health_error[DOCTOR_TEXT_MAX];  /* the leader's health_url error; empty: healthy, or not asked */
     bool controller_starting;            /* the controller has given no good answer yet */
     char log_path[CONFIG_PATH_MAX + 16]; /* the controller's log, with the process hook */
@@ -154,8 +154,8 @@ struct doctor_host {
     long long status_age_s, pid;         /* from the status file */
     bool guardian_up, regression;
     struct config_changes changes;
-    struct config_watchdog_verdict watchdog;       /* as the running sidecar reports it */
-    struct config_watchdog_verdict next_watchdog;  /* as this build and this configuration would find it */
+    struct problem watchdog;                       /* as the running sidecar reports it */
+    struct problem next_watchdog;                  /* as this build and this configuration would find it */
     bool guardian_executable, launcher_executable; /* both can be run */
     char libexec_dir[CONFIG_PATH_MAX];
     bool old_build; /* the sidecar's program has been replaced since it started */
@@ -199,12 +199,12 @@ struct doctor_hazard {
 struct doctor_sync {
     char key_file[2 * CONFIG_PATH_MAX];
     bool key_forbidden;                   /* to this user */
-    struct sync_problem key_problem;      /* empty: none */
+    struct problem key_problem;           /* empty: none */
     enum sync_head_state head;            /* with this host's key; also SYNC_HEAD_NONE if it was not read */
     char unstored_paths[DOCTOR_TEXT_MAX]; /* in the option, but not in the head; empty: none known */
     char unconfigured_paths[DOCTOR_TEXT_MAX]; /* the reverse */
 
-    struct sync_problem seed_problem, search_problem; /* empty: none */
+    struct problem seed_problem, search_problem; /* empty: none */
     struct doctor_hazard hazards[DOCTOR_HAZARDS_MAX];
     size_t hazard_count;
     struct review access;

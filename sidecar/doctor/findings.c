@@ -23,7 +23,7 @@ static bool make_room(struct findings *f, enum finding_level level)
 }
 
 struct finding *findings_add(struct findings *f, enum finding_level level, const char *topic,
-                             const char *where, const char *fix, const char *format, ...)
+                             const char *where, const char *remedy, const char *format, ...)
 {
     va_list args;
 
@@ -36,7 +36,7 @@ struct finding *findings_add(struct findings *f, enum finding_level level, const
     finding->topic = topic;
     finding->code = NULL;
     copy_sanitised(finding->where, sizeof finding->where, where);
-    copy_sanitised(finding->fix, sizeof finding->fix, fix);
+    copy_sanitised(finding->remedy, sizeof finding->remedy, remedy);
     va_start(args, format);
     vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);

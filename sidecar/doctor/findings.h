@@ -25,7 +25,7 @@ struct finding {
     const char *code;               /* of a finding of the lease's report; else NULL */
     char where[FINDINGS_WHERE_MAX]; /* endpoint, file or member; empty: general */
     char text[FINDINGS_TEXT_MAX];
-    char fix[FINDINGS_TEXT_MAX]; /* empty for OK and SKIP */
+    char remedy[FINDINGS_TEXT_MAX]; /* empty for OK and SKIP */
 };
 
 struct findings {
@@ -34,11 +34,10 @@ struct findings {
     size_t level_counts[FINDING_LEVELS];
 };
 
-/* @where and @fix may be NULL. Returns the finding, or NULL if the list is full. */
-__attribute__((format(printf, 6, 7))) struct finding *findings_add(struct findings *f,
-                                                                   enum finding_level level,
-                                                                   const char *topic, const char *where,
-                                                                   const char *fix, const char *format, ...);
+/* @where and @remedy may be NULL. Returns the finding, or NULL if the list is full. */
+__attribute__((format(printf, 6, 7))) struct finding *
+findings_add(struct findings *f, enum finding_level level, const char *topic, const char *where,
+             const char *remedy, const char *format, ...);
 
 /* The worst of all verdicts: OK, NOTICE, WARN or FAIL. */
 enum finding_level findings_worst_level(const struct findings *f);

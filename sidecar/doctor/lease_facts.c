@@ -50,7 +50,7 @@ static void update_own_files(const struct config *c, struct files_summary *summa
 static void read_busiest_file(struct blocking *db, const struct config *c, struct files_summary *summary)
 {
     static struct config_sync options;
-    struct sync_problem ignored;
+    struct problem ignored;
     struct busiest busiest;
     struct seal_key key;
 
@@ -104,5 +104,5 @@ void lease_facts_add_host(struct lease_facts *facts, const struct config *c, str
     facts->local.runs = local.runs;
     facts->local.leads = strcmp(local.role, lease_role_name(LEASE_LEADER)) == 0;
     facts->local.reason = local.reason[0] ? local.reason : NULL;
-    facts->local.action = local.action[0] ? local.action : NULL;
+    facts->local.remedy = local.remedy[0] ? local.remedy : NULL;
 }

@@ -7,7 +7,7 @@
 /* What this host's sidecar says. It may be unable to write to the database. */
 struct local_sidecar {
     bool runs;
-    const char *role, *reason, *action; /* empty: it does not answer */
+    const char *role, *reason, *remedy; /* empty: it does not answer */
 };
 
 /* Call it after the row and the members were watched. A failure shows in blocking_failed_read(). */

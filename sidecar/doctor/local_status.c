@@ -81,11 +81,11 @@ static struct local_status decode(const json_t *json)
     COPY_TEXT(s.role, json, "role");
     COPY_TEXT(s.holder, json, "holder");
     COPY_TEXT(s.why_not, json, "why_not_leader");
-    COPY_TEXT(s.action, json, "action");
+    COPY_TEXT(s.remedy, json, "action");
     COPY_TEXT(s.units, json, "units");
     COPY_TEXT(s.adoption.refusal, adoption, "refusal");
     COPY_TEXT(s.watchdog_fault, json_object_get(json, "watchdog"), "fault");
-    COPY_TEXT(s.watchdog_advice, json_object_get(json, "watchdog"), "advice");
+    COPY_TEXT(s.watchdog_remedy, json_object_get(json, "watchdog"), "advice");
     if (strcmp(status_file_text(health, "state"), "unhealthy") == 0)
         COPY_TEXT(s.health_error, health, "why");
     decode_reload(json_object_get(json, "reload"), &s);

@@ -11,7 +11,7 @@ struct local_status {
     bool fresh;
     long long pid, age_s, epoch;
     char role[ROWS_WORD_MAX + 1], holder[LEASE_NAME_MAX + 1];
-    char why_not[VIEW_TEXT_MAX], action[VIEW_LONG_TEXT_MAX];
+    char why_not[VIEW_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX];
     bool guardian_up, regression, starting, name_pending;
     char health_error[VIEW_TEXT_MAX]; /* empty: healthy, or not asked */
 
@@ -19,7 +19,7 @@ struct local_status {
     char units[VIEW_UNITS_MAX];
 
     char reload_error[VIEW_LONG_TEXT_MAX], waits_for_restart[VIEW_LONG_TEXT_MAX]; /* "a, b" */
-    char watchdog_fault[VIEW_TEXT_MAX], watchdog_advice[VIEW_LONG_TEXT_MAX];
+    char watchdog_fault[VIEW_TEXT_MAX], watchdog_remedy[VIEW_LONG_TEXT_MAX];
     struct view_floating_ips floating_ips;
 
     struct {
@@ -33,7 +33,7 @@ struct local_status {
         bool stored, unstored; /* its state */
         bool changes_wait;     /* for unstored_ms */
         uint64_t unstored_ms, snapshot, done_bytes, total_bytes, push_ns;
-        struct sync_problem problem;
+        struct problem problem;
     } sync;
 };
 

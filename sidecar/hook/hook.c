@@ -164,29 +164,28 @@ static int list_parts(struct hook_run *run, const struct hook_spec *s)
 }
 
 static bool explain_unlisted(const struct hook_run *run, const char *what, const char *path, int error,
-                             struct start_problem *ret)
+                             struct problem *ret)
 {
     if (error == -ETXTBSY)
-        return start_problem_set(ret,
-                                 "%s %s/%s is named like a backup, and its original is missing\n"
-                                 "rename it if it is the hook, else move it out of the directory",
-                                 what, path, run->backup_name);
+        return problem_set(ret,
+                           "%s %s/%s is named like a backup, and its original is missing\n"
+                           "rename it if it is the hook, else move it out of the directory",
+                           what, path, run->backup_name);
     if (error == -E2BIG)
-        return start_problem_set(ret,
-                                 "the promote hook and the extra hooks have more than %d parts\n"
-                                 "merge some of them",
-                                 HOOK_PARTS_MAX);
+        return problem_set(ret,
+                           "the promote hook and the extra hooks have more than %d parts\n"
+                           "merge some of them",
+                           HOOK_PARTS_MAX);
     if (error != -ENOENT && error != -ENOTDIR && error != -EACCES && error != -ELOOP)
         return false; /* it may pass, like a lack of memory */
-    return start_problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path,
-                             error != -ENOENT      ? "cannot be read"
-                             : hook_is_empty(path) ? "is an empty directory"
-                                                   : "is missing",
-                             path);
+    return problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path,
+                       error != -ENOENT      ? "cannot be read"
+                       : hook_is_empty(path) ? "is an empty directory"
+                                             : "is missing",
+                       path);
 }
 
-static bool parts_would_fail(struct hook_run *run, const char *what, const char *path,
-                             struct start_problem *ret)
+static bool parts_would_fail(struct hook_run *run, const char *what, const char *path, struct problem *ret)
 {
     unsigned first = run->part_count;
     int r = add_parts(run, path);
@@ -199,7 +198,7 @@ static bool parts_would_fail(struct hook_run *run, const char *what, const char 
     return false;
 }
 
-bool hook_promote_would_fail(const char *path, const char *extra, struct start_problem *ret)
+bool hook_promote_would_fail(const char *path, const char *extra, struct problem *ret)
 {
     struct hook_run run = {.kind = HOOK_PROMOTE, .child = CHILD_NONE};
     bool fails = (!hook_is_empty(extra) && parts_would_fail(&run, "the extra hook", extra, ret)) ||

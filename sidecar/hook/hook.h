@@ -34,7 +34,7 @@
 
 #include "hook/output.h"
 #include "proc/child.h"
-#include "util/start_problem.h"
+#include "util/problem.h"
 
 #define HOOK_PARTS_MAX    32
 #define HOOK_ENV_MAX      24
@@ -122,7 +122,7 @@ enum hook_verdict {
 int hook_verify(const char *path, char *ret_reason, unsigned size);
 
 /* Would a promote surely fail to start a part? It lists them as hook_start() does, and runs none. */
-bool hook_promote_would_fail(const char *path, const char *extra, struct start_problem *ret);
+bool hook_promote_would_fail(const char *path, const char *extra, struct problem *ret);
 
 /*
  * Starts the first part. Returns 0, or a negative errno with nothing to clean up.

@@ -74,9 +74,9 @@ int program_check(const char *path, char *reason, unsigned size)
     return error != NULL;
 }
 
-bool program_would_fail(const char *what, const char *path, bool first, struct start_problem *ret)
+bool program_would_fail(const char *what, const char *path, bool first, struct problem *ret)
 {
-    char reason[START_PROBLEM_TEXT_SIZE];
+    char reason[PROBLEM_TEXT_SIZE];
     const char *fault = NULL;
     struct stat st;
 
@@ -87,10 +87,9 @@ bool program_would_fail(const char *what, const char *path, bool first, struct s
     if (!fault && access(path, X_OK) < 0 && errno == EACCES) /* also on a mount with noexec */
         fault = "is not executable";
     if (fault)
-        return start_problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path, fault,
-                                 path);
+        return problem_set(ret, "%s %s %s\nrestore %s, and make it executable", what, path, fault, path);
     return program_check(path, reason, sizeof reason) != 0 &&
-           start_problem_set(ret, "%s %s\ncorrect that file", what, reason);
+           problem_set(ret, "%s %s\ncorrect that file", what, reason);
 }
 
 int program_check_line_ends(const char *path, char *reason, unsigned size)

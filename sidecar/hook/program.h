@@ -3,9 +3,9 @@
  * Checks that the kernel can start a file. For a bad first line, the kernel only says "No such file or
  * directory".
  */
-#include "util/start_problem.h"
+#include "util/problem.h"
 
-/* Returns 0, or 1 with the problem and its fix in @ret_reason. */
+/* Returns 0, or 1 with the problem and its remedy in @ret_reason. */
 int program_check(const char *path, char *ret_reason, unsigned size);
 
 /* Returns 1 with @ret_reason for a shell script that has some Windows line endings. Else 0. */
@@ -15,4 +15,4 @@ int program_check_line_ends(const char *path, char *ret_reason, unsigned size);
  * Would the kernel surely refuse this part of a hook? Unless it is the @first one, an earlier part may
  * provide the target of a link. @what begins the reason.
  */
-bool program_would_fail(const char *what, const char *path, bool first, struct start_problem *ret);
+bool program_would_fail(const char *what, const char *path, bool first, struct problem *ret);

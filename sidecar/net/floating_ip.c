@@ -100,7 +100,7 @@ static const struct interface_address *find_own_address(const struct floating_ip
  */
 const struct interface *floating_ip_choose_interface(const struct floating_ip *ip,
                                                      const struct floating_ip_list *all,
-                                                     const struct interfaces *host, struct start_problem *ret)
+                                                     const struct interfaces *host, struct problem *ret)
 {
     const char *text = ADDRESS_TEXT(&ip->address);
     const struct interface *named = ip->interface[0] ? interfaces_find(host, ip->interface) : NULL;
@@ -108,25 +108,25 @@ const struct interface *floating_ip_choose_interface(const struct floating_ip *i
     const struct interface *chosen = own ? own->interface : named;
 
     if (ip->interface[0] && !named)
-        start_problem_set(ret,
-                          "the floating IP %s needs the interface %s, which this host lacks\n"
-                          "correct the name in floating_ip, or leave it out",
-                          text, ip->interface);
+        problem_set(ret,
+                    "the floating IP %s needs the interface %s, which this host lacks\n"
+                    "correct the name in floating_ip, or leave it out",
+                    text, ip->interface);
     else if (chosen && !chosen->up)
-        start_problem_set(ret,
-                          "the floating IP %s needs the link %s, which is down\n"
-                          "check its cable or switch port: ip link show %s",
-                          text, chosen->name, chosen->name);
+        problem_set(ret,
+                    "the floating IP %s needs the link %s, which is down\n"
+                    "check its cable or switch port: ip link show %s",
+                    text, chosen->name, chosen->name);
     else if (!own && (!named || has_prefix(ip)))
-        start_problem_set(ret,
-                          "%s has no address of its own in the network of the floating IP %s/%u\n"
-                          "connect it to that network, or correct floating_ip",
-                          named ? named->name : "this host", text, ip->bits);
+        problem_set(ret,
+                    "%s has no address of its own in the network of the floating IP %s/%u\n"
+                    "connect it to that network, or correct floating_ip",
+                    named ? named->name : "this host", text, ip->bits);
     else if (own && ip->address.family == AF_INET && has_prefix(ip) && own->bits != ip->bits)
-        start_problem_set(ret,
-                          "the floating IP %s/%u does not fit the network of %s, which is a /%u\n"
-                          "write %s/%u in floating_ip",
-                          text, ip->bits, chosen->name, own->bits, text, own->bits);
+        problem_set(ret,
+                    "the floating IP %s/%u does not fit the network of %s, which is a /%u\n"
+                    "write %s/%u in floating_ip",
+                    text, ip->bits, chosen->name, own->bits, text, own->bits);
     else
         return chosen;
     return NULL;
@@ -164,27 +164,26 @@ bool floating_ip_is_main_address(const struct interface_address *found, const st
     return floating_ip_is_promoted(found, all, host);
 }
 
-bool floating_ip_explain_main_address(const struct interface_address *found, struct start_problem *ret)
+bool floating_ip_explain_main_address(const struct interface_address *found, struct problem *ret)
 {
-    return start_problem_set(ret,
-                             "%s is this host's own address on %s\nchoose a free address as the floating IP",
-                             ADDRESS_TEXT(&found->address), found->interface->name);
+    return problem_set(ret, "%s is this host's own address on %s\nchoose a free address as the floating IP",
+                       ADDRESS_TEXT(&found->address), found->interface->name);
 }
 
-bool floating_ip_explain_foreign(const struct interface_address *found, struct start_problem *ret)
+bool floating_ip_explain_foreign(const struct interface_address *found, struct problem *ret)
 {
-    return start_problem_set(ret,
-                             "the floating IP %s is on %s, but galera-lease did not add it\n"
-                             "remove it from this host and its network configuration, or correct floating_ip",
-                             ADDRESS_TEXT(&found->address), found->interface->name);
+    return problem_set(ret,
+                       "the floating IP %s is on %s, but galera-lease did not add it\n"
+                       "remove it from this host and its network configuration, or correct floating_ip",
+                       ADDRESS_TEXT(&found->address), found->interface->name);
 }
 
-bool floating_ip_explain_conflict(const struct address *address, const char *mac, struct start_problem *ret)
+bool floating_ip_explain_conflict(const struct address *address, const char *mac, struct problem *ret)
 {
-    return start_problem_set(ret,
-                             "another machine, %s, answers for the floating IP %s\n"
-                             "remove the address there, or choose a free one",
-                             mac, ADDRESS_TEXT(address));
+    return problem_set(ret,
+                       "another machine, %s, answers for the floating IP %s\n"
+                       "remove the address there, or choose a free one",
+                       mac, ADDRESS_TEXT(address));
 }
 
 uint32_t floating_ip_lifetime_s(uint64_t left_ns)

@@ -2,7 +2,7 @@
 /* A floating IP: its text, its interface on a host, and its lifetime (R19). Pure. */
 #include "net/interfaces.h"
 #include "util/clocks.h"
-#include "util/start_problem.h"
+#include "util/problem.h"
 
 #define FLOATING_IPS_MAX 16
 
@@ -29,8 +29,7 @@ const struct floating_ip *floating_ip_find(const struct floating_ip_list *all, c
 /* The interface for @ip, which is one of @all. NULL: it would not work on @host, and @ret says why. */
 const struct interface *floating_ip_choose_interface(const struct floating_ip *ip,
                                                      const struct floating_ip_list *all,
-                                                     const struct interfaces *host,
-                                                     struct start_problem *ret);
+                                                     const struct interfaces *host, struct problem *ret);
 
 /* Is @found, one of @all, the address by which this host is in its network? That one must never float. */
 bool floating_ip_is_main_address(const struct interface_address *found, const struct floating_ip_list *all,
@@ -41,9 +40,9 @@ bool floating_ip_is_promoted(const struct interface_address *found, const struct
                              const struct interfaces *host);
 
 /* These describe why an address cannot be used, and return true. */
-bool floating_ip_explain_main_address(const struct interface_address *found, struct start_problem *ret);
-bool floating_ip_explain_foreign(const struct interface_address *found, struct start_problem *ret);
-bool floating_ip_explain_conflict(const struct address *address, const char *mac, struct start_problem *ret);
+bool floating_ip_explain_main_address(const struct interface_address *found, struct problem *ret);
+bool floating_ip_explain_foreign(const struct interface_address *found, struct problem *ret);
+bool floating_ip_explain_conflict(const struct address *address, const char *mac, struct problem *ret);
 
 /* The longest lifetime after which the kernel has removed an address within @left_ns. 0: there is none. */
 uint32_t floating_ip_lifetime_s(uint64_t left_ns);

@@ -97,7 +97,7 @@ static const struct interface_address *find_sender(const struct uplink_facts *f,
 
 static const struct interface *interface_of(const struct uplink_facts *f, size_t i)
 {
-    struct start_problem ignored = {0};
+    struct problem ignored = {0};
     const struct interface *found = floating_ip_choose_interface(&f->ips->list[i], f->ips, f->host, &ignored);
 
     return found && found->ethernet ? found : NULL;

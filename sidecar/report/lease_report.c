@@ -22,7 +22,7 @@ static void check_stall(const struct lease_facts *f, struct lease_report *report
         strcmp(row->holder, f->local.member) == 0)
         freshness.evidence = EVIDENCE_LOCAL;
     report_add(report, freshness.evidence == EVIDENCE_PULSE ? REPORT_STALL : REPORT_STALL_WITHOUT_PULSES,
-               NULL, FRESHNESS_ADVICE, "%s (last write %s ago)%s",
+               NULL, FRESHNESS_REMEDY, "%s (last write %s ago)%s",
                freshness_describe(&freshness, row, text, sizeof text), format_age(freshness.stale_ms, age),
                f->stall_cause ? f->stall_cause : "");
 }
@@ -35,12 +35,12 @@ static void check_stop(const struct lease_facts *f, struct lease_report *report)
     if (!row->stopped)
         return;
     if (s->stopped_at[0])
-        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_ADVICE, "stopped since %s (UTC) by %s: %s",
+        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_REMEDY, "stopped since %s (UTC) by %s: %s",
                    s->stopped_at, s->stopped_by, s->stop_reason);
     else
-        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_ADVICE, "an operator has stopped the lease");
+        report_add(report, REPORT_STOPPED, NULL, STOP_TEXT_START_REMEDY, "an operator has stopped the lease");
     if (row->state != LEASE_ROW_FREE)
-        report_add(report, REPORT_STOP_UNCONFIRMED, row->holder, STOP_TEXT_UNCONFIRMED_ADVICE,
+        report_add(report, REPORT_STOP_UNCONFIRMED, row->holder, STOP_TEXT_UNCONFIRMED_REMEDY,
                    "%s has not confirmed the stop: its controller may still run", row->holder);
 }
 
@@ -51,7 +51,7 @@ static void check_retirement(const struct lease_facts *f, struct lease_report *r
     if (!f->context.row->retired)
         return;
     stop_text_retired(f->context.row, text, sizeof text);
-    stop_text_retired_advice(f->context.row, remedy, sizeof remedy);
+    stop_text_retired_remedy(f->context.row, remedy, sizeof remedy);
     if (f->summary->retired_at[0])
         report_add(report, REPORT_RETIRED, NULL, remedy, "since %s (UTC) %s", f->summary->retired_at, text);
     else
@@ -62,7 +62,7 @@ static void check_retirement(const struct lease_facts *f, struct lease_report *r
 static void check_leadership(const struct lease_facts *f, struct lease_report *report)
 {
     if (member_status_blocked_by_mark(&f->context, f->members, f->member_count))
-        report_add(report, REPORT_BLOCKED_BY_MARK, NULL, MEMBER_STATUS_MARK_ADVICE, MEMBER_STATUS_MARK_TEXT);
+        report_add(report, REPORT_BLOCKED_BY_MARK, NULL, MEMBER_STATUS_MARK_REMEDY, MEMBER_STATUS_MARK_TEXT);
     if (f->unusable_reason)
         report_add(report, REPORT_OBSTACLE, NULL, "run galera-lease check: it prints the remedy",
                    "nobody can lead through %s: %s", f->endpoint, f->unusable_reason);
@@ -102,10 +102,10 @@ static void check_files(const struct lease_facts *f, struct lease_report *report
         check_unstored_files(f, unstored, report);
     else if (f->files->mode == FILES_UNSEEDED)
         report_add(
-            report, REPORT_FILES_UNSEEDED, NULL, FILES_SUMMARY_SEED_ADVICE,
+            report, REPORT_FILES_UNSEEDED, NULL, FILES_SUMMARY_SEED_REMEDY,
             "the option sync is set, but no host has stored the files yet: no member with it is elected");
     else if (f->files->mode == FILES_OFF)
-        report_add(report, REPORT_FILES_OFF, NULL, "remove the option sync, or " FILES_SUMMARY_SEED_ADVICE,
+        report_add(report, REPORT_FILES_OFF, NULL, "remove the option sync, or " FILES_SUMMARY_SEED_REMEDY,
                    "the option sync is set, but syncing is turned off: each member leads with its own files");
     files_cost_check_limits(f->files, report);
 }

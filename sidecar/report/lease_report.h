@@ -29,7 +29,7 @@ struct lease_facts {
     struct {
         const char *member;
         bool runs, leads;            /* its sidecar; that may be unable to write its row */
-        const char *reason, *action; /* why it does not lead, and what to do */
+        const char *reason, *remedy; /* why it does not lead, and what to do */
     } local;
 
     const char *endpoint, *unusable_reason; /* why no member can lead through that endpoint */

@@ -49,7 +49,7 @@ bool member_status_blocked_by_mark(const struct member_context *member_context,
 
 #define MEMBER_STATUS_MARK_TEXT                                                                              \
     "the lease is marked for pulses, and all candidates run an earlier version: they cannot take it"
-#define MEMBER_STATUS_MARK_ADVICE                                                                            \
+#define MEMBER_STATUS_MARK_REMEDY                                                                            \
     "start an upgraded sidecar on any host. Or make sure that the last leader's controller is stopped, and " \
     "run galera-lease release --i-stopped-it --reason TEXT"
 

@@ -187,15 +187,15 @@ static void find_change_in_time(const struct lease_facts *f, struct lease_report
 static void explain_missing_leader(const struct lease_facts *f, struct lease_report *report)
 {
     const struct lease_row *row = f->context.row;
-    const char *reason = f->local.reason, *action = f->local.action;
+    const char *reason = f->local.reason, *remedy = f->local.remedy;
     size_t alive = count_alive(f);
     bool needs_operator =
-        report_has(report, REPORT_OUTAGE) || ((alive == 0 || action) && !report_has(report, REPORT_CHANGING));
+        report_has(report, REPORT_OUTAGE) || ((alive == 0 || remedy) && !report_has(report, REPORT_CHANGING));
 
-    if (!action)
-        action = reason || alive > 0 ? LIST_REMEDY : "start the sidecars";
+    if (!remedy)
+        remedy = reason || alive > 0 ? LIST_REMEDY : "start the sidecars";
     report_add(
-        report, needs_operator ? REPORT_NO_LEADER_FOR_GOOD : REPORT_NO_LEADER, NULL, action,
+        report, needs_operator ? REPORT_NO_LEADER_FOR_GOOD : REPORT_NO_LEADER, NULL, remedy,
         "%s; %zu member(s) alive%s%s",
         row->state != LEASE_ROW_FREE
             ? FORMAT(160, "no leader is seen: %s holds the lease, but is not seen leading", row->holder)

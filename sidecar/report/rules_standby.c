@@ -144,8 +144,8 @@ static bool check_files(const struct lease_facts *f, const struct rows_member *m
         report_add(
             report, REPORT_NOT_ELECTED_FOR_FILES, m->member.name,
             rows_member_reason(m) == ROWS_REASON_NO_SYNC
-                ? "on that host, " FILES_SUMMARY_JOIN_ADVICE ". If it has the option, restart its sidecar"
-                : "on that host, upgrade galera-lease, " FILES_SUMMARY_JOIN_ADVICE,
+                ? "on that host, " FILES_SUMMARY_JOIN_REMEDY ". If it has the option, restart its sidecar"
+                : "on that host, upgrade galera-lease, " FILES_SUMMARY_JOIN_REMEDY,
             "the lease syncs files, but its sidecar runs without the option sync: it cannot take over");
         return true;
     }
@@ -173,7 +173,7 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
         return; /* the outage has this reason */
     if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_NO_FILES)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
-                   local && f->local.action ? f->local.action : STATUS_REMEDY, "it is not elected. %s",
+                   local && f->local.remedy ? f->local.remedy : STATUS_REMEDY, "it is not elected. %s",
                    m->why_not);
     else if (reason == ROWS_REASON_UNSTOPPED ||
              (leaderless && blocked && m->why_not[0] && !report_has(report, REPORT_CHANGING) &&

@@ -15,7 +15,7 @@ const char *stop_text_retired(const struct lease_row *row, char *buf, size_t siz
     return buf;
 }
 
-const char *stop_text_retired_advice(const struct lease_row *row, char *buf, size_t size)
+const char *stop_text_retired_remedy(const struct lease_row *row, char *buf, size_t size)
 {
     snprintf(buf, size, "to use the lease again, run galera-lease enable on %s", retired_by_name(row));
     return buf;

@@ -4,10 +4,10 @@
 
 #define STOP_TEXT_SIZE 256
 
-#define STOP_TEXT_START_ADVICE "when the controller may run again: galera-lease start"
-#define STOP_TEXT_UNCONFIRMED_ADVICE                                                                         \
+#define STOP_TEXT_START_REMEDY "when the controller may run again: galera-lease start"
+#define STOP_TEXT_UNCONFIRMED_REMEDY                                                                         \
     "repeat galera-lease stop: it waits for the confirmation, or says what to do"
 
 /* For a retired lease: a clause that says where its controller is, and what to do. Both return @buf. */
 const char *stop_text_retired(const struct lease_row *row, char *buf, size_t size);
-const char *stop_text_retired_advice(const struct lease_row *row, char *buf, size_t size);
+const char *stop_text_retired_remedy(const struct lease_row *row, char *buf, size_t size);

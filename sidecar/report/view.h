@@ -45,7 +45,7 @@ struct view_watchdog {
     bool configured, armed;
     char device[VIEW_TEXT_MAX];
     char fault_name[16], fault[VIEW_TEXT_MAX]; /* one word, and a sentence; empty: none */
-    char advice[VIEW_LONG_TEXT_MAX];           /* the times or the driver that would fit */
+    char remedy[VIEW_LONG_TEXT_MAX];           /* the times or the driver that would fit */
 };
 
 struct view_reload {
@@ -88,7 +88,7 @@ struct view_details {
     uint32_t rank;
     uint64_t takeover_ns; /* see lease_takeover_ns() */
     pid_t guardian_pid;
-    char why_not[VIEW_LONG_TEXT_MAX], action[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
+    char why_not[VIEW_LONG_TEXT_MAX], remedy[VIEW_LONG_TEXT_MAX]; /* see daemon/why_not.h */
     char health_text[VIEW_LONG_TEXT_MAX], drift[VIEW_TEXT_MAX], last_error[VIEW_TEXT_MAX];
     int64_t last_error_at_s;
     struct {

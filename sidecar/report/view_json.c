@@ -235,7 +235,7 @@ static void add_optional_fields(const struct view *v, json_t *o)
     if (w->configured)
         json_object_set_new(o, "watchdog",
                             json_pack("{s:s, s:b, s:s, s:s}", "device", w->device, "armed", w->armed, "fault",
-                                      w->fault, "advice", w->advice));
+                                      w->fault, "advice", w->remedy));
 }
 
 /* False: "holder" is only the last that this member has read. */
@@ -276,7 +276,7 @@ json_t *view_json(const struct view *v)
     json_object_set_new(o, "containment", json_string(v->constants.has_cgroups ? "cgroup" : "session"));
     json_object_set_new(o, "receivers", receivers_json(d));
     json_object_set_new(o, "reload", reload_json(&d->reload));
-    json_object_set_new(o, "action", json_string(d->action));
+    json_object_set_new(o, "action", json_string(d->remedy));
     json_object_set_new(o, "starting", json_boolean(d->starting));
     json_object_set_new(o, "name_confirmed", json_boolean(d->name_confirmed));
     json_object_set_new(o, "rank", u64_json(d->rank));

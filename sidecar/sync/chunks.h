@@ -41,6 +41,6 @@ struct chunk_source {
      * missing or damaged: the caller knows whose they are. SYNC_OK, SYNC_RETRY or SYNC_FAILED.
      */
     enum sync_result (*fetch)(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
-                              struct sync_problem *ret_problem);
+                              struct problem *ret_problem);
     void *userdata;
 };

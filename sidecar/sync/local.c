@@ -28,7 +28,7 @@
 #define LOCK_PAUSE_MS 10
 
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
-                                struct sync_problem *problem)
+                                struct problem *problem)
 {
     char secret[ENDPOINT_PASSWORD_MAX + 1] = "";
     int r = endpoint_password_read(path, secret);
@@ -45,7 +45,7 @@ enum sync_result local_load_key(const char *path, const char *lease, struct seal
 }
 
 static enum sync_result write_file(const char *state_dir, const char *name, const void *data, size_t size,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     const char *path = FSIO_PATH(state_dir, name);
     int r = fsio_mkdir_p(FSIO_PATH(state_dir, SYNC_DIRECTORY), 0700);
@@ -67,8 +67,7 @@ static bool decode_record(uint8_t *data, size_t size, struct sync_record *ret)
            sync_record_decode(data, size - 8, ret);
 }
 
-enum sync_result local_load_record(const char *state_dir, struct sync_record *ret,
-                                   struct sync_problem *problem)
+enum sync_result local_load_record(const char *state_dir, struct sync_record *ret, struct problem *problem)
 {
     struct machine_mark mark = machine_read_mark(MACHINE_SYS, state_dir);
     uint64_t machine = hash_bytes(HASH_INIT, mark.bytes, mark.known ? sizeof mark.bytes : 0);
@@ -91,7 +90,7 @@ enum sync_result local_load_record(const char *state_dir, struct sync_record *re
 }
 
 enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     uint8_t data[SYNC_HEAD_MAX + 8];
     struct wire w = {.data = data, .size = sizeof data, .at = sync_record_encode(record, data)};
@@ -102,7 +101,7 @@ enum sync_result local_save_record(const char *state_dir, const struct sync_reco
 
 /* The first line is "all EPOCH" or "new EPOCH". A second one only makes the text unique. Empty: it is spent.
  */
-enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct sync_problem *problem)
+enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *problem)
 {
     const char *path = FSIO_PATH(state_dir, SEED_FILE);
     char text[SEED_SIZE] = "";
@@ -127,7 +126,7 @@ enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, s
 }
 
 /* A verb and the worker both write the seed. The lock lasts until the caller closes *@ret_fd. */
-static enum sync_result lock_seed(const char *state_dir, int *ret_fd, struct sync_problem *problem)
+static enum sync_result lock_seed(const char *state_dir, int *ret_fd, struct problem *problem)
 {
     const char *directory = FSIO_PATH(state_dir, SYNC_DIRECTORY);
     int r = fsio_mkdir_p(directory, 0700);
@@ -144,8 +143,7 @@ static enum sync_result lock_seed(const char *state_dir, int *ret_fd, struct syn
     return r < 0 ? sync_fail(problem, STATE_REMEDY, "Cannot write %s: %s", directory, strerror(-r)) : SYNC_OK;
 }
 
-enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
-                                 struct sync_problem *problem)
+enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed, struct problem *problem)
 {
     _cleanup_(closep) int lock_fd = -1;
     const char *text = FORMAT(SEED_SIZE, "%s %" PRIu64 "\n%" PRIx64 "\n", seed->replace ? "all" : "new",
@@ -155,7 +153,7 @@ enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *
     return r == SYNC_OK ? write_file(state_dir, SEED_FILE, text, strlen(text), problem) : r;
 }
 
-enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct sync_problem *problem)
+enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *problem)
 {
     _cleanup_(closep) int lock_fd = -1;
     struct sync_seed seed = {0};

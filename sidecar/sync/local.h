@@ -17,24 +17,23 @@
 #define SYNC_WORKER_FILE "sync.worker"
 
 enum sync_result local_load_key(const char *path, const char *lease, struct seal_key *ret,
-                                struct sync_problem *ret_problem);
+                                struct problem *ret_problem);
 
 /* A missing or damaged record gives an empty one. A copy from another machine loses its ownership. */
 enum sync_result local_load_record(const char *state_dir, struct sync_record *ret,
-                                   struct sync_problem *ret_problem);
+                                   struct problem *ret_problem);
 enum sync_result local_save_record(const char *state_dir, const struct sync_record *record,
-                                   struct sync_problem *ret_problem);
+                                   struct problem *ret_problem);
 
 /* A damaged or unreadable seed is a failure, and is not present. */
-enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret,
-                                 struct sync_problem *ret_problem);
+enum sync_result local_load_seed(const char *state_dir, struct sync_seed *ret, struct problem *ret_problem);
 
 /* Durably, with a new id. */
 enum sync_result local_save_seed(const char *state_dir, const struct sync_seed *seed,
-                                 struct sync_problem *ret_problem);
+                                 struct problem *ret_problem);
 
 /* Removes the seed @id. A seed that was written since stays. */
-enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct sync_problem *ret_problem);
+enum sync_result local_drop_seed(const char *state_dir, uint64_t id, struct problem *ret_problem);
 
 /* False: no worker runs. */
 bool local_tell_worker(const char *run_dir, char command);

@@ -38,7 +38,7 @@ void loss_amend_status(const struct sync_loss *l, struct sync_status *status)
     status->unstored_before_ns = status->unstored_since_ns == BOOT_NS ? l->before_boot_ns : 0;
 }
 
-uint64_t loss_take_alarm(struct sync_loss *l, const struct sync_protocol *p, struct sync_problem *text)
+uint64_t loss_take_alarm(struct sync_loss *l, const struct sync_protocol *p, struct problem *text)
 {
     const struct files_member *m = &l->owner;
     char age[FORMAT_AGE_SIZE];
@@ -46,13 +46,13 @@ uint64_t loss_take_alarm(struct sync_loss *l, const struct sync_protocol *p, str
     if (l->epoch == 0 || head_position(p).epoch != l->epoch)
         return 0;
     l->epoch = 0;
-    sync_fail(text,
-              FORMAT(SYNC_TEXT_SIZE,
-                     "The newer files are on %s, whose sidecar keeps them in a backup: see its alarm "
-                     "files-kept. Copy to the leader what is still needed",
-                     m->name),
-              "The files are %s old: snapshot %" PRIu64 " lacks what %s has changed since%s%s",
-              format_age(m->unstored_ms, age), l->snapshot, m->name, m->problem[0] ? ". Cause: " : "",
-              m->problem);
+    sync_describe(text,
+                  FORMAT(SYNC_TEXT_SIZE,
+                         "The newer files are on %s, whose sidecar keeps them in a backup: see its alarm "
+                         "files-kept. Copy to the leader what is still needed",
+                         m->name),
+                  "The files are %s old: snapshot %" PRIu64 " lacks what %s has changed since%s%s",
+                  format_age(m->unstored_ms, age), l->snapshot, m->name, m->problem[0] ? ". Cause: " : "",
+                  m->problem);
     return max_u64(1, m->unstored_ms);
 }

@@ -23,4 +23,4 @@ void loss_amend_status(const struct sync_loss *loss, struct sync_status *status)
 
 /* Returns the age of the files, once, when a start has got old ones. Otherwise 0. */
 uint64_t loss_take_alarm(struct sync_loss *loss, const struct sync_protocol *protocol,
-                         struct sync_problem *ret_text);
+                         struct problem *ret_text);

@@ -49,7 +49,7 @@ bool manifest_has_path(const struct manifest *manifest, const char *path);
  */
 enum sync_result manifest_load(const struct sync_id *root, const struct chunk_source *source,
                                const struct manifest *similar, struct manifest *ret,
-                               struct sync_problem *ret_problem);
+                               struct problem *ret_problem);
 
 /* Adds the ids and sizes of all that the snapshot needs: root, pages and contents. False: no memory. */
 bool manifest_list_chunks(const struct manifest *manifest, struct chunks *into);
@@ -59,7 +59,7 @@ bool manifest_needs_new_form(const struct manifest *manifest);
 
 /* Drops that, and gives it a new root. Narrows each mode so that no user gains by the loss of an ACL. */
 enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
-                                       struct sync_problem *ret_problem);
+                                       struct problem *ret_problem);
 
 /* The same paths, excludes and entries? The roots may still differ, by their form or by the parents. */
 bool manifest_same_files(const struct manifest *a, const struct manifest *b);

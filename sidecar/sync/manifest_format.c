@@ -190,7 +190,7 @@ static void put_record(struct encoder *e, const struct manifest_entry *entry, bo
 }
 
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
-                                 struct sync_problem *ret_problem)
+                                 struct problem *ret_problem)
 {
     _cleanup_(freep) uint8_t *memory = malloc(2 * SYNC_CHUNK_MAX);
 
@@ -235,7 +235,7 @@ bool manifest_needs_new_form(const struct manifest *manifest)
 }
 
 enum sync_result manifest_use_old_form(struct manifest *manifest, const struct seal_key *key,
-                                       struct sync_problem *ret_problem)
+                                       struct problem *ret_problem)
 {
     for (size_t i = 0; i < manifest->entry_count; i++) {
         struct manifest_entry *entry = &manifest->entries[i];
@@ -251,10 +251,11 @@ enum sync_result manifest_use_old_form(struct manifest *manifest, const struct s
 
 /* ------------------------------------------------------------------ parsing */
 
-static enum sync_result damaged(struct sync_problem *problem, const char *what)
+static enum sync_result damaged(struct problem *problem, const char *what)
 {
-    sync_fail(problem, "run `galera-lease files push` on the host that led last, or restore another snapshot",
-              "the snapshot's list of files is damaged: %s", what);
+    sync_describe(problem,
+                  "run `galera-lease files push` on the host that led last, or restore another snapshot",
+                  "the snapshot's list of files is damaged: %s", what);
     return SYNC_DAMAGED;
 }
 
@@ -263,7 +264,7 @@ static bool comes_last(char *const *texts, size_t count, const char *text)
     return count == 0 || sync_path_compare(texts[count - 1], text) < 0;
 }
 
-static enum sync_result parse_path(struct wire *w, struct manifest *m, struct sync_problem *problem)
+static enum sync_result parse_path(struct wire *w, struct manifest *m, struct problem *problem)
 {
     char path[PATH_MAX];
 
@@ -275,7 +276,7 @@ static enum sync_result parse_path(struct wire *w, struct manifest *m, struct sy
     return manifest_add_path(m, path) ? SYNC_OK : sync_no_memory(problem);
 }
 
-static enum sync_result parse_exclude(struct wire *w, struct manifest *m, struct sync_problem *problem)
+static enum sync_result parse_exclude(struct wire *w, struct manifest *m, struct problem *problem)
 {
     char pattern[PATH_MAX];
 
@@ -323,7 +324,7 @@ static bool get_record(struct wire *w, const struct manifest *m, struct manifest
 }
 
 /* It may have any path: an apply looks up only those that are above its own synced paths. */
-static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct sync_problem *problem)
+static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct problem *problem)
 {
     struct manifest_record record;
 
@@ -334,7 +335,7 @@ static enum sync_result parse_parent(struct wire *w, struct manifest *m, struct 
     return manifest_add_parent(m, &record.entry) ? SYNC_OK : sync_no_memory(problem);
 }
 
-static enum sync_result parse_entry(struct wire *w, struct manifest *m, struct sync_problem *problem)
+static enum sync_result parse_entry(struct wire *w, struct manifest *m, struct problem *problem)
 {
     struct manifest_record record;
 
@@ -352,7 +353,7 @@ static enum sync_result parse_entry(struct wire *w, struct manifest *m, struct s
     return SYNC_OK;
 }
 
-static enum sync_result parse_page(const struct chunk *page, struct manifest *m, struct sync_problem *problem)
+static enum sync_result parse_page(const struct chunk *page, struct manifest *m, struct problem *problem)
 {
     struct wire w = {.data = page->data, .size = page->size};
     enum sync_result r = SYNC_OK;
@@ -370,7 +371,7 @@ static enum sync_result parse_page(const struct chunk *page, struct manifest *m,
 }
 
 /* One id must not stand for chunks of two sizes. */
-static enum sync_result check_chunk_sizes(const struct manifest *m, struct sync_problem *problem)
+static enum sync_result check_chunk_sizes(const struct manifest *m, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks all = {0};
 
@@ -389,7 +390,7 @@ struct loader {
     const struct chunk_source *source;
     const struct manifest *similar;
     struct manifest *manifest;
-    struct sync_problem *problem;
+    struct problem *problem;
 };
 
 static enum sync_result fetch_pages(const struct loader *l, const struct sync_id *ids, size_t count)
@@ -450,7 +451,7 @@ static enum sync_result load_pages(const struct loader *l, struct wire root, siz
 
 enum sync_result manifest_load(const struct sync_id *root, const struct chunk_source *source,
                                const struct manifest *similar, struct manifest *ret,
-                               struct sync_problem *ret_problem)
+                               struct problem *ret_problem)
 {
     _cleanup_(manifest_deinit) struct manifest manifest = {.root = *root};
     struct loader l = {.source = source, .similar = similar, .manifest = &manifest, .problem = ret_problem};

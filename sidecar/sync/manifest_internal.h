@@ -72,7 +72,7 @@ bool manifest_same_entry(const struct manifest_entry *a, const struct manifest_e
 
 /* Fills the pages and the root. Checks only the size. */
 enum sync_result manifest_encode(struct manifest *manifest, const struct seal_key *key,
-                                 struct sync_problem *ret_problem);
+                                 struct problem *ret_problem);
 
 /* An entry with room for its texts. Its chunks point into the wire. */
 struct manifest_record {

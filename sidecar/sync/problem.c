@@ -8,16 +8,34 @@
 
 #define NAMED_MAX 3
 
-enum sync_result sync_fail(struct sync_problem *problem, const char *remedy, const char *format, ...)
+_Static_assert(SYNC_TEXT_SIZE <= PROBLEM_TEXT_SIZE, "a problem must hold the texts of file sync");
+
+__attribute__((format(printf, 3, 0))) static void describe(struct problem *problem, const char *remedy,
+                                                           const char *format, va_list args)
 {
     char text[2 * SYNC_TEXT_SIZE]; /* utf8_copy() cuts it between two characters */
+
+    vsnprintf(text, sizeof text, format, args);
+    utf8_copy(problem->reason, SYNC_TEXT_SIZE, text);
+    utf8_copy(problem->remedy, SYNC_TEXT_SIZE, remedy);
+}
+
+void sync_describe(struct problem *problem, const char *remedy, const char *format, ...)
+{
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    describe(problem, remedy, format, args);
     va_end(args);
-    utf8_copy(problem->reason, sizeof problem->reason, text);
-    utf8_copy(problem->remedy, sizeof problem->remedy, remedy);
+}
+
+enum sync_result sync_fail(struct problem *problem, const char *remedy, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    describe(problem, remedy, format, args);
+    va_end(args);
     return SYNC_FAILED;
 }
 

@@ -1,14 +1,22 @@
 #pragma once
+/*
+ * The problems of file sync. Both texts are printable UTF-8 without a full stop. The reason names the path.
+ * Each text fits in SYNC_TEXT_SIZE, because a member publishes it in a column of that size.
+ */
 
 #include "sync/types.h"
 
-/* Fills @problem, and returns SYNC_FAILED. Unprintable bytes become '?'. */
-__attribute__((format(printf, 3, 4))) enum sync_result sync_fail(struct sync_problem *problem,
-                                                                 const char *remedy, const char *format, ...);
+/* Fills @problem. Unprintable bytes become '?'. */
+__attribute__((format(printf, 3, 4))) void sync_describe(struct problem *problem, const char *remedy,
+                                                         const char *format, ...);
 
-static inline enum sync_result sync_no_memory(struct sync_problem *problem)
+/* The same for a step that has failed. Returns SYNC_FAILED. */
+__attribute__((format(printf, 3, 4))) enum sync_result sync_fail(struct problem *problem, const char *remedy,
+                                                                 const char *format, ...);
+
+static inline enum sync_result sync_no_memory(struct problem *problem)
 {
-    sync_fail(problem, "Check the limit on the sidecar's memory", "File sync is out of memory");
+    sync_describe(problem, "Check the limit on the sidecar's memory", "File sync is out of memory");
     return SYNC_FAILED;
 }
 

@@ -241,7 +241,7 @@ static struct sync_step next_for_files(struct sync_protocol *p, enum sync_plan p
                                   .epoch = sync_lineage_end(&r->stored).epoch,
                                   .backup_all = newly_forked(p)};
     p->unstored_since_ns = p->blocked_since_ns = p->scan.change_ns = 0;
-    p->problem = (struct sync_problem){0};
+    p->problem = (struct problem){0};
     return NOTHING;
 }
 

@@ -67,15 +67,15 @@ struct sync_step {
 
 struct sync_outcome {
     enum sync_result result;
-    struct sync_problem problem; /* unless SYNC_OK. After the STAGE of a torn snapshot: its alarm */
-    struct sync_stored stored;   /* READ */
-    bool changes;                /* STAGE: APPLY has work */
-    struct sync_id root;         /* SCAN */
-    bool unsteady;               /* SCAN: something changed meanwhile */
-    struct sync_pause pause;     /* SCAN */
-    bool watched;                /* SCAN, FIND_EDITS: later changes will be passed on */
-    uint64_t new_bytes;          /* SCAN: what a commit would send */
-    bool wants_prune;            /* COMMIT */
+    struct problem problem;    /* unless SYNC_OK. After the STAGE of a torn snapshot: its alarm */
+    struct sync_stored stored; /* READ */
+    bool changes;              /* STAGE: APPLY has work */
+    struct sync_id root;       /* SCAN */
+    bool unsteady;             /* SCAN: something changed meanwhile */
+    struct sync_pause pause;   /* SCAN */
+    bool watched;              /* SCAN, FIND_EDITS: later changes will be passed on */
+    uint64_t new_bytes;        /* SCAN: what a commit would send */
+    bool wants_prune;          /* COMMIT */
 
     struct sync_found_edits edits; /* FIND_EDITS */
     struct sync_suspects suspects; /* FIND_EDITS */
@@ -104,7 +104,7 @@ struct sync_start {
     enum sync_plan plan;
     bool searched; /* for edits */
     bool restoring, restore_failed, head_damaged;
-    struct sync_problem torn;       /* the alarm for a start on the staged snapshot */
+    struct problem torn;            /* the alarm for a start on the staged snapshot */
     bool storing_rest, rest_stored; /* the files that a partial restore keeps */
 };
 
@@ -135,7 +135,7 @@ struct sync_check {
     enum sync_plan plan;
     struct sync_id root;
     uint64_t at_ns;
-    struct sync_problem problem;
+    struct problem problem;
 };
 
 /* The search for edits (R24). */
@@ -146,7 +146,7 @@ struct sync_edits {
     bool failing;               /* starts were failing then */
     uint64_t digest, named_digest;
     struct sync_names names;
-    struct sync_problem problem; /* something has changed, and the search fails */
+    struct problem problem; /* something has changed, and the search fails */
     struct sync_suspects suspects;
 
     bool corrected;                /* a start here is worth trying at once */
@@ -171,8 +171,8 @@ struct sync_protocol {
     struct sync_stored stored;
     uint32_t answered_id; /* of the last order that is done ... */
     bool answered_ok;
-    uint32_t notes;                   /* one bit for each enum sync_note */
-    struct sync_problem note_problem; /* of the last alarm */
+    uint32_t notes;              /* one bit for each enum sync_note */
+    struct problem note_problem; /* of the last alarm */
 
     uint64_t now_ns, proof_ns, pause_until_ns, read_due_ns;
     struct lease_files_order order;
@@ -181,7 +181,7 @@ struct sync_protocol {
     bool has_saved_commit; /* it follows the save of the record */
     struct sync_step saved_commit;
     uint64_t set_aside_due_ns;
-    struct sync_problem set_aside_problem;
+    struct problem set_aside_problem;
     struct sync_start start;
     struct sync_scan scan;
     struct sync_check check;
@@ -200,11 +200,11 @@ struct sync_protocol {
     bool rate_limited;                      /* that limit is the problem */
     bool rate_noted;                        /* it has raised an alarm since the rate was last unused */
 
-    struct sync_problem problem;       /* of the last push */
-    struct sync_problem save_problem;  /* state_dir cannot be written */
-    struct sync_problem store_problem; /* the database does not answer */
-    struct sync_problem start_problem; /* of the last start ... */
-    uint64_t start_problem_until_ns;   /* ... which keeps this member unfit until then */
+    struct problem problem;          /* of the last push */
+    struct problem save_problem;     /* state_dir cannot be written */
+    struct problem store_problem;    /* the database does not answer */
+    struct problem start_problem;    /* of the last start ... */
+    uint64_t start_problem_until_ns; /* ... which keeps this member unfit until then */
     uint64_t pushes, failures;
 };
 

@@ -135,7 +135,7 @@ void protocol_apply_edits(struct sync_protocol *p, const struct sync_outcome *o,
         e->digest = o->edits.digest;
         e->names = o->edits.names;
         e->named_digest = o->edits.named_digest;
-        e->problem = (struct sync_problem){0};
+        e->problem = (struct problem){0};
     } else if (e->changed) {
         e->problem = o->problem;
         if (failing && e->failing && p->record.keeps)

@@ -12,7 +12,7 @@
 #define SCAN_EVERY_MAX_NS (10 * SYNC_S)
 #define RESCAN_NS         (2 * SYNC_S) /* after a snapshot: no event tells that writes through mmap() go on */
 
-static const struct sync_problem no_problem;
+static const struct problem no_problem;
 
 void protocol_init(struct sync_protocol *p, const struct sync_record *record, uint64_t proof_ns)
 {
@@ -89,7 +89,7 @@ void protocol_note_disconnect(struct sync_protocol *p)
 
 /* ------------------------------------------------------------------ results of a task */
 
-void protocol_alarm(struct sync_protocol *p, enum sync_note note, const struct sync_problem *problem)
+void protocol_alarm(struct sync_protocol *p, enum sync_note note, const struct problem *problem)
 {
     p->notes |= 1u << note;
     p->note_problem = *problem;
@@ -122,7 +122,7 @@ void protocol_mark_stored(struct sync_protocol *p)
         p->scan.due_ns = 0;
 }
 
-void protocol_mark_blocked(struct sync_protocol *p, const struct sync_problem *problem)
+void protocol_mark_blocked(struct sync_protocol *p, const struct problem *problem)
 {
     p->problem = *problem;
     p->rate_limited = false;
@@ -132,7 +132,7 @@ void protocol_mark_blocked(struct sync_protocol *p, const struct sync_problem *p
         p->blocked_since_ns = p->now_ns;
 }
 
-void protocol_fail_start(struct sync_protocol *p, const struct sync_problem *problem)
+void protocol_fail_start(struct sync_protocol *p, const struct problem *problem)
 {
     if (strcmp(problem->reason, p->start_problem.reason) != 0)
         protocol_alarm(p, SYNC_NOTE_FAILED, problem);
@@ -165,7 +165,7 @@ static bool plain_read_counts(const struct sync_protocol *p, const struct sync_s
 
 static void note_regression(struct sync_protocol *p)
 {
-    static const struct sync_problem lost = {
+    static const struct problem lost = {
         "The database has lost files that this host stored, by a restore, lost commits or an edit. This host "
         "keeps its files, and ranks first",
         "To go back to older files: galera-lease files restore"};
@@ -205,7 +205,7 @@ static void apply_read(struct sync_protocol *p, const struct sync_step *step, co
     note_regression(p);
 }
 
-static void apply_check(struct sync_protocol *p, const struct sync_problem *problem)
+static void apply_check(struct sync_protocol *p, const struct problem *problem)
 {
     p->check = (struct sync_check){.done = true,
                                    .plan = current_plan(p),
@@ -216,10 +216,10 @@ static void apply_check(struct sync_protocol *p, const struct sync_problem *prob
 
 static void note_fork(struct sync_protocol *p)
 {
-    static const struct sync_problem fork = {"The stored files do not descend from those that this host "
-                                             "stored: the database lost them, and another "
-                                             "host has led since. This host's files are in a backup",
-                                             "Compare the backup with the leader's files"};
+    static const struct problem fork = {"The stored files do not descend from those that this host "
+                                        "stored: the database lost them, and another "
+                                        "host has led since. This host's files are in a backup",
+                                        "Compare the backup with the leader's files"};
 
     protocol_alarm(p, SYNC_NOTE_REGRESSION, &fork);
     p->record.forked = p->record_dirty = true;
@@ -423,14 +423,14 @@ void protocol_done(struct sync_protocol *p, const struct sync_step *step, const 
 
 /* ------------------------------------------------------------------ the status */
 
-const struct sync_problem *protocol_refusal(const struct sync_protocol *p)
+const struct problem *protocol_refusal(const struct sync_protocol *p)
 {
-    static const struct sync_problem wrong_key = {
+    static const struct problem wrong_key = {
         "The stored files were encrypted with another key than this host's",
         "Copy the key file from the leader. If that key is lost: galera-lease files seed"};
-    static const struct sync_problem damaged = {"The head of the stored files is damaged or forged",
-                                                "Run galera-lease files seed on the host that led last"};
-    static const struct sync_problem half_applied = {
+    static const struct problem damaged = {"The head of the stored files is damaged or forged",
+                                           "Run galera-lease files seed on the host that led last"};
+    static const struct problem half_applied = {
         "The files on this host are half-applied, and the database has lost the snapshot",
         "Let another member lead. Or repair the files, remove files/record in state_dir, and restart the "
         "sidecar"};
@@ -441,11 +441,11 @@ const struct sync_problem *protocol_refusal(const struct sync_protocol *p)
 }
 
 /* Why this member must not be elected; NULL: it may. */
-static const struct sync_problem *find_obstacle(const struct sync_protocol *p, enum sync_plan plan)
+static const struct problem *find_obstacle(const struct sync_protocol *p, enum sync_plan plan)
 {
-    static const struct sync_problem unchecked = {"The stored files have not been checked yet", ""};
-    static const struct sync_problem unseeded = {"No host has stored the files yet",
-                                                 "Run galera-lease files seed on the host that has them"};
+    static const struct problem unchecked = {"The stored files have not been checked yet", ""};
+    static const struct problem unseeded = {"No host has stored the files yet",
+                                            "Run galera-lease files seed on the host that has them"};
     bool checked = plan == SYNC_PLAN_KEEP || plan == SYNC_PLAN_APPLY;
 
     if (!p->stored_known)
@@ -499,7 +499,7 @@ static enum sync_preference find_preference(const struct sync_protocol *p, enum 
 void protocol_status(const struct sync_protocol *p, struct sync_status *ret)
 {
     enum sync_plan plan = current_plan(p);
-    const struct sync_problem *obstacle = find_obstacle(p, plan);
+    const struct problem *obstacle = find_obstacle(p, plan);
 
     memset(ret, 0, sizeof *ret); /* the worker compares the bytes */
     ret->fit = !obstacle;

@@ -9,14 +9,14 @@
 #define MISSED_PAUSES_MAX   3               /* then the operator is told */
 #define TRY_EVERY_NS        (500 * SYNC_MS) /* while a pause must wait */
 
-static const struct sync_problem foreign_files = {
+static const struct problem foreign_files = {
     "The controller runs here on files that differ from the stored ones, so nothing is stored",
     "To keep this host's files: galera-lease files seed. To get the stored ones: galera-lease restart"};
-static const struct sync_problem too_fast = {
+static const struct problem too_fast = {
     "The synced files change faster than 128 KB/s, so pushes are delayed",
     "Exclude logs and caches with sync_exclude, never a database's journal or WAL. galera-lease files shows "
     "what changes"};
-static const struct sync_problem too_slow = {
+static const struct problem too_slow = {
     "The synced files keep changing, and were not read within a pause of the controller, so pushes are "
     "delayed",
     "Check this host's load. Exclude logs and caches with sync_exclude, never a database's journal or WAL"};

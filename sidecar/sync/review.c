@@ -19,11 +19,11 @@ struct reviewer {
     struct disk_tree *tree;
     struct owners *owners;
     const char *old_reader;
-    struct sync_problem ignored;
+    struct problem ignored;
 };
 
 /* Where a case of @topic goes. */
-static struct sync_problem *slot(struct reviewer *r, enum review_topic topic)
+static struct problem *slot(struct reviewer *r, enum review_topic topic)
 {
     return r->review->topics[topic].reason[0] ? &r->ignored : &r->review->topics[topic];
 }
@@ -31,13 +31,14 @@ static struct sync_problem *slot(struct reviewer *r, enum review_topic topic)
 static void note_old_reader(struct reviewer *r, enum review_topic topic, const char *what, const char *path)
 {
     if (r->old_reader[0])
-        sync_fail(slot(r, topic),
-                  FORMAT(SYNC_TEXT_SIZE,
-                         "upgrade galera-lease there. If that member is gone: galera-lease forget %s",
-                         r->old_reader),
-                  "snapshots lack the %s %s while %s has a version before 0.4.0: access may differ on the "
-                  "next host",
-                  what, SHORT_PATH(path), r->old_reader);
+        sync_describe(
+            slot(r, topic),
+            FORMAT(SYNC_TEXT_SIZE,
+                   "upgrade galera-lease there. If that member is gone: galera-lease forget %s",
+                   r->old_reader),
+            "snapshots lack the %s %s while %s has a version before 0.4.0: access may differ on the "
+            "next host",
+            what, SHORT_PATH(path), r->old_reader);
 }
 
 static void review_attribute(struct reviewer *r, const char *path, const char *name)
@@ -45,12 +46,12 @@ static void review_attribute(struct reviewer *r, const char *path, const char *n
     if (strcmp(name, XATTR_ACL) == 0 || strcmp(name, XATTR_DEFAULT_ACL) == 0)
         note_old_reader(r, REVIEW_OLD_ACL, "ACL of", path);
     else if (strcmp(name, "security.capability") == 0)
-        sync_fail(slot(r, REVIEW_CAPABILITIES), REMEDY_SET_AGAIN,
-                  "%s has file capabilities, which the next host does not get", SHORT_PATH(path));
+        sync_describe(slot(r, REVIEW_CAPABILITIES), REMEDY_SET_AGAIN,
+                      "%s has file capabilities, which the next host does not get", SHORT_PATH(path));
     else if (disk_list_find((struct disk_list){host_attributes, ARRAY_SIZE(host_attributes)}, name) < 0)
-        sync_fail(slot(r, starts_with(name, "user.") ? REVIEW_USER_ATTRIBUTES : REVIEW_ATTRIBUTES),
-                  REMEDY_SET_AGAIN, "%s has the extended attribute %s, which the next host does not get",
-                  SHORT_PATH(path), name);
+        sync_describe(slot(r, starts_with(name, "user.") ? REVIEW_USER_ATTRIBUTES : REVIEW_ATTRIBUTES),
+                      REMEDY_SET_AGAIN, "%s has the extended attribute %s, which the next host does not get",
+                      SHORT_PATH(path), name);
 }
 
 static int review_entry(struct reviewer *r, const char *path)
@@ -64,9 +65,9 @@ static int review_entry(struct reviewer *r, const char *path)
     if (error != 0)
         return error;
     if (S_ISREG(st.stx_mode) && (st.stx_mode & (S_ISUID | S_ISGID)))
-        sync_fail(slot(r, REVIEW_SETUID), REMEDY_SET_AGAIN,
-                  "%s has a %s bit, which the next host does not get", SHORT_PATH(path),
-                  st.stx_mode & S_ISUID ? "setuid" : "setgid");
+        sync_describe(slot(r, REVIEW_SETUID), REMEDY_SET_AGAIN,
+                      "%s has a %s bit, which the next host does not get", SHORT_PATH(path),
+                      st.stx_mode & S_ISUID ? "setuid" : "setgid");
 
     ssize_t size = llistxattr(FORMAT(PATH_MAX, "%s/%s", FD_PATH(folder->fd), name), names, sizeof names);
 

@@ -18,7 +18,7 @@ enum review_topic {
 
 /* The first case of each topic; an empty reason: none. Begins as zero. */
 struct review {
-    struct sync_problem topics[REVIEW_TOPICS];
+    struct problem topics[REVIEW_TOPICS];
 };
 
 /*

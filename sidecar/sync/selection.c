@@ -51,7 +51,7 @@ bool selection_in_scope(const struct manifest *m, const char *path)
 
 /* Adds @entry of @from, after those of its directories that @into lacks. */
 static enum sync_result add_with_parents(struct manifest *into, const struct manifest *from,
-                                         const struct manifest_entry *entry, struct sync_problem *problem)
+                                         const struct manifest_entry *entry, struct problem *problem)
 {
     char parent[PATH_MAX];
 
@@ -94,7 +94,7 @@ static bool copy_parents(struct manifest *into, const struct manifest *from)
 }
 
 enum sync_result selection_merge(const struct sync_selection *s, const struct manifest *head,
-                                 struct manifest *older, struct sync_problem *problem)
+                                 struct manifest *older, struct problem *problem)
 {
     _cleanup_(manifest_deinit) struct manifest merged = {0};
     enum sync_result r =

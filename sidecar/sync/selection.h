@@ -13,4 +13,4 @@ bool selection_in_scope(const struct manifest *manifest, const char *path);
 
 /* Replaces *@older by @head with the selected entries of *@older. The result has no root and no pages. */
 enum sync_result selection_merge(const struct sync_selection *selection, const struct manifest *head,
-                                 struct manifest *older, struct sync_problem *ret_problem);
+                                 struct manifest *older, struct problem *ret_problem);

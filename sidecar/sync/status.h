@@ -45,7 +45,7 @@ struct sync_status {
     bool push_fails;        /* and a planned stop would not change that */
     bool needs_new_sandbox; /* a start waits for a restart of the sidecar */
     enum sync_preference preference;
-    struct sync_problem problem; /* empty: none */
+    struct problem problem; /* empty: none */
 
     struct sync_names edited;      /* on this host, and its next start would replace them */
     uint64_t edited_digest;        /* of their contents */

@@ -25,7 +25,7 @@ bool steps_need_database(enum sync_step_kind kind)
 
 /* Replaces *@manifest, unless it has that root already. */
 static enum sync_result load_manifest(struct steps *s, const struct sync_id *root, struct manifest *manifest,
-                                      struct sync_problem *problem)
+                                      struct problem *problem)
 {
     const struct chunk_source source = store_source(&s->store);
     bool scanned = sync_id_equal(&s->scan.manifest.root, root);
@@ -43,14 +43,14 @@ static enum sync_result load_manifest(struct steps *s, const struct sync_id *roo
     return r;
 }
 
-static enum sync_result load_head(struct steps *s, struct sync_problem *problem)
+static enum sync_result load_head(struct steps *s, struct problem *problem)
 {
     return load_manifest(s, &s->store.stored.head.root, &s->head, problem);
 }
 
 /* An owner whose head is damaged stores all its paths again. */
 static enum sync_result choose_paths(struct steps *s, enum sync_paths paths, struct path_list *ret,
-                                     struct sync_problem *problem)
+                                     struct problem *problem)
 {
     enum sync_result r = paths == SYNC_PATHS_OF_HEAD ? load_head(s, problem) : SYNC_OK;
     const struct manifest *of = paths == SYNC_PATHS_OF_HEAD ? &s->head : &s->staged;
@@ -63,7 +63,7 @@ static enum sync_result choose_paths(struct steps *s, enum sync_paths paths, str
 }
 
 static enum sync_result require_configured(const struct steps *s, const struct manifest *m,
-                                           struct sync_problem *problem)
+                                           struct problem *problem)
 {
     for (size_t i = 0; i < m->path_count; i++) {
         size_t k = 0;
@@ -80,7 +80,7 @@ static enum sync_result require_configured(const struct steps *s, const struct m
 /* ------------------------------------------------------------------ reading */
 
 /* Makes store.ids the chunks that need not be sent. */
-static enum sync_result list_sound_chunks(struct steps *s, struct sync_problem *problem)
+static enum sync_result list_sound_chunks(struct steps *s, struct problem *problem)
 {
     struct chunks sound = {0};
     enum sync_result r = store_list_chunks(&s->store, problem);
@@ -99,7 +99,7 @@ static enum sync_result list_sound_chunks(struct steps *s, struct sync_problem *
 
 /* A partial restore brings a selected directory back. Any other one must be there. */
 static enum sync_result check_unselected(struct steps *s, const struct sync_selection *only,
-                                         struct sync_problem *problem)
+                                         struct problem *problem)
 {
     const char *selected[SYNC_PATHS_MAX] = {0};
     size_t count = 0;
@@ -111,7 +111,7 @@ static enum sync_result check_unselected(struct steps *s, const struct sync_sele
 }
 
 static enum sync_result scan_once(struct steps *s, const struct sync_step *step, unsigned more_flags,
-                                  struct sync_problem *problem)
+                                  struct problem *problem)
 {
     unsigned flags = DISK_DURABLE | DISK_WATCH | (step->final ? DISK_FINAL : 0) |
                      (step->seeds || step->only.count > 0 ? DISK_ACCEPT : 0) | more_flags;
@@ -129,7 +129,7 @@ static enum sync_result scan_once(struct steps *s, const struct sync_step *step,
 
 /* For an adoption: equal files have another root if the head has the old form, or other parents. */
 static enum sync_result take_head_if_equal(struct steps *s, const struct sync_step *step,
-                                           const struct sync_record *record, struct sync_problem *problem)
+                                           const struct sync_record *record, struct problem *problem)
 {
     if (step->seeds || step->paths != SYNC_PATHS_OF_HEAD || sync_record_owns(record, &s->store.stored) ||
         !sync_id_equal(&s->head.root, &s->store.stored.head.root) ||
@@ -141,7 +141,7 @@ static enum sync_result take_head_if_equal(struct steps *s, const struct sync_st
 /* If this fails, a later backup is only larger than it must be. The next scan tries again. */
 static void remember_scan(struct steps *s)
 {
-    struct sync_problem ignored;
+    struct problem ignored;
 
     if (!sync_id_equal(&s->remembered, &s->scan.manifest.root) &&
         disk_remember(s->disk, &s->scan.manifest, &ignored) == SYNC_OK)
@@ -238,7 +238,7 @@ static enum sync_result find_edits(struct steps *s, const struct sync_step *step
 
 /* ------------------------------------------------------------------ writing */
 
-static enum sync_result check_head(struct steps *s, struct sync_problem *problem)
+static enum sync_result check_head(struct steps *s, struct problem *problem)
 {
     enum sync_result r = load_head(s, problem);
 
@@ -248,7 +248,7 @@ static enum sync_result check_head(struct steps *s, struct sync_problem *problem
 }
 
 /* Gives @ret the text of the alarm, if the staged snapshot is torn: the head, or the one of a restore. */
-static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct sync_problem *ret)
+static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct problem *ret)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
     uint64_t head = sync_lineage_end(&s->store.stored.head.lineage).number;
@@ -267,13 +267,14 @@ static enum sync_result describe_if_torn(struct steps *s, bool is_head, struct s
     uint64_t whole = retention_last_whole(list, count, head);
 
     if (whole == 0)
-        sync_fail(ret, "Check the controller's data",
-                  "Snapshot %" PRIu64 " is torn, and no whole one is stored", number);
+        sync_describe(ret, "Check the controller's data",
+                      "Snapshot %" PRIu64 " is torn, and no whole one is stored", number);
     else
-        sync_fail(ret,
-                  FORMAT(SYNC_TEXT_SIZE,
-                         "If the controller's data is damaged: galera-lease files restore %" PRIu64, whole),
-                  "Snapshot %" PRIu64 " is torn. The last whole snapshot is %" PRIu64, number, whole);
+        sync_describe(ret,
+                      FORMAT(SYNC_TEXT_SIZE,
+                             "If the controller's data is damaged: galera-lease files restore %" PRIu64,
+                             whole),
+                      "Snapshot %" PRIu64 " is torn. The last whole snapshot is %" PRIu64, number, whole);
     return SYNC_OK;
 }
 
@@ -300,7 +301,7 @@ static enum sync_result stage(struct steps *s, const struct sync_step *step, str
     return r == SYNC_OK ? describe_if_torn(s, is_head, &o->problem) : r;
 }
 
-static enum sync_result set_aside(struct steps *s, const struct sync_step *step, struct sync_problem *problem)
+static enum sync_result set_aside(struct steps *s, const struct sync_step *step, struct problem *problem)
 {
     enum sync_result r = load_head(s, problem);
 

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/sql/files_sql.h"
 #include "db/sql/statement.h"
 #include "sync/problem.h"
@@ -22,7 +22,7 @@ void store_deinit(struct store *s)
     chunks_deinit(&s->ids);
 }
 
-enum sync_result store_new_token(uint64_t *ret, struct sync_problem *problem)
+enum sync_result store_new_token(uint64_t *ret, struct problem *problem)
 {
     if (getrandom(ret, sizeof *ret, 0) != (ssize_t)sizeof *ret)
         return sync_fail(problem, "", "The kernel gives no random numbers");
@@ -31,30 +31,30 @@ enum sync_result store_new_token(uint64_t *ret, struct sync_problem *problem)
 }
 
 static enum sync_result explain_error(struct store *s, const struct blocking_error *e,
-                                      struct sync_problem *problem)
+                                      struct problem *problem)
 {
     bool old_schema = answer_table_missing(e->error) || answer_procedure_missing(e->error) ||
                       answer_column_missing(e->error) || e->error == ER_TABLEACCESS_DENIED_ERROR;
     bool lost_race = blocking_is_conflict(e) || e->error == ER_NO_REFERENCED_ROW_2;
-    const char *advice = advice_for(e->error);
+    const char *remedy = remedy_for(e->error);
 
     s->broken = !lost_race && !old_schema && e->error != ER_SIGNAL_EXCEPTION;
     if (old_schema)
         return sync_fail(problem, "Run galera-lease init", "The schema has no tables for files: %s", e->text);
     if (e->error == ER_NET_PACKET_TOO_LARGE)
-        advice = "Set max_allowed_packet to at least 1M on each node";
+        remedy = "Set max_allowed_packet to at least 1M on each node";
     if (e->error == ER_RECORD_FILE_FULL || e->error == ER_DISK_FULL)
-        advice = "Free some space on the database nodes";
+        remedy = "Free some space on the database nodes";
     if (e->error == ER_NO_REFERENCED_ROW_2)
-        sync_fail(problem, "", "The epoch has changed, so this host can store nothing more");
+        sync_describe(problem, "", "The epoch has changed, so this host can store nothing more");
     else
-        sync_fail(problem, advice ? advice : "Run galera-lease check", "The database at %s failed: %s",
-                  e->endpoint, e->text[0] ? e->text : WORKER_TIMEOUT_TEXT);
+        sync_describe(problem, remedy ? remedy : "Run galera-lease check", "The database at %s failed: %s",
+                      e->endpoint, e->text[0] ? e->text : WORKER_TIMEOUT_TEXT);
     return e->error == ER_SIGNAL_EXCEPTION ? SYNC_FAILED : SYNC_RETRY;
 }
 
 enum sync_result store_run(struct store *s, bool causal, const char *sql, struct table **ret_table,
-                           struct sync_problem *problem)
+                           struct problem *problem)
 {
     struct blocking_error error = {0};
 
@@ -136,7 +136,7 @@ static void decode_unstored(const struct table *t, size_t row, struct files_memb
 }
 
 static enum sync_result read_members(struct store *s, const char *holder, const char *owner,
-                                     struct sync_problem *problem)
+                                     struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     size_t count = 0;
@@ -169,7 +169,7 @@ static enum sync_result read_members(struct store *s, const char *holder, const 
     return r;
 }
 
-enum sync_result store_read(struct store *s, bool causal, struct sync_problem *problem)
+enum sync_result store_read(struct store *s, bool causal, struct problem *problem)
 {
     enum {
         EPOCH,
@@ -212,7 +212,7 @@ enum sync_result store_read(struct store *s, bool causal, struct sync_problem *p
                : SYNC_OK;
 }
 
-enum sync_result store_read_usage(struct store *s, struct sync_problem *problem)
+enum sync_result store_read_usage(struct store *s, struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r = store_run(s, false, FORMAT(SQL_SIZE, FILES_USAGE_SQL, s->lease), &t, problem);
@@ -224,7 +224,7 @@ enum sync_result store_read_usage(struct store *s, struct sync_problem *problem)
 }
 
 enum sync_result store_list_snapshots(struct store *s, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
-                                      size_t *ret_count, struct sync_problem *problem)
+                                      size_t *ret_count, struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
@@ -257,7 +257,7 @@ static void add_id(struct strbuf *sql, const struct sync_id *id)
     strbuf_add(sql, "'");
 }
 
-enum sync_result store_list_chunks(struct store *s, struct sync_problem *problem)
+enum sync_result store_list_chunks(struct store *s, struct problem *problem)
 {
     struct sync_id last = {0};
     size_t rows = TABLE_ROWS_MAX;
@@ -286,7 +286,7 @@ enum sync_result store_list_chunks(struct store *s, struct sync_problem *problem
 }
 
 static enum sync_result fetch_batch(struct store *s, const char *sql, struct chunks *into, uint64_t *bytes,
-                                    struct sync_problem *problem)
+                                    struct problem *problem)
 {
     static uint8_t plain[SYNC_CHUNK_MAX];
     _cleanup_(table_freep) struct table *t = NULL;
@@ -307,7 +307,7 @@ static enum sync_result fetch_batch(struct store *s, const char *sql, struct chu
 }
 
 static enum sync_result fetch_chunks(void *userdata, const struct sync_id *ids, size_t count,
-                                     struct chunks *into, struct sync_problem *problem)
+                                     struct chunks *into, struct problem *problem)
 {
     struct store *s = userdata;
     enum sync_result r = SYNC_OK;
@@ -343,7 +343,7 @@ struct chunk_source store_source(struct store *s)
 }
 
 enum sync_result store_verify(struct store *s, const struct manifest *manifest, struct chunks *damaged,
-                              struct sync_problem *problem)
+                              struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks all = {0};
     enum sync_result r = manifest_list_chunks(manifest, &all) ? SYNC_OK : sync_no_memory(problem);
@@ -372,7 +372,7 @@ enum sync_result store_verify(struct store *s, const struct manifest *manifest, 
 /* ------------------------------------------------------------------ writes without the guard */
 
 enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *snapshot,
-                                   const struct sync_selection *only, struct sync_problem *problem)
+                                   const struct sync_selection *only, struct problem *problem)
 {
     const struct sync_restore request = {s->stored.epoch, snapshot->number, snapshot->head.root, *only};
     uint8_t plain[SYNC_RESTORE_MAX], sealed[SYNC_RESTORE_MAX + SEAL_OVERHEAD];
@@ -415,7 +415,7 @@ bool store_has_report(const struct store *s, const struct statement_files_report
 }
 
 enum sync_result store_report(struct store *s, const struct statement_files_report *report,
-                              struct sync_problem *problem)
+                              struct problem *problem)
 {
     char sql[SQL_SIZE];
 

@@ -56,35 +56,35 @@ struct store {
 
 void store_deinit(struct store *store);
 
-enum sync_result store_read(struct store *store, bool causal, struct sync_problem *ret_problem);
+enum sync_result store_read(struct store *store, bool causal, struct problem *ret_problem);
 
 /* Call after store_read(): completes store->stored. It asks the database only if the answer can have changed.
  */
-enum sync_result store_read_starts(struct store *store, bool causal, struct sync_problem *ret_problem);
+enum sync_result store_read_starts(struct store *store, bool causal, struct problem *ret_problem);
 
 /* Changes nothing if a start after @epoch is recorded. */
 enum sync_result store_record_starts(struct store *store, uint64_t epoch, const struct sync_starts *starts,
-                                     struct sync_problem *ret_problem);
+                                     struct problem *ret_problem);
 
 /* The newest first. */
 enum sync_result store_list_snapshots(struct store *store, struct sync_snapshot ret[SYNC_SNAPSHOTS_MAX],
-                                      size_t *ret_count, struct sync_problem *ret_problem);
+                                      size_t *ret_count, struct problem *ret_problem);
 
 struct chunk_source store_source(struct store *store);
 
 /* Makes store->ids current. */
-enum sync_result store_list_chunks(struct store *store, struct sync_problem *ret_problem);
+enum sync_result store_list_chunks(struct store *store, struct problem *ret_problem);
 
 /* Reads all chunks of @manifest. Adds those that are missing or damaged to @ret_damaged. */
 enum sync_result store_verify(struct store *store, const struct manifest *manifest,
-                              struct chunks *ret_damaged, struct sync_problem *ret_problem);
+                              struct chunks *ret_damaged, struct problem *ret_problem);
 
 /* Asks the next start to apply @snapshot. */
 enum sync_result store_ask_restore(struct store *store, const struct sync_snapshot *snapshot,
-                                   const struct sync_selection *only, struct sync_problem *ret_problem);
+                                   const struct sync_selection *only, struct problem *ret_problem);
 
 /* An older schema is no failure. Then store->usage is not `known`. */
-enum sync_result store_read_usage(struct store *store, struct sync_problem *ret_problem);
+enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
 /* What a member with @status has to report. It points into @status. */
 struct statement_files_report store_make_report(const struct sync_status *status, struct sync_position record,
@@ -93,17 +93,17 @@ struct statement_files_report store_make_report(const struct sync_status *status
 /* Did the last read find @report as this member's? Its age is not compared. */
 bool store_has_report(const struct store *store, const struct statement_files_report *report);
 enum sync_result store_report(struct store *store, const struct statement_files_report *report,
-                              struct sync_problem *ret_problem);
+                              struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ mixed versions (store_form.c) */
 
 /* Another member that cannot read the new form of a manifest; empty: none. One that is down counts, too. */
 enum sync_result store_find_old_reader(struct store *store, char ret[LEASE_NAME_MAX + 1],
-                                       struct sync_problem *ret_problem);
+                                       struct problem *ret_problem);
 
 /* Gives @manifest the old form if there is such a member. */
 enum sync_result store_choose_form(struct store *store, struct manifest *manifest,
-                                   struct sync_problem *ret_problem);
+                                   struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ under the guard (store_write.c) */
 
@@ -118,10 +118,9 @@ struct store_commit {
 
 /* Sends the chunks in small transactions. The last one moves the head. */
 enum sync_result store_commit(struct store *store, const struct store_commit *commit,
-                              struct sync_problem *ret_problem);
+                              struct problem *ret_problem);
 
 bool store_wants_prune(const struct store *store);
 
 /* See retention.h. */
-enum sync_result store_prune(struct store *store, uint64_t epoch, uint64_t keep,
-                             struct sync_problem *ret_problem);
+enum sync_result store_prune(struct store *store, uint64_t epoch, uint64_t keep, struct problem *ret_problem);

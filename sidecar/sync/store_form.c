@@ -14,8 +14,7 @@ static bool reads_new_form(const char *version)
     return sscanf(version, "%3u.%3u", &major, &minor) == 2 && (major > 0 || minor >= 4);
 }
 
-enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX + 1],
-                                       struct sync_problem *problem)
+enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX + 1], struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
@@ -28,7 +27,7 @@ enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX 
     return r;
 }
 
-enum sync_result store_choose_form(struct store *s, struct manifest *manifest, struct sync_problem *problem)
+enum sync_result store_choose_form(struct store *s, struct manifest *manifest, struct problem *problem)
 {
     char old_reader[LEASE_NAME_MAX + 1] = "";
     enum sync_result r =

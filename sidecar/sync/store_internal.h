@@ -7,6 +7,6 @@
 
 /* Runs a statement. @ret_table NULL: it writes. */
 enum sync_result store_run(struct store *store, bool causal, const char *sql, struct table **ret_table,
-                           struct sync_problem *ret_problem);
+                           struct problem *ret_problem);
 
-enum sync_result store_new_token(uint64_t *ret, struct sync_problem *ret_problem);
+enum sync_result store_new_token(uint64_t *ret, struct problem *ret_problem);

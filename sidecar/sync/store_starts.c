@@ -15,7 +15,7 @@ static bool may_have_changed(struct store *s)
     return ++s->starts_age >= UPGRADE_EVERY_READS || s->starts.by_all || s->starts_epoch != s->stored.epoch;
 }
 
-enum sync_result store_read_starts(struct store *s, bool causal, struct sync_problem *problem)
+enum sync_result store_read_starts(struct store *s, bool causal, struct problem *problem)
 {
     enum { EPOCH, SNAPSHOT, PREVIOUS_EPOCH, PREVIOUS_SNAPSHOT, BY_ALL };
     _cleanup_(table_freep) struct table *t = NULL;
@@ -42,7 +42,7 @@ enum sync_result store_read_starts(struct store *s, bool causal, struct sync_pro
 }
 
 enum sync_result store_record_starts(struct store *s, uint64_t epoch, const struct sync_starts *starts,
-                                     struct sync_problem *problem)
+                                     struct problem *problem)
 {
     const char *sql = FORMAT(WORKER_SQL_MAX, FILES_RECORD_START_SQL, s->lease, epoch, starts->last.epoch,
                              starts->last.number, starts->previous.epoch, starts->previous.number);

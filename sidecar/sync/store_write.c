@@ -47,7 +47,7 @@ static struct batch *batch_new(struct store *s, uint64_t epoch, bool seeds)
 
 /* While a node asks the cluster to pause, our chunks would lengthen the queue of the application's commits.
  */
-static enum sync_result wait_for_flow_control(struct store *s, struct sync_problem *problem)
+static enum sync_result wait_for_flow_control(struct store *s, struct problem *problem)
 {
     for (unsigned i = 0; i < FLOW_CONTROL_PAUSES; i++) {
         _cleanup_(table_freep) struct table *t = NULL;
@@ -57,7 +57,7 @@ static enum sync_result wait_for_flow_control(struct store *s, struct sync_probl
             return r;
         poll(NULL, 0, FLOW_CONTROL_PAUSE_MS);
     }
-    sync_fail(problem, "Find the slow node: galera-lease check", "The cluster is under flow control");
+    sync_describe(problem, "Find the slow node: galera-lease check", "The cluster is under flow control");
     return SYNC_RETRY;
 }
 
@@ -92,7 +92,7 @@ static bool add_head(struct strbuf *sql, const struct store *s, const struct sto
 
 /* @commit NULL: the head stays. */
 static enum sync_result batch_send(struct batch *b, const struct store_commit *commit,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     struct store *s = b->store;
     struct strbuf sql;
@@ -126,7 +126,7 @@ static enum sync_result batch_send(struct batch *b, const struct store_commit *c
 }
 
 /* Sends the batch if a chunk of @size does not fit. A deleted row may be replicated whole, too. */
-static enum sync_result batch_make_room(struct batch *b, size_t size, struct sync_problem *problem)
+static enum sync_result batch_make_room(struct batch *b, size_t size, struct problem *problem)
 {
     size_t bytes = size + SEAL_OVERHEAD + STORE_ROW_BYTES;
     bool full = b->count == BATCH_CHUNKS || (b->count > 0 && b->bytes + bytes > BATCH_BYTES);
@@ -141,8 +141,7 @@ static enum sync_result batch_make_room(struct batch *b, size_t size, struct syn
 
 /* Adds the chunks of a snapshot to @live, if there is room or it must stay. Sets @retention to what holds. */
 static enum sync_result keep_snapshot(struct store *s, const struct sync_id *root, enum retention *retention,
-                                      struct manifest *previous, struct chunks *live,
-                                      struct sync_problem *problem)
+                                      struct manifest *previous, struct chunks *live, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks needed = {0};
     const struct chunk_source source = store_source(s);
@@ -169,7 +168,7 @@ static enum sync_result keep_snapshot(struct store *s, const struct sync_id *roo
 
 /* Lists the snapshots to delete in @b, and adds the chunks of the others to @live. */
 static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct chunks *live,
-                                         struct sync_problem *problem)
+                                         struct problem *problem)
 {
     static struct sync_snapshot list[SYNC_SNAPSHOTS_MAX];
     _cleanup_(manifest_deinit) struct manifest previous = {0};
@@ -192,8 +191,7 @@ static enum sync_result choose_snapshots(struct batch *b, uint64_t keep, struct 
 }
 
 /* Deletes snapshots first, so that none lacks a chunk. @live begins with the chunks of a coming snapshot. */
-static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *live,
-                              struct sync_problem *problem)
+static enum sync_result prune(struct batch *b, uint64_t keep, struct chunks *live, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks left = {0};
     struct store *s = b->store;
@@ -230,7 +228,7 @@ bool store_wants_prune(const struct store *s)
     return s->snapshot_count >= PRUNE_AT_SNAPSHOTS || s->table_bytes >= PRUNE_AT_BYTES;
 }
 
-enum sync_result store_prune(struct store *s, uint64_t epoch, uint64_t keep, struct sync_problem *problem)
+enum sync_result store_prune(struct store *s, uint64_t epoch, uint64_t keep, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks live = {0};
     struct batch *b = batch_new(s, epoch, false);
@@ -242,7 +240,7 @@ enum sync_result store_prune(struct store *s, uint64_t epoch, uint64_t keep, str
 
 /* ------------------------------------------------------------------ a snapshot */
 
-static enum sync_result add_chunk(struct batch *b, const struct chunk *c, struct sync_problem *problem)
+static enum sync_result add_chunk(struct batch *b, const struct chunk *c, struct problem *problem)
 {
     enum sync_result r = batch_make_room(b, c->size, problem);
     struct wire w = {.data = b->new_chunks, .size = sizeof b->new_chunks, .at = b->new_size};
@@ -262,7 +260,7 @@ static enum sync_result add_chunk(struct batch *b, const struct chunk *c, struct
 }
 
 static enum sync_result add_missing_chunks(struct batch *b, const struct store_commit *commit,
-                                           const struct chunks *needed, struct sync_problem *problem)
+                                           const struct chunks *needed, struct problem *problem)
 {
     struct store *s = b->store;
     enum sync_result r = SYNC_OK;
@@ -275,7 +273,7 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
             continue;
         c = c ? c : chunks_find(commit->contents, &n->id);
         if (!c || !c->data) {
-            sync_fail(problem, "", "The stored chunks have changed since the files were read");
+            sync_describe(problem, "", "The stored chunks have changed since the files were read");
             return SYNC_RETRY;
         }
         r = add_chunk(b, c, problem);
@@ -287,7 +285,7 @@ static enum sync_result add_missing_chunks(struct batch *b, const struct store_c
 }
 
 /* Another host may have led, so each epoch goes on from the stored count. An older schema has none. */
-static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct sync_problem *problem)
+static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
 
@@ -305,7 +303,7 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct syn
 
 /* For the report. A seed says nothing about which file changes. */
 static enum sync_result describe_snapshot(struct store *s, const struct store_commit *commit,
-                                          struct sync_problem *problem)
+                                          struct problem *problem)
 {
     const struct manifest *m = commit->manifest;
     uint8_t sealed[BUSIEST_SEALED_MAX];
@@ -322,7 +320,7 @@ static enum sync_result describe_snapshot(struct store *s, const struct store_co
 }
 
 static enum sync_result add_snapshot(struct batch *b, const struct store_commit *commit,
-                                     struct sync_problem *problem)
+                                     struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks needed = {0}, live = {0};
     struct store *s = b->store;
@@ -342,8 +340,7 @@ static enum sync_result add_snapshot(struct batch *b, const struct store_commit 
     return r == SYNC_OK ? add_missing_chunks(b, commit, &needed, problem) : r;
 }
 
-enum sync_result store_commit(struct store *s, const struct store_commit *commit,
-                              struct sync_problem *problem)
+enum sync_result store_commit(struct store *s, const struct store_commit *commit, struct problem *problem)
 {
     struct batch *b = batch_new(s, commit->epoch, commit->seeds);
     enum sync_result r = SYNC_OK;

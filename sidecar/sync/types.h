@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "util/problem.h"
+
 #define SYNC_PATHS_MAX    64
 #define SYNC_EXCLUDES_MAX 64
 #define SYNC_ENTRIES_MAX  10000 /* files and links; the same number of directories */
@@ -33,11 +35,6 @@ enum sync_result {
     SYNC_RETRY,   /* the database did not answer, or has changed: read it again, and repeat */
     SYNC_DAMAGED, /* a stored chunk is missing, or fails its authentication */
     SYNC_FAILED,  /* an operator must act */
-};
-
-/* For operators. Both texts are printable UTF-8 without a full stop. The reason names the path. */
-struct sync_problem {
-    char reason[SYNC_TEXT_SIZE], remedy[SYNC_TEXT_SIZE];
 };
 
 /* Some files, for operators. Begins as zero. */

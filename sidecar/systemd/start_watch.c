@@ -35,7 +35,7 @@ static void refresh_if_due(struct start_watch *w, const char *names, const char 
 {
     uint64_t now = clocks_boot_ns(), files = fingerprint_files();
     _cleanup_(manager_close) struct manager m = {.deadline_ns = now + TIMEOUT_NS};
-    struct start_problem found = {0};
+    struct problem found = {0};
 
     if (files != w->files_fingerprint || now >= w->next_read_ns) {
         w->next_read_ns = w->next_check_ns = 0;
@@ -57,7 +57,7 @@ static void refresh_if_due(struct start_watch *w, const char *names, const char 
 }
 
 bool start_watch_find_problem(struct start_watch *w, const char *names, const char *run_dir,
-                              struct start_problem *ret)
+                              struct problem *ret)
 {
     refresh_if_due(w, names, run_dir);
     *ret = w->start_problem;

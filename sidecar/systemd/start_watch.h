@@ -11,10 +11,10 @@ struct start_watch {
     uint64_t files_fingerprint, programs_fingerprint; /* fingerprints, as last seen */
     uint64_t next_read_ns,
         next_check_ns; /* CLOCK_BOOTTIME: when to query again, even if nothing has changed */
-    struct start_problem start_problem;
+    struct problem start_problem;
 };
 
 /* True if the units in the list @names surely cannot start. Blocks. Without an answer, the last one stays. */
 bool start_watch_find_problem(struct start_watch *watch, const char *names, const char *run_dir,
-                              struct start_problem *ret);
+                              struct problem *ret);
 void start_watch_deinit(struct start_watch *watch);

@@ -11,65 +11,61 @@
 #include "util/macro.h"
 #include "util/wordlist.h"
 
-bool startable_find_load_problem(const struct unit_info *u, struct start_problem *ret)
+bool startable_find_load_problem(const struct unit_info *u, struct problem *ret)
 {
     if (unit_info_loaded(u))
         return false;
     if (strcmp(u->load_state, "masked") == 0)
-        return start_problem_set(ret, "%s is masked\nsystemctl unmask %s", u->id, u->id);
+        return problem_set(ret, "%s is masked\nsystemctl unmask %s", u->id, u->id);
     if (strcmp(u->load_state, "not-found") == 0)
-        return start_problem_set(
-            ret,
-            "%s is not installed\n"
-            "install the unit and run systemctl daemon-reload, or correct controller_unit",
-            u->id);
-    return start_problem_set(ret,
-                             "%s has a bad setting (systemd says %s)\n"
-                             "correct what systemctl status %s shows, and run systemctl daemon-reload",
-                             u->id, u->load_state, u->id);
+        return problem_set(ret,
+                           "%s is not installed\n"
+                           "install the unit and run systemctl daemon-reload, or correct controller_unit",
+                           u->id);
+    return problem_set(ret,
+                       "%s has a bad setting (systemd says %s)\n"
+                       "correct what systemctl status %s shows, and run systemctl daemon-reload",
+                       u->id, u->load_state, u->id);
 }
 
-static bool find_unit_refusal(const struct unit_set *set, const struct unit_info *u,
-                              struct start_problem *ret)
+static bool find_unit_refusal(const struct unit_set *set, const struct unit_info *u, struct problem *ret)
 {
     if (startable_find_load_problem(u, ret))
         return true;
     if (unit_set_role(set, u) == UNIT_JOB && set->count == 1)
-        return start_problem_set(
+        return problem_set(
             ret, "%s exits right after its start (Type=oneshot, RemainAfterExit=no)\nname its timer", u->id);
     if (unit_set_role(set, u) == UNIT_SLICE)
         return false;
     if (drop_in_state(u) == DROP_IN_NONE)
-        return start_problem_set(
-            ret,
-            "our drop-in for %s is missing or not loaded, so the unit could also start on a "
-            "follower\ngalera-lease enable",
-            u->id);
+        return problem_set(ret,
+                           "our drop-in for %s is missing or not loaded, so the unit could also start on a "
+                           "follower\ngalera-lease enable",
+                           u->id);
     if (unit_name_has_type(u->id, "service") && !drop_in_has_credential(u) &&
         (drop_in_state(u) == DROP_IN_LEGACY || !drop_in_accepts_risk(u)))
-        return start_problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
+        return problem_set(ret, "another drop-in removes the gate of %s\ngalera-lease check", u->id);
     int r = u->persistent ? drop_in_check_stamp(u) : 0;
 
-    return r < 0 &&
-           start_problem_set(ret, "the stamp of %s cannot be written: %s\nrepair " TIMER_STAMP_DIRECTORY,
-                             u->id, strerror(-r));
+    return r < 0 && problem_set(ret, "the stamp of %s cannot be written: %s\nrepair " TIMER_STAMP_DIRECTORY,
+                                u->id, strerror(-r));
 }
 
-static bool explain_requirement(const struct unit_info *u, struct start_problem *ret)
+static bool explain_requirement(const struct unit_info *u, struct problem *ret)
 {
     if (unit_info_loaded(u))
-        return start_problem_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s",
-                                 u->id, u->id);
+        return problem_set(ret, "it requires %s, which was stopped on this host\nsystemctl start %s", u->id,
+                           u->id);
     if (strcmp(u->load_state, "masked") == 0)
-        return start_problem_set(ret, "it requires %s, which is masked\nsystemctl unmask %s", u->id, u->id);
-    return start_problem_set(ret,
-                             "it requires %s, which systemd cannot load (%s)\n"
-                             "install or correct that unit, and run systemctl daemon-reload",
-                             u->id, u->load_state);
+        return problem_set(ret, "it requires %s, which is masked\nsystemctl unmask %s", u->id, u->id);
+    return problem_set(ret,
+                       "it requires %s, which systemd cannot load (%s)\n"
+                       "install or correct that unit, and run systemctl daemon-reload",
+                       u->id, u->load_state);
 }
 
 int startable_find_refusal(struct manager *m, const struct unit_set *set, const char *run_dir,
-                           struct start_problem *ret)
+                           struct problem *ret)
 {
     _cleanup_(unit_info_deinit) struct unit_info required = {0};
     char name[UNIT_NAME_SIZE];
@@ -154,7 +150,7 @@ const char *startable_program_error(const struct unit_info *u, const char **ret_
 }
 
 enum startable startable_check_programs(struct manager *m, const struct unit_set *set,
-                                        const struct unit_info *u, struct start_problem *ret)
+                                        const struct unit_info *u, struct problem *ret)
 {
     const char *program, *error = startable_program_error(u, &program);
     const char *first = u->condition_program[0] ? u->condition_program
@@ -163,8 +159,8 @@ enum startable startable_check_programs(struct manager *m, const struct unit_set
 
     if (!error)
         return STARTABLE_YES;
-    start_problem_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id,
-                      program, error, program);
+    problem_set(ret, "%s runs %s, which %s\ninstall %s on this host, and make it executable", u->id, program,
+                error, program);
     /* An earlier command may provide the program. A promote does not run a job. */
     if (program != first || unit_set_role(set, u) == UNIT_JOB || waits_for_inactive_unit(m, set, u) ||
         is_below_inactive_mount(m, program))
@@ -173,7 +169,7 @@ enum startable startable_check_programs(struct manager *m, const struct unit_set
 }
 
 int startable_find_problem(struct manager *m, const struct unit_set *set, const char *run_dir,
-                           struct start_problem *ret)
+                           struct problem *ret)
 {
     int r = startable_find_refusal(m, set, run_dir, ret);
 
@@ -182,6 +178,6 @@ int startable_find_problem(struct manager *m, const struct unit_set *set, const 
     UNIT_SET_FOREACH (u, set)
         if (startable_check_programs(m, set, u, ret) == STARTABLE_NO)
             return 1;
-    *ret = (struct start_problem){0};
+    *ret = (struct problem){0};
     return r;
 }

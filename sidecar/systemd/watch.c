@@ -170,7 +170,7 @@ static bool is_upgrade(struct watch *w)
 static enum watch_result explain_death(struct watch *w, const char *sidecar_unit)
 {
     char job[MANAGER_STATE_SIZE];
-    struct start_problem problem = {0};
+    struct problem problem = {0};
 
     if (!w->read_ok)
         return WATCH_DEAD;

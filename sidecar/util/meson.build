@@ -4,7 +4,7 @@ build_version = vcs_tag(command: [meson.project_source_root() / 'packaging/versi
   input: 'build_version.c.in', output: 'build_version.c')
 libutil = static_library('util',
   'address.c', 'clocks.c', 'executable.c', 'format.c', 'fsio.c', 'histogram.c', 'journal.c', 'log.c',
-  'parse.c', 'service.c', 'start_problem.c', 'strbuf.c', 'subprocess.c', 'thread.c', 'unreadable.c',
+  'parse.c', 'problem.c', 'service.c', 'strbuf.c', 'subprocess.c', 'thread.c', 'unreadable.c',
   'utf8.c', 'wordlist.c', build_version, include_directories: inc_sidecar)
 util_dep = declare_dependency(link_with: libutil, include_directories: inc_sidecar, dependencies: dep_threads)
 

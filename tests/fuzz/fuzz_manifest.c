@@ -8,7 +8,7 @@
 #include "sync/manifest_internal.h"
 
 static enum sync_result fetch(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
-                              struct sync_problem *problem)
+                              struct problem *problem)
 {
     (void)problem;
     for (size_t i = 0; i < count; i++) {
@@ -53,7 +53,7 @@ static void load(struct chunks *store, const struct sync_id *root)
 {
     static const struct seal_key key;
     struct manifest manifest = {0}, again = {0};
-    struct sync_problem problem;
+    struct problem problem;
 
     if (manifest_load(root, &(struct chunk_source){fetch, store}, NULL, &manifest, &problem) != SYNC_OK)
         return;

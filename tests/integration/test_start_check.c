@@ -65,7 +65,7 @@ static int teardown(void **state)
 /* @expected NULL: the controller can start. */
 static void assert_problem(const char *expected)
 {
-    struct start_problem problem = {0};
+    struct problem problem = {0};
     bool found = start_check_fails(&check, &config, &problem);
 
     if (expected ? !found || !strstr(problem.reason, expected) || !problem.remedy[0] : found)

@@ -85,7 +85,7 @@ static void test_interface_follows_from_the_network(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct floating_ip_list all = {.count = 1};
-        struct start_problem problem = {0};
+        struct problem problem = {0};
 
         assert_null(floating_ip_parse(cases[i][0], all.list));
         const struct interface *chosen = floating_ip_choose_interface(all.list, &all, &host, &problem);

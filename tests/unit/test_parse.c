@@ -47,20 +47,20 @@ static void test_duration_needs_whole_numbers_with_units(void **state)
         uint64_t s;
     } mixed[] = {{"1m30s", 90}, {"1d", 86400}, {"1d12h", 129600}, {"1h1m1s", 3661}, {"0h5s", 5}};
     static const struct {
-        const char *text, *advice;
-    } advices[] = {{"90", "\"90s\" or \"90m\""},
-                   {"10 min", "\"10m\""},
-                   {"10sec", "\"10s\""},
-                   {"2 Hours", "\"2h\""},
-                   {"500 msec", "\"500ms\""},
-                   {"20S", "\"20s\""},
-                   {"3days", "\"3d\""},
-                   {"5 millis", "\"5ms\""},
-                   {"6 months", NULL},
-                   {"1.5s", NULL},
-                   {"-1s", NULL},
-                   {"", NULL},
-                   {"10x", NULL}};
+        const char *text, *suggestion;
+    } suggestions[] = {{"90", "\"90s\" or \"90m\""},
+                       {"10 min", "\"10m\""},
+                       {"10sec", "\"10s\""},
+                       {"2 Hours", "\"2h\""},
+                       {"500 msec", "\"500ms\""},
+                       {"20S", "\"20s\""},
+                       {"3days", "\"3d\""},
+                       {"5 millis", "\"5ms\""},
+                       {"6 months", NULL},
+                       {"1.5s", NULL},
+                       {"-1s", NULL},
+                       {"", NULL},
+                       {"10x", NULL}};
     char text[64];
     uint64_t ns = 7;
 
@@ -79,12 +79,12 @@ static void test_duration_needs_whole_numbers_with_units(void **state)
         assert_int_equal(parse_duration_ns(mixed[i].text, &ns), 0);
         assert_int_equal(ns, mixed[i].s * UINT64_C(1000000000));
     }
-    for (size_t i = 0; i < sizeof advices / sizeof advices[0]; i++) {
-        const char *advice = parse_suggest_duration(advices[i].text, text, sizeof text);
+    for (size_t i = 0; i < sizeof suggestions / sizeof suggestions[0]; i++) {
+        const char *suggestion = parse_suggest_duration(suggestions[i].text, text, sizeof text);
 
-        assert_int_equal(advice != NULL, advices[i].advice != NULL);
-        if (advice)
-            assert_string_equal(advice, advices[i].advice);
+        assert_int_equal(suggestion != NULL, suggestions[i].suggestion != NULL);
+        if (suggestion)
+            assert_string_equal(suggestion, suggestions[i].suggestion);
     }
 }
 

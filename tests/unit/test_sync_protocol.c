@@ -181,7 +181,7 @@ static void perform(const struct sync_step *step)
     } else if (step->kind == SYNC_STAGE) {
         t.disk = step->root;
         if (sync_id_equal(&step->root, &t.db.head.root) ? t.db.head.torn : t.restores_torn)
-            o.problem = (struct sync_problem){"torn", "restore"};
+            o.problem = (struct problem){"torn", "restore"};
     } else if (step->kind == SYNC_SCAN) {
         o.pause = step->pause ? t.pause : o.pause;
         o.unsteady = t.change_every_ns == BUSY_NS && (o.pause.result != SYNC_PAUSE_HELD || t.outside_writer);

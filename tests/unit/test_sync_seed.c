@@ -13,7 +13,7 @@
 #include "util/fsio.h"
 
 static char directory[] = "/tmp/test_sync_seed.XXXXXX";
-static struct sync_problem problem;
+static struct problem problem;
 
 #define SEED_PATH FSIO_PATH(directory, SYNC_DIRECTORY "/seed")
 

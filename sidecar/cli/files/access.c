@@ -8,13 +8,13 @@ int files_warn_of_access(struct files *f, struct blocking *db, const struct mani
         .db = db, .lease = f->store.lease, .member = f->store.member, .limit_ns = f->store.limit_ns};
     char old_reader[LEASE_NAME_MAX + 1] = "";
     struct review review = {0};
-    struct sync_problem problem;
+    struct problem problem;
     enum sync_result r = db ? store_find_old_reader(&store, old_reader, &problem) : SYNC_OK;
 
     if (r != SYNC_OK)
         return files_report(r, &problem, "Nothing was changed");
     review_access(&f->settings.disk, manifest, old_reader, &review);
-    for (const struct sync_problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
+    for (const struct problem *p = review.topics; p < review.topics + REVIEW_TOPICS; p++)
         if (p->reason[0])
             output_error("warning: %s\n      do: %s", p->reason, p->remedy);
     return CLI_OK;
@@ -22,7 +22,7 @@ int files_warn_of_access(struct files *f, struct blocking *db, const struct mani
 
 bool files_would_be_replaced(struct files *f)
 {
-    struct sync_problem ignored;
+    struct problem ignored;
     struct disk *disk = NULL;
     bool replaced = !files_owned_here(f) && f->head.path_count == f->settings.disk.paths.count &&
                     disk_new(&f->settings.disk, &disk, &ignored) == SYNC_OK &&

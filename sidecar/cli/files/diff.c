@@ -77,7 +77,7 @@ static int load_disk(struct files_job *job, struct side *ret)
     const struct config *c = f->config;
     const char *paths[CONFIG_LIST_MAX];
     struct disk_list list = {.items = paths};
-    struct sync_problem problem;
+    struct problem problem;
     struct disk *disk = NULL;
 
     if (c->sync.count == 0)
@@ -128,7 +128,7 @@ static int load_content(struct diff *d, const struct side *side, const struct ma
 {
     _cleanup_(chunks_deinit) struct chunks fetched = {0};
     const struct chunk_source source = store_source(&d->job->files.store);
-    struct sync_problem problem;
+    struct problem problem;
     int r = open_memory(ret_fd);
 
     for (size_t i = 0; r == CLI_OK && e && i < e->chunk_count && !*binary; i++) {

@@ -26,8 +26,8 @@ static void load_key(struct files *f)
 {
     f->has_key = local_load_key(f->settings.key_file, f->config->name, &f->key, &f->key_problem) == SYNC_OK;
     if (!f->has_key && files_is_forbidden(f->settings.key_file, R_OK))
-        sync_fail(&f->key_problem, "run this as root", "This user may not read the key file %s",
-                  f->settings.key_file);
+        sync_describe(&f->key_problem, "run this as root", "This user may not read the key file %s",
+                      f->settings.key_file);
 }
 
 void files_init(struct files *f, const struct cli_options *o, const struct config *c)
@@ -54,7 +54,7 @@ void files_deinit(struct files *f)
     explicit_bzero(&f->key, sizeof f->key);
 }
 
-int files_report(enum sync_result result, const struct sync_problem *p, const char *effect)
+int files_report(enum sync_result result, const struct problem *p, const char *effect)
 {
     if (result == SYNC_OK)
         return CLI_OK;
@@ -100,7 +100,7 @@ static int connect_store(struct files *f)
 int files_read_through(struct files *f, struct blocking *db)
 {
     struct blocking *own_db = f->store.db;
-    struct sync_problem problem;
+    struct problem problem;
 
     f->store.db = db;
     enum sync_result r = store_read(&f->store, true, &problem);
@@ -119,7 +119,7 @@ int files_read(struct files *f)
 int files_load_head(struct files *f)
 {
     const struct chunk_source source = store_source(&f->store);
-    struct sync_problem problem;
+    struct problem problem;
     int r = files_read(f);
 
     manifest_deinit(&f->head);
@@ -163,7 +163,7 @@ int files_refuse_as_off(const struct files *f)
 }
 
 enum sync_result files_scan(struct files *f, bool of_head, unsigned flags, struct disk_scan *ret,
-                            struct sync_problem *problem)
+                            struct problem *problem)
 {
     const struct disk_list *all = &f->settings.disk.paths;
     const char *paths[CONFIG_LIST_MAX];
@@ -244,7 +244,7 @@ int files_create_key(struct files *f)
 
 int files_load_seed(const struct config *c, struct sync_seed *ret, const char *effect)
 {
-    struct sync_problem problem;
+    struct problem problem;
 
     return files_report(local_load_seed(c->state_dir, ret, &problem), &problem, effect);
 }
@@ -253,7 +253,7 @@ int files_load_seed(const struct config *c, struct sync_seed *ret, const char *e
 int files_write_seed(struct files *f, bool replace)
 {
     struct membership lease;
-    struct sync_problem problem;
+    struct problem problem;
     int r = files_read(f);
 
     if (r == CLI_OK)

@@ -24,11 +24,11 @@ struct files {
     struct config_sync settings;
     struct seal_key key;
     bool has_key;
-    struct sync_problem key_problem;
+    struct problem key_problem;
     struct sync_record record;
-    struct sync_problem record_problem; /* empty: the record was read */
-    struct store store;                 /* owns its connection */
-    struct manifest head;               /* after files_load_head() */
+    struct problem record_problem; /* empty: the record was read */
+    struct store store;            /* owns its connection */
+    struct manifest head;          /* after files_load_head() */
 };
 
 /* Reads this host's key and record. Either may be missing. */
@@ -57,10 +57,10 @@ int files_refuse_as_off(const struct files *files);
 
 /* Reads the configured paths; with @of_head only those that files->head has. Changes nothing. */
 enum sync_result files_scan(struct files *files, bool of_head, unsigned flags, struct disk_scan *ret,
-                            struct sync_problem *ret_problem);
+                            struct problem *ret_problem);
 
 /* Prints @problem with its remedy. @effect may be NULL. */
-int files_report(enum sync_result result, const struct sync_problem *problem, const char *effect);
+int files_report(enum sync_result result, const struct problem *problem, const char *effect);
 
 /* Refuses a missing key, and one that does not open the head. */
 int files_require_key(const struct files *files);

@@ -89,7 +89,7 @@ static int classify(struct files *f, const struct manifest_entry *entry, enum co
 {
     _cleanup_(chunks_deinit) struct chunks chunks = {0};
     const struct chunk_source source = store_source(&f->store);
-    struct sync_problem problem;
+    struct problem problem;
     enum content found = CONTENT_OTHER;
 
     if (!entry || (entry->kind == MANIFEST_FILE && entry->size == 0))
@@ -201,7 +201,7 @@ static int drop_unselected(struct manifest *m, const struct sync_selection *only
 int files_paths_select(struct files_job *job, struct manifest *older, struct sync_selection *ret)
 {
     struct files *f = &job->files;
-    struct sync_problem problem;
+    struct problem problem;
     int r = files_check_partial_restore(f->config, f->store.db) ?: files_load_head(f);
 
     if (r == CLI_OK && f->head.path_count == 0)

@@ -34,7 +34,7 @@ static const char *part_of(const struct sync_selection *only)
 static int verify_snapshot(struct files_job *job, const struct manifest *manifest)
 {
     _cleanup_(chunks_deinit) struct chunks damaged = {0};
-    struct sync_problem problem;
+    struct problem problem;
     char path[PATH_MAX];
     int r = files_report(store_verify(&job->files.store, manifest, &damaged, &problem), &problem, NULL);
 
@@ -83,7 +83,7 @@ static int ask(struct restore *t)
     struct files *f = &t->job->files;
     _cleanup_(manifest_deinit) struct manifest manifest = {0};
     struct sync_snapshot snapshot;
-    struct sync_problem problem;
+    struct problem problem;
     enum sync_result result = SYNC_RETRY;
 
     for (unsigned tries = 0; result == SYNC_RETRY && tries < ASK_TRIES; tries++) {

@@ -172,8 +172,7 @@ static void add_new_paths(const struct files *f, json_t *list)
 }
 
 /* Only the files of the owner or the holder count. Returns why they cannot be compared; NULL: no obstacle. */
-static const char *compare_with_head(struct files *f, bool holds, json_t *report,
-                                     struct sync_problem *problem)
+static const char *compare_with_head(struct files *f, bool holds, json_t *report, struct problem *problem)
 {
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
 
@@ -399,7 +398,7 @@ static int show_snapshot(struct files_job *job)
 int files_show(struct files_job *job)
 {
     struct files *f = &job->files;
-    struct sync_problem problem;
+    struct problem problem;
     const char *obstacle = NULL;
 
     if (job->number != 0)

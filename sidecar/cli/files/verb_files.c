@@ -38,7 +38,7 @@ int files_job_load_snapshot(struct files_job *job, struct sync_snapshot *ret, st
     static struct sync_snapshot snapshots[SYNC_SNAPSHOTS_MAX];
     struct files *f = &job->files;
     const struct chunk_source source = store_source(&f->store);
-    struct sync_problem problem;
+    struct problem problem;
     size_t count = 0, i = 0;
     int r = files_read(f);
 
@@ -92,7 +92,7 @@ static int export_snapshot(struct files_job *job)
     const struct chunk_source source = store_source(&f->store);
     _cleanup_(manifest_deinit) struct manifest manifest = {0};
     struct sync_snapshot snapshot;
-    struct sync_problem problem;
+    struct problem problem;
     char size[FORMAT_BYTES_SIZE], directory[PATH_MAX];
     int r = check_export_directory(job);
 
@@ -182,7 +182,7 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
 {
     const struct config *c = f->config;
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
-    struct sync_problem problem;
+    struct problem problem;
     int r = files_read(f);
 
     if (r == CLI_OK)

@@ -141,7 +141,7 @@ int files_push(const struct config *c, uint64_t timeout_ns, bool fixed)
     if (!v.runs)
         return report_no_worker();
     if (!v.problem.reason[0])
-        v.problem = (struct sync_problem){"This host may not store files now", "Run galera-lease files"};
+        v.problem = (struct problem){"This host may not store files now", "Run galera-lease files"};
     return files_report(v.push_ok ? SYNC_OK : SYNC_FAILED, &v.problem, "The files are not stored");
 }
 

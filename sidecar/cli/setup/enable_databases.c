@@ -127,7 +127,7 @@ int enable_sync_check_databases(struct enable_sync *s)
 {
     static struct verdict v;
     struct files *f = &s->files;
-    struct sync_problem problem;
+    struct problem problem;
     bool adds = s->config->sync.count > s->old_paths || s->config->sync_exclude.count > s->old_excludes;
     int r = adds && files_are_on(f) && f->head.path_count == 0 ? files_load_head(f) : CLI_OK;
 

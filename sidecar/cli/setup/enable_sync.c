@@ -35,7 +35,7 @@ static int check_paths(struct enable_sync *s, struct blocking *db)
 {
     const struct config_list *given = paths_to_seed(s);
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
-    struct sync_problem problem;
+    struct problem problem;
     struct stat st;
     enum sync_result r =
         files_scan(&s->files, false, files_are_on(&s->files) ? 0 : DISK_ACCEPT, &scan, &problem);
@@ -70,7 +70,7 @@ static int check_adoption(struct enable_sync *s)
     struct files *f = &s->files;
     struct sync_seed seed = s->seed;
     _cleanup_(disk_scan_deinit) struct disk_scan scan = {0};
-    struct sync_problem problem;
+    struct problem problem;
     int r = files_require_whole(f) ?: session_require_readable_files(PLAN_UNKNOWN_TEXT);
 
     seed.present = seed.present || s->seeds;

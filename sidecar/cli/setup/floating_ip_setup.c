@@ -17,12 +17,12 @@
 #define WAIT_NS  (2 * NS_PER_S) /* for each address */
 #define POLL_MS  20
 
-static int refuse(const struct start_problem *problem)
+static int refuse(const struct problem *problem)
 {
     return output_fail(CLI_FAILED, "%s. Nothing was changed\n      do: %s", problem->reason, problem->remedy);
 }
 
-static void warn(const struct start_problem *problem, const char *consequence)
+static void warn(const struct problem *problem, const char *consequence)
 {
     output_error("warning: %s. %s\n      do: %s", problem->reason, consequence, problem->remedy);
 }
@@ -80,7 +80,7 @@ static int refuse_if_in_use(const struct floating_ip_setup *s, struct blocking *
                                              strcmp(s->config->address, ADDRESS_TEXT(address)) == 0);
     bool holder_unknown = holder_may_answer && !find_holder_mac(s, &members, interface, holder_mac);
     int r = neighbour_probe(interface, address, PROBE_NS, holder_mac, mac);
-    struct start_problem problem = {0};
+    struct problem problem = {0};
 
     if (r > 0 && !holder_unknown) {
         floating_ip_explain_conflict(address, mac, &problem);
@@ -176,7 +176,7 @@ int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bo
         return output_fail(CLI_FAILED, "this host's addresses cannot be read: %s", strerror(-r));
     r = refuse_if_of_other_lease(s->config, &ips) ?: refuse_stray_neighbour(s->config, &ips, &host);
     for (const struct floating_ip *ip = ips.list; r == CLI_OK && ip < ips.list + ips.count; ip++) {
-        struct start_problem problem = {0};
+        struct problem problem = {0};
         const struct interface *interface = floating_ip_choose_interface(ip, &ips, &host, &problem);
         const struct interface_address *found = interfaces_find_address(&host, &ip->address);
         bool foreign = found && !owned_has(s->config->run_dir, &ip->address);
@@ -185,8 +185,7 @@ int floating_ip_setup_check(struct floating_ip_setup *s, struct blocking *db, bo
         if (r != CLI_OK)
             break;
         if (geteuid() == 0 && !interfaces_may_change())
-            start_problem_set(&problem,
-                              "root may not add a floating IP here\ngive this container CAP_NET_ADMIN");
+            problem_set(&problem, "root may not add a floating IP here\ngive this container CAP_NET_ADMIN");
         else if (foreign && floating_ip_is_main_address(found, &ips, &host))
             floating_ip_explain_main_address(found, &problem);
         else if (foreign && interface && may_take_over(s))
@@ -262,7 +261,7 @@ void floating_ip_setup_plan_wait(struct plan *plan, struct floating_ip_setup *s)
 
 /* @ret stays empty on success. */
 static void make_permanent(const struct config *c, const struct interface_address *place, bool present,
-                           struct start_problem *ret)
+                           struct problem *ret)
 {
     _cleanup_(closep) int fd = neighbour_open();
     char mac[NEIGHBOUR_MAC_TEXT_SIZE];
@@ -278,8 +277,8 @@ static void make_permanent(const struct config *c, const struct interface_addres
     if (r == 0)
         neighbour_announce(fd, place->interface, &place->address);
     else
-        start_problem_set(ret, "the floating IP %s cannot be kept: %s\nadd it with ip address add",
-                          ADDRESS_TEXT(&place->address), strerror(-r));
+        problem_set(ret, "the floating IP %s cannot be kept: %s\nadd it with ip address add",
+                    ADDRESS_TEXT(&place->address), strerror(-r));
 }
 
 int floating_ip_setup_make_permanent(void *config)
@@ -290,7 +289,7 @@ int floating_ip_setup_make_permanent(void *config)
 
     interfaces_read(&host);
     for (const struct floating_ip *ip = ips.list; ip < ips.list + ips.count; ip++) {
-        struct start_problem problem = {0};
+        struct problem problem = {0};
         const struct interface_address place = {floating_ip_choose_interface(ip, &ips, &host, &problem),
                                                 ip->address, ip->bits};
         const struct interface_address *found = interfaces_find_address(&host, &ip->address);

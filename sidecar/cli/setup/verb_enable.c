@@ -382,9 +382,9 @@ static void warn_about_stalls(const struct config *c)
     for (size_t i = 0; i < findings.count; i++) {
         const struct finding *one = &findings.list[i];
 
-        if (one->fix[0])
+        if (one->remedy[0])
             printf("Note: %s%s%s\n      do: %s\n", one->where, one->where[0] ? ": " : "", one->text,
-                   one->fix);
+                   one->remedy);
     }
 }
 

@@ -27,8 +27,8 @@
 #define REPORTS_MAX      8 /* in one callback */
 #define EXIT_WAIT_MS     200
 
-static const struct sync_problem silence = {"The worker for files does not answer",
-                                            "Check whether a disk of this host hangs"};
+static const struct problem silence = {"The worker for files does not answer",
+                                       "Check whether a disk of this host hangs"};
 
 static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_APPLIED] = "The stored files were written to this host",
@@ -44,8 +44,8 @@ static const char *const note_texts[SYNC_NOTES] = {
     [SYNC_NOTE_OLD] = "The controller starts on old files: the last leader had changes that it did not store",
 };
 
-static void report_note_with_age(struct node *n, enum sync_note note, bool alarm,
-                                 const struct sync_problem *text, uint64_t files_age_ms)
+static void report_note_with_age(struct node *n, enum sync_note note, bool alarm, const struct problem *text,
+                                 uint64_t files_age_ms)
 {
     struct statement_event event = {.at_ms = clocks_wall_ms(),
                                     .epoch =
@@ -66,13 +66,13 @@ static void report_note_with_age(struct node *n, enum sync_note note, bool alarm
     }
 }
 
-static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct sync_problem *text)
+static void report_sync_note(struct node *n, enum sync_note note, bool alarm, const struct problem *text)
 {
     report_note_with_age(n, note, alarm, text, 0);
 }
 
 /* The worker cannot tell the other hosts what it has not stored. It corrects this report once it can. */
-static void publish_for_worker(struct node *n, const struct sync_problem *problem)
+static void publish_for_worker(struct node *n, const struct problem *problem)
 {
     struct sync_child *c = &n->sync;
     struct sync_status status = c->report.status;
@@ -212,7 +212,7 @@ static void log_end(struct node *n, const char *how)
 }
 
 /* The worker cannot report this itself. */
-static void report_outage(struct node *n, const struct sync_problem *problem)
+static void report_outage(struct node *n, const struct problem *problem)
 {
     struct sync_status status = n->sync.report.status;
 
@@ -232,8 +232,8 @@ static void start_if_due(struct node *n);
 
 static void on_end(void *userdata)
 {
-    static const struct sync_problem crash_loop = {"The worker for files keeps crashing",
-                                                   "Check the log, and the limit on the sidecar's memory"};
+    static const struct problem crash_loop = {"The worker for files keeps crashing",
+                                              "Check the log, and the limit on the sidecar's memory"};
     struct node *n = userdata;
     struct sync_child *c = &n->sync;
     int status = 0;
@@ -321,11 +321,10 @@ void sync_child_init(struct node *n)
 /* The core has stopped waiting for a task, and the worker has not done it. */
 static void report_missed_task(struct node *n)
 {
-    static const struct sync_problem late = {"The worker for files did not finish in time",
-                                             "Check this host's disk, and run galera-lease check"};
+    static const struct problem late = {"The worker for files did not finish in time",
+                                        "Check this host's disk, and run galera-lease check"};
     struct sync_child *c = &n->sync;
-    const struct sync_problem *problem =
-        c->report.status.problem.remedy[0] ? &c->report.status.problem : &late;
+    const struct problem *problem = c->report.status.problem.remedy[0] ? &c->report.status.problem : &late;
 
     if (c->order.task == LEASE_FILES_FLUSH) {
         c->missed_flush = n->status_due = true;

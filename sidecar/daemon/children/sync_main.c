@@ -45,7 +45,7 @@ struct sync_worker {
     struct sync_protocol protocol;
     struct steps steps;
     struct sync_loss loss;
-    struct sync_problem setup_problem; /* with one, only reads work: they show whether syncing is off */
+    struct problem setup_problem; /* with one, only reads work: they show whether syncing is off */
     int fifo_fd;
     size_t first_endpoint;
     struct sync_report sent;
@@ -132,7 +132,7 @@ static void on_progress(void *userdata, uint64_t done_bytes, uint64_t total_byte
     send_report(w, &report);
 }
 
-static void send_note(struct sync_worker *w, enum sync_note note, bool alarm, const struct sync_problem *text)
+static void send_note(struct sync_worker *w, enum sync_note note, bool alarm, const struct problem *text)
 {
     struct sync_report report;
 
@@ -150,21 +150,21 @@ static void report_backup(struct sync_worker *w)
     const struct disk_kept *kept = &w->steps.kept;
     const struct sync_names *edited = &w->protocol.edits.names;
     bool has_led = w->protocol.record.stored.count > 0;
-    struct sync_problem text;
+    struct problem text;
 
     if (kept->count > 0)
-        sync_fail(&text, "Copy to the leader what is still needed", "Not stored, and kept in %s: %s",
-                  kept->directory, !has_led && edited->count > 0 ? edited->text : kept->names);
+        sync_describe(&text, "Copy to the leader what is still needed", "Not stored, and kept in %s: %s",
+                      kept->directory, !has_led && edited->count > 0 ? edited->text : kept->names);
     else
-        sync_fail(&text, "Remove them on the leader, if they should go",
-                  "Removed on this host, but that was not stored: %s", kept->names);
+        sync_describe(&text, "Remove them on the leader, if they should go",
+                      "Removed on this host, but that was not stored: %s", kept->names);
     if (kept->count + kept->removed > 0)
         send_note(w, SYNC_NOTE_KEPT, has_led || edited->count > 0, &text);
 }
 
 static void report_old_files(struct sync_worker *w)
 {
-    struct sync_problem text, ignored;
+    struct problem text, ignored;
     struct sync_report report;
     uint64_t age_ms = loss_take_alarm(&w->loss, &w->protocol, &text);
 
@@ -184,7 +184,7 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
 {
     struct sync_protocol *p = &w->protocol;
     uint64_t number = sync_lineage_end(&p->stored.head.lineage).number;
-    struct sync_problem text;
+    struct problem text;
 
     for (enum sync_note note = 0; note < SYNC_NOTES; note++) {
         if (!(p->notes >> note & 1))
@@ -192,11 +192,11 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
         if (note == SYNC_NOTE_CORRECTED)
             text = p->note_problem;
         else if (note == SYNC_NOTE_RESTORED)
-            sync_fail(&text, "", "%ssnapshot %" PRIu64 ", stored again as %" PRIu64,
-                      restored->only.count > 0 ? "a part of " : "", restored->number, number);
+            sync_describe(&text, "", "%ssnapshot %" PRIu64 ", stored again as %" PRIu64,
+                          restored->only.count > 0 ? "a part of " : "", restored->number, number);
         else
-            sync_fail(&text, "", "snapshot %" PRIu64 "%s", number,
-                      p->stored.head.torn ? ", which is torn" : "");
+            sync_describe(&text, "", "snapshot %" PRIu64 "%s", number,
+                          p->stored.head.torn ? ", which is torn" : "");
         send_note(w, note, note >= SYNC_NOTE_KEPT, note >= SYNC_NOTE_KEPT ? &p->note_problem : &text);
     }
     p->notes = 0;
@@ -205,7 +205,7 @@ static void report_notes(struct sync_worker *w, const struct sync_restore *resto
 /* ------------------------------------------------------------------ the database */
 
 /* Each failure moves on by one endpoint, so a dead first one does not delay every connection. */
-static enum sync_result connect_store(struct sync_worker *w, struct sync_problem *problem)
+static enum sync_result connect_store(struct sync_worker *w, struct problem *problem)
 {
     const struct config *c = &w->config;
     struct store *store = &w->steps.store;
@@ -227,8 +227,8 @@ static enum sync_result connect_store(struct sync_worker *w, struct sync_problem
     store->broken = false;
     if (r == BLOCKING_OK)
         return SYNC_OK;
-    sync_fail(problem, "Run galera-lease check", "The database cannot be reached: %s: %s", error.endpoint,
-              r < 0 ? strerror(-r) : error.text);
+    sync_describe(problem, "Run galera-lease check", "The database cannot be reached: %s: %s", error.endpoint,
+                  r < 0 ? strerror(-r) : error.text);
     return SYNC_RETRY;
 }
 
@@ -250,7 +250,7 @@ static void publish(struct sync_worker *w)
     const struct statement_files_report own = own_report(w, &w->sent.status);
     struct store *store = &w->steps.store;
     uint64_t now_ns = clocks_boot_ns();
-    struct sync_problem ignored;
+    struct problem ignored;
 
     if (!store->db || p->needs_causal_read || p->order.stalled ||
         (p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id))
@@ -271,7 +271,7 @@ static void publish(struct sync_worker *w)
 /* ------------------------------------------------------------------ the setup */
 
 static enum sync_result load_setup(struct sync_worker *w, struct seal_key *key, struct sync_record *record,
-                                   struct disk **disk, struct sync_problem *problem)
+                                   struct disk **disk, struct problem *problem)
 {
     enum sync_result r = local_load_record(w->config.state_dir, record, problem);
 
@@ -286,7 +286,7 @@ static void exit_if_setup_changed(struct sync_worker *w)
 {
     struct seal_key key = {0};
     struct sync_record record;
-    struct sync_problem problem;
+    struct problem problem;
     struct disk *disk = NULL;
     bool works = load_setup(w, &key, &record, &disk, &problem) == SYNC_OK;
 
@@ -338,7 +338,7 @@ static void on_pause(void *userdata, bool begin)
 static void load_seed(struct sync_worker *w)
 {
     struct sync_seed seed;
-    struct sync_problem problem;
+    struct problem problem;
 
     if (local_load_seed(w->config.state_dir, &seed, &problem) != SYNC_OK)
         send_note(w, SYNC_NOTE_FAILED, true, &problem);
@@ -350,7 +350,7 @@ static void set_up(struct sync_worker *w)
 {
     const struct config *c = &w->config;
     struct sync_record record = {0};
-    struct sync_problem problem;
+    struct problem problem;
 
     config_get_sync(c, &w->options);
     w->options.disk.key = &w->key;

@@ -35,7 +35,7 @@ struct sync_report {
 
     bool has_note, alarm;
     enum sync_note note;
-    struct sync_problem text;
+    struct problem text;
     uint64_t files_age_ms; /* of SYNC_NOTE_OLD, if the history has a column for it; else 0 */
 };
 

@@ -8,7 +8,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/client/client_internal.h"
 #include "db/client/route_slow.h"
 #include "db/client/route_stall.h"
@@ -520,11 +520,11 @@ const char *client_unusable_reason(const struct client *client)
     return unusable ? unusable->text : NULL;
 }
 
-const char *client_unusable_advice(const struct client *client)
+const char *client_unusable_remedy(const struct client *client)
 {
     const struct route_unusable *unusable = route_why_unusable(&client->route);
 
-    return unusable ? advice_for(unusable->error) : NULL;
+    return unusable ? remedy_for(unusable->error) : NULL;
 }
 
 size_t client_unstored_count(const struct client *client)

@@ -254,7 +254,7 @@ bool client_controller_node_read_only(const struct client *client);
  */
 const char *client_unusable_reason(const struct client *client);
 /* Advice for that problem; NULL if the text of client_unusable_reason() includes it. */
-const char *client_unusable_advice(const struct client *client);
+const char *client_unusable_remedy(const struct client *client);
 
 /* Entries of the history, and outcomes of requests, that the database does not have yet. */
 size_t client_unstored_count(const struct client *client);

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 #include "db/client/route.h"
 #include "db/client/route_slow.h"
 #include "db/client/route_stall.h"
@@ -17,7 +17,7 @@ static bool is_replication_error(unsigned error)
 static bool is_rejection(const struct worker_result *result)
 {
     return !result->non_primary && !answer_disconnected(result->error) &&
-           result->error != WORKER_ERROR_STALLED && advice_for(result->error) != NULL;
+           result->error != WORKER_ERROR_STALLED && remedy_for(result->error) != NULL;
 }
 
 /*

@@ -19,7 +19,7 @@ static inline bool cluster_lacks_uuid(const struct worker_facts *facts)
 #define CLUSTER_LACKS_UUID_TEXT                                                                              \
     "this cluster has no uuid, as after a crash of all nodes during a schema change. The nodes' data may "   \
     "differ, so no member leads through it"
-#define CLUSTER_LACKS_UUID_ADVICE                                                                            \
+#define CLUSTER_LACKS_UUID_REMEDY                                                                            \
     "make sure that all nodes are off, also those that this host cannot reach. Remove their grastate.dat. "  \
     "Bootstrap the node with the best data, and start the "                                                  \
     "others. Then: galera-lease init --accept-cluster"

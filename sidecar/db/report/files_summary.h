@@ -14,8 +14,8 @@
 /* An owner reports only the changes that have waited for this long. */
 #define FILES_SUMMARY_USUAL_MS 3000
 
-#define FILES_SUMMARY_SEED_ADVICE "run galera-lease files seed on the host that has the right files"
-#define FILES_SUMMARY_JOIN_ADVICE "copy /etc/galera-lease from the leader, and run galera-lease enable"
+#define FILES_SUMMARY_SEED_REMEDY "run galera-lease files seed on the host that has the right files"
+#define FILES_SUMMARY_JOIN_REMEDY "copy /etc/galera-lease from the leader, and run galera-lease enable"
 
 enum files_mode {
     FILES_UNKNOWN,  /* not read, or neither the lease nor this host syncs */

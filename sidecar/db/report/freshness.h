@@ -10,7 +10,7 @@
 
 #define FRESHNESS_NEVER     UINT64_MAX
 #define FRESHNESS_TEXT_SIZE 256
-#define FRESHNESS_ADVICE                                                                                     \
+#define FRESHNESS_REMEDY                                                                                     \
     "if this is not planned, run SHOW PROCESSLIST on every node: look for a schema change, a large "         \
     "transaction, a backup or a state transfer. A full disk also stalls writes"
 

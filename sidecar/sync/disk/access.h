@@ -69,24 +69,24 @@ int dynamic_make_link(const struct manifest *manifest, const char *path);
 
 /* Adds the directories above the paths of @tree to @manifest, which then has all access. */
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
-                              struct sync_problem *problem);
+                              struct problem *problem);
 
 struct parents_verdict {
-    size_t changes;              /* directories that an apply makes or changes */
-    struct sync_problem warning; /* the first difference that it leaves; empty: none */
+    size_t changes;         /* directories that an apply makes or changes */
+    struct problem warning; /* the first difference that it leaves; empty: none */
 };
 
 /* Fails if a missing directory could not get its access. */
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
-                               struct parents_verdict *ret, struct sync_problem *problem);
+                               struct parents_verdict *ret, struct problem *problem);
 
 /* Makes the missing directories, and changes those that may be changed. Open @tree again afterwards. */
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
-                               struct sync_problem *problem);
+                               struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/check.c */
 
 /* Does this host have all users and groups of @entry? Can the file system of @place hold its ACL? */
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
                                    struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,
-                                   struct sync_problem *problem);
+                                   struct problem *problem);

@@ -17,7 +17,7 @@
 static struct sync_id unread_chunks[UNREAD_SIZE / MANIFEST_CHUNK_SIZE + 1];
 
 static enum sync_result refuse_mount(const struct place *place, const char *path, const struct folder *folder,
-                                     const struct statx *st, struct sync_problem *problem)
+                                     const struct statx *st, struct problem *problem)
 {
     bool other_device = S_ISDIR(st->stx_mode) && disk_stamp(st).device != disk_stamp(&folder->st).device;
 
@@ -100,7 +100,7 @@ static int add_entry(struct aside *a, const struct manifest_entry *want, int fd,
 }
 
 static enum sync_result survey_entry(struct aside *a, const struct manifest_entry *want,
-                                     struct owners *owners, bool dry, struct sync_problem *problem)
+                                     struct owners *owners, bool dry, struct problem *problem)
 {
     const struct folder *folder = NULL;
     const char *name = NULL;
@@ -119,7 +119,7 @@ static enum sync_result survey_entry(struct aside *a, const struct manifest_entr
     return r < 0 ? disk_fail(problem, r, "read", want->path) : SYNC_OK;
 }
 
-enum sync_result aside_survey(struct aside *a, bool dry, struct sync_problem *problem)
+enum sync_result aside_survey(struct aside *a, bool dry, struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     const struct manifest *m = a->manifest;
@@ -143,7 +143,7 @@ struct mover {
     struct disk_kept *kept; /* of a plan; NULL: it moves the files */
     uint64_t epoch;
     size_t visits, visits_max;
-    struct sync_problem *problem;
+    struct problem *problem;
 
     const struct place *place;
     struct folder home, target;
@@ -452,7 +452,7 @@ static enum sync_result move_places(struct mover *m)
 }
 
 enum sync_result aside_plan(struct aside *a, uint64_t epoch, bool dry, struct disk_kept *kept,
-                            struct sync_problem *problem)
+                            struct problem *problem)
 {
     return move_places(&(struct mover){.aside = a,
                                        .kept = kept,
@@ -461,7 +461,7 @@ enum sync_result aside_plan(struct aside *a, uint64_t epoch, bool dry, struct di
                                        .problem = problem});
 }
 
-enum sync_result aside_run(struct aside *a, struct sync_problem *problem)
+enum sync_result aside_run(struct aside *a, struct problem *problem)
 {
     return move_places(&(struct mover){.aside = a, .visits_max = SIZE_MAX, .problem = problem});
 }

@@ -28,14 +28,14 @@ struct aside {
 };
 
 /* Takes the place of a disk_survey() that has failed. Its cost depends only on the manifest. */
-enum sync_result aside_survey(struct aside *aside, bool dry, struct sync_problem *problem);
+enum sync_result aside_survey(struct aside *aside, bool dry, struct problem *problem);
 
 /* A file whose content that survey does not know. It is in no snapshot, whatever the known manifest says. */
 bool aside_is_unread(const struct manifest_entry *entry);
 
 /* Checks the moves of the surplus and of the steps that are `backed_up`. Adds to @kept. Writes nothing. */
 enum sync_result aside_plan(struct aside *aside, uint64_t epoch, bool dry, struct disk_kept *kept,
-                            struct sync_problem *problem);
+                            struct problem *problem);
 
 /* Afterwards the plan can run. */
-enum sync_result aside_run(struct aside *aside, struct sync_problem *problem);
+enum sync_result aside_run(struct aside *aside, struct problem *problem);

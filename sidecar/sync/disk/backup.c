@@ -16,7 +16,7 @@ static char no_acl[] = "";
 
 /* Writes @plan, whose entries are all new, below the directory @fd. */
 static enum sync_result write_copy(struct plan *plan, const struct manifest *manifest, int fd,
-                                   const char *directory, struct sync_problem *problem)
+                                   const char *directory, struct problem *problem)
 {
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     int r = disk_tree_open_below(fd, disk_list_of(manifest->paths, manifest->path_count), &tree);
@@ -30,7 +30,7 @@ static enum sync_result write_copy(struct plan *plan, const struct manifest *man
     if (write_plan_run(plan, &tree, problem) == SYNC_OK)
         return SYNC_OK;
 
-    struct sync_problem cause = *problem;
+    struct problem cause = *problem;
 
     return sync_fail(problem, cause.remedy, "the copy in %s has failed: %s", SHORT_PATH(directory),
                      cause.reason);
@@ -60,7 +60,7 @@ static int open_private_directory(const char *path)
 /* ------------------------------------------------------------------ exports */
 
 /* A user who can write there could put its own directories in the place of our private ones. */
-static enum sync_result open_export(const char *directory, struct folder *ret, struct sync_problem *problem)
+static enum sync_result open_export(const char *directory, struct folder *ret, struct problem *problem)
 {
     _cleanup_(names_deinit) struct names names = {0};
     enum sync_result r = folder_open_path(directory, 0700, ret, problem);
@@ -95,7 +95,7 @@ static void drop_impossible_acls(struct plan *plan, int fd, struct owners *owner
 }
 
 enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
-                             const char *directory, struct sync_problem *ret_problem)
+                             const char *directory, struct problem *ret_problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     _cleanup_(write_plan_deinit) struct plan plan = {0};
@@ -246,7 +246,7 @@ static int read_into_step(const struct disk *disk, struct disk_tree *tree, struc
 
 static enum sync_result plan_backup(const struct disk *disk, struct disk_tree *tree,
                                     const struct manifest *local, const bool *chosen, struct plan *plan,
-                                    struct sync_problem *problem)
+                                    struct problem *problem)
 {
     size_t next = 0; /* the first chosen entry from here on */
 
@@ -275,7 +275,7 @@ static enum sync_result plan_backup(const struct disk *disk, struct disk_tree *t
 
 enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
-                             struct sync_problem *problem)
+                             struct problem *problem)
 {
     _cleanup_(write_plan_deinit) struct plan plan = {0};
     char directory[PATH_MAX], name[NAME_SIZE];

@@ -42,7 +42,7 @@ struct checker {
     struct disk_tree *tree;
     const struct manifest *manifest;
     struct owners *owners;
-    struct sync_problem *problem;
+    struct problem *problem;
 };
 
 static size_t next_applied(const struct checker *c, size_t at)
@@ -62,7 +62,7 @@ static uint32_t effective_capabilities(void)
 
 /* @error is that of its lookup. */
 static enum sync_result check_found(int error, const char *path, const char *relation, enum owner_kind kind,
-                                    const char *name, struct sync_problem *problem)
+                                    const char *name, struct problem *problem)
 {
     const char *word = kind == OWNER_USER ? "user" : "group";
 
@@ -74,7 +74,7 @@ static enum sync_result check_found(int error, const char *path, const char *rel
 }
 
 static enum sync_result check_acl(const struct place *place, const struct manifest_entry *entry,
-                                  struct owners *owners, struct sync_problem *problem)
+                                  struct owners *owners, struct problem *problem)
 {
     struct acl_item item;
     struct statx st;
@@ -99,7 +99,7 @@ static enum sync_result check_acl(const struct place *place, const struct manife
 
 enum sync_result disk_check_access(const struct place *place, const struct manifest_entry *entry,
                                    struct owners *owners, uint32_t *ret_uid, uint32_t *ret_gid,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     int user = place_owner_id(place, owners, OWNER_USER, entry->user, ret_uid);
     int group = place_owner_id(place, owners, OWNER_GROUP, entry->group, ret_gid);
@@ -238,7 +238,7 @@ static uint64_t in_whole_blocks(uint64_t size, uint64_t block_size)
 }
 
 static enum sync_result check_room(struct need need, struct need room, const char *path, const char *what,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     if (need.bytes > room.bytes)
         return sync_fail(problem, "free some space: enlarge that file system, or move files to another",
@@ -318,7 +318,7 @@ static enum sync_result check_place(const struct checker *c, const struct place 
 
 enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree,
                                  const struct manifest *manifest, struct owners *owners,
-                                 struct sync_problem *problem)
+                                 struct problem *problem)
 {
     struct checker c = {
         .disk = disk, .tree = tree, .manifest = manifest, .owners = owners, .problem = problem};
@@ -334,7 +334,7 @@ enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree
 /* ------------------------------------------------------------------ the steps of a plan */
 
 static enum sync_result check_step(struct disk_tree *tree, const struct plan *plan, const struct step *step,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     bool wants_directory = step->wanted && step->want.kind == MANIFEST_DIRECTORY;
     const char *path = step->want.path, *name;
@@ -359,8 +359,7 @@ static enum sync_result check_step(struct disk_tree *tree, const struct plan *pl
     return disk_fail(problem, -EACCES, "write", path);
 }
 
-enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan,
-                                 struct sync_problem *problem)
+enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan, struct problem *problem)
 {
     enum sync_result r = SYNC_OK;
 
@@ -426,7 +425,7 @@ struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tr
 }
 
 static enum sync_result check_own_directory(const char *path, const char *verb, struct need need,
-                                            struct sync_problem *problem)
+                                            struct problem *problem)
 {
     _cleanup_(closep) int fd = disk_open_nearest(path);
     struct statvfs fs;
@@ -440,7 +439,7 @@ static enum sync_result check_own_directory(const char *path, const char *verb, 
     return check_room(need, room_on(&fs), path, "a start with a backup of this host's files", problem);
 }
 
-enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct sync_problem *problem)
+enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct problem *problem)
 {
     const char *own = disk->settings.directory;
 

@@ -53,7 +53,7 @@ static const struct marker *find_marker(int fd, mode_t mode, bool for_worker)
     return NULL;
 }
 
-enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem)
+enum sync_result disk_refuse_database(const char *path, const char *name, struct problem *problem)
 {
     for (const struct marker *m = markers; m < markers + ARRAY_SIZE(markers); m++)
         if (m->never_synced && strcmp(name, m->name) == 0)
@@ -66,7 +66,7 @@ enum sync_result disk_refuse_database(const char *path, const char *name, struct
 }
 
 enum sync_result disk_refuse_database_in(const struct folder *folder, const char *path,
-                                         struct sync_problem *problem)
+                                         struct problem *problem)
 {
     const struct marker *m = find_marker(folder->fd, folder->st.stx_mode, true);
 
@@ -264,7 +264,7 @@ static int search_directory(struct search *s, const struct folder *parent, const
     return r == -ENOENT ? 0 : r;
 }
 
-static enum sync_result search_path(struct search *s, const struct disk *disk, struct sync_problem *problem)
+static enum sync_result search_path(struct search *s, const struct disk *disk, struct problem *problem)
 {
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
 
@@ -288,7 +288,7 @@ static enum sync_result search_path(struct search *s, const struct disk *disk, s
 }
 
 enum sync_result disk_find_hazards(const struct disk_settings *settings, disk_hazard_fn fn, void *userdata,
-                                   struct sync_problem *ret_problem)
+                                   struct problem *ret_problem)
 {
     struct disk *disk = NULL;
     enum sync_result r = disk_new(settings, &disk, ret_problem);

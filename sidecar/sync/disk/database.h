@@ -20,4 +20,4 @@ typedef void (*disk_hazard_fn)(void *userdata, const struct disk_hazard *hazard)
 
 /* Calls @fn once for each change that the settings need. Goes on after a path that fails. Needs no key. */
 enum sync_result disk_find_hazards(const struct disk_settings *settings, disk_hazard_fn fn, void *userdata,
-                                   struct sync_problem *ret_problem);
+                                   struct problem *ret_problem);

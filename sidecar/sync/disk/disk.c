@@ -27,7 +27,7 @@ const char *disk_short_path(const char *path, char ret[SHORT_PATH_SIZE])
     return format_text(ret, SHORT_PATH_SIZE, "...%s", path + length - (SHORT_PATH_SIZE - sizeof "..."));
 }
 
-static const char *remedy_for(int error)
+static const char *remedy_for_errno(int error)
 {
     switch (-error) {
     case ENOSPC:
@@ -45,7 +45,7 @@ static const char *remedy_for(int error)
     }
 }
 
-enum sync_result disk_fail(struct sync_problem *problem, int error, const char *verb, const char *path)
+enum sync_result disk_fail(struct problem *problem, int error, const char *verb, const char *path)
 {
     if (error == -ENOMEM)
         return sync_no_memory(problem);
@@ -61,11 +61,11 @@ enum sync_result disk_fail(struct sync_problem *problem, int error, const char *
                          "another file system is mounted at %s, below a synced path", SHORT_PATH(path));
     if (error == DISK_NO_PROC)
         return sync_fail(problem, "mount /proc", "cannot %s %s without /proc", verb, SHORT_PATH(path));
-    return sync_fail(problem, remedy_for(error), "cannot %s %s: %s", verb, SHORT_PATH(path),
+    return sync_fail(problem, remedy_for_errno(error), "cannot %s %s: %s", verb, SHORT_PATH(path),
                      error == -ESTALE ? "another program has just changed it" : strerror(-error));
 }
 
-enum sync_result disk_fail_locked(struct sync_problem *problem, const struct statx *st, const char *path)
+enum sync_result disk_fail_locked(struct problem *problem, const struct statx *st, const char *path)
 {
     bool immutable = st->stx_attributes & STATX_ATTR_IMMUTABLE;
 
@@ -110,7 +110,7 @@ bool disk_excludes(struct disk_list patterns, const char *path)
     return disk_is_own_name(name);
 }
 
-static enum sync_result check_settings(const struct disk_settings *settings, struct sync_problem *problem)
+static enum sync_result check_settings(const struct disk_settings *settings, struct problem *problem)
 {
     const char *const *paths = settings->paths.items;
 
@@ -138,7 +138,7 @@ static enum sync_result check_settings(const struct disk_settings *settings, str
 }
 
 enum sync_result disk_new(const struct disk_settings *settings, struct disk **ret,
-                          struct sync_problem *ret_problem)
+                          struct problem *ret_problem)
 {
     enum sync_result r = check_settings(settings, ret_problem);
 

@@ -37,7 +37,7 @@ struct disk_settings {
 struct disk;
 
 enum sync_result disk_new(const struct disk_settings *settings, struct disk **ret,
-                          struct sync_problem *ret_problem);
+                          struct problem *ret_problem);
 struct disk *disk_free(struct disk *disk);
 
 /* ------------------------------------------------------------------ reading */
@@ -68,7 +68,7 @@ void disk_scan_deinit(struct disk_scan *scan);
  * user could not read, and a configured directory of the known manifest that is gone or on another mount.
  */
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
-                           unsigned flags, struct disk_scan *scan, struct sync_problem *ret_problem);
+                           unsigned flags, struct disk_scan *scan, struct problem *ret_problem);
 
 /* Readable if something may have changed; -1: nothing is watched. */
 int disk_watch_fd(const struct disk *disk);
@@ -82,12 +82,12 @@ void disk_stop_watching(struct disk *disk);
 
 /* @manifest is stored, and was read from this disk. It becomes the known one, with today's mounts. */
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
-                               struct sync_problem *ret_problem);
+                               struct problem *ret_problem);
 
 /* Before a start on this host's own files: is each directory of the known manifest there, on its mount? */
-enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem);
+enum sync_result disk_check_known(struct disk *disk, struct problem *ret_problem);
 enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
-                                      struct sync_problem *ret_problem);
+                                      struct problem *ret_problem);
 
 /* This host's last start. Zero: it has had none. */
 struct disk_start {
@@ -101,7 +101,7 @@ struct disk_start {
  */
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
-                                 struct sync_found_edits *ret, struct sync_problem *ret_problem);
+                                 struct sync_found_edits *ret, struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ writing */
 
@@ -110,14 +110,14 @@ enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
  * writes nothing, and fetches nothing.
  */
 enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
-                                  struct sync_problem *ret_problem);
+                                  struct problem *ret_problem);
 
 /*
  * The same, for a caller that asks all day. The more files there are, the more rarely it looks at each of
  * them. In between it watches the manifest, the configured paths themselves, the owners and the free space.
  */
 enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
-                                    struct sync_problem *ret_problem);
+                                    struct problem *ret_problem);
 
 /* Of the last dry run: a directory above a path differs, and an apply would leave it so. Empty: none. */
 const char *disk_access_warning(const struct disk *disk);
@@ -141,7 +141,7 @@ struct disk_backup {
  * as known. Changes no synced path: what it cannot copy stays in place, and the next apply moves it aside.
  */
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
-                                struct disk_kept *ret_kept, struct sync_problem *ret_problem);
+                                struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
  * Prepares the apply of those paths of @manifest that are in @paths. Checks as disk_check_apply(), fetches
@@ -151,14 +151,14 @@ enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manife
  */
 enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
                             const struct chunk_source *source, struct disk_backup backup, size_t *ret_changes,
-                            struct disk_kept *ret_kept, struct sync_problem *ret_problem);
+                            struct disk_kept *ret_kept, struct problem *ret_problem);
 
 /*
  * Writes what was staged, and makes it known. After SYNC_OK all of it is on the disk. After an interruption,
  * staging and applying again gives the same tree, and backs up nothing that the first try wrote.
  */
-enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem);
+enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem);
 
 /* Writes @manifest below @directory: a missing one, or an empty one of our own. Needs no settings. */
 enum sync_result disk_export(const struct manifest *manifest, const struct chunk_source *source,
-                             const char *directory, struct sync_problem *ret_problem);
+                             const char *directory, struct problem *ret_problem);

@@ -94,7 +94,7 @@ static const char *find_directory(const struct manifest *manifest, const char *p
 
 static int open_parent(const char *path, struct folder *ret)
 {
-    struct sync_problem ignored;
+    struct problem ignored;
 
     if (folder_open_path(FORMAT(PATH_MAX, "%.*s", (int)(strrchr(path, '/') - path), path), 0755, ret,
                          &ignored) != SYNC_OK)

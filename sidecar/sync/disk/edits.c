@@ -34,7 +34,7 @@ struct search {
     struct survey local;
     struct wire old, next; /* the baseline. Without data: there is none */
     struct sync_found_edits *found;
-    struct sync_problem *problem;
+    struct problem *problem;
 };
 
 static void search_deinit(struct search *s)
@@ -290,7 +290,7 @@ static enum sync_result survey(struct search *s)
 
 enum sync_result disk_find_edits(struct disk *disk, const struct manifest *head,
                                  const struct chunk_source *source, struct disk_start start,
-                                 struct sync_found_edits *ret, struct sync_problem *ret_problem)
+                                 struct sync_found_edits *ret, struct problem *ret_problem)
 {
     _cleanup_(search_deinit) struct search s = {
         .disk = disk, .head = head, .source = source, .found = ret, .problem = ret_problem};

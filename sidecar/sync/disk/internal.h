@@ -55,8 +55,8 @@ struct dry_run {
     size_t entries;    /* that it has looked at */
     struct need local; /* this host's own files */
     bool settled;      /* they have not grown since the run before, as they do during a copy */
-    struct sync_problem problem;
-    struct sync_problem access_warning;
+    struct problem problem;
+    struct problem access_warning;
 };
 
 /* Names of users and groups, each looked up once. Begins as zero. */
@@ -88,10 +88,10 @@ struct disk {
 const char *disk_short_path(const char *path, char ret[SHORT_PATH_SIZE]);
 
 /* "cannot @verb @path", with a remedy for the negative errno @error. */
-enum sync_result disk_fail(struct sync_problem *problem, int error, const char *verb, const char *path);
+enum sync_result disk_fail(struct problem *problem, int error, const char *verb, const char *path);
 
 /* The same for an entry that is DISK_LOCKED. */
-enum sync_result disk_fail_locked(struct sync_problem *problem, const struct statx *st, const char *path);
+enum sync_result disk_fail_locked(struct problem *problem, const struct statx *st, const char *path);
 
 /* Adds @path to the names, unless there are enough. */
 void disk_name_kept(struct disk_kept *kept, const char *path);
@@ -169,15 +169,14 @@ int folder_open(const struct folder *parent, const char *name, struct folder *re
 int folder_make(const struct folder *parent, const char *name, struct folder *ret);
 
 /* Opens the directory @path, and makes it with @mode if it is missing. Follows only trusted links. */
-enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret,
-                                  struct sync_problem *problem);
+enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret, struct problem *problem);
 
 /* Such as /etc or /var/lib. */
 bool disk_is_system_directory(const char *path);
 
 /* Resolves @paths, and refuses those that must not be synced. They must be sorted, and outlive the tree. */
 enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
-                                struct sync_problem *problem);
+                                struct problem *problem);
 
 /* The same paths below the directory @fd, for a copy. */
 int disk_tree_open_below(int fd, struct disk_list paths, struct disk_tree *ret);
@@ -194,11 +193,11 @@ int disk_tree_enter(struct disk_tree *tree, const char *path, const struct folde
 /* ------------------------------------------------------------------ disk/database.c */
 
 /* Refuses @path if @name, an entry in it, shows that it is the directory of MariaDB or MySQL. */
-enum sync_result disk_refuse_database(const char *path, const char *name, struct sync_problem *problem);
+enum sync_result disk_refuse_database(const char *path, const char *name, struct problem *problem);
 
 /* The same for any entry of @folder. */
 enum sync_result disk_refuse_database_in(const struct folder *folder, const char *path,
-                                         struct sync_problem *problem);
+                                         struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/read.c */
 
@@ -295,7 +294,7 @@ void survey_deinit(struct survey *survey);
  * @dry one reads only the files whose times have changed.
  */
 enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
-                             bool unfinished, bool dry, struct survey *ret, struct sync_problem *problem);
+                             bool unfinished, bool dry, struct survey *ret, struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/known.c */
 
@@ -316,10 +315,10 @@ struct known {
 
 void known_deinit(struct known *known);
 enum sync_result known_load(const struct disk *disk, bool with_entries, struct known *ret,
-                            struct sync_problem *problem);
+                            struct problem *problem);
 
 /* Writes only if something has changed. */
-enum sync_result known_save(const struct disk *disk, const struct known *known, struct sync_problem *problem);
+enum sync_result known_save(const struct disk *disk, const struct known *known, struct problem *problem);
 
 /* Replaces the entries at the paths of @manifest, and forgets an unfinished apply. False: no memory. */
 bool known_replace(const struct disk *disk, struct known *known, const struct manifest *manifest);
@@ -330,7 +329,7 @@ void known_mark(const struct disk *disk, struct known *known, const struct disk_
 
 /* Is each path on its mount? For @own_files, each directory must also be there. */
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
-                             bool own_files, struct sync_problem *problem);
+                             bool own_files, struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/check.c */
 
@@ -339,11 +338,10 @@ struct plan;
 /* The checks that read no directory: users and groups, the right to write and to change owners, space. */
 enum sync_result disk_check_tree(const struct disk *disk, struct disk_tree *tree,
                                  const struct manifest *manifest, struct owners *owners,
-                                 struct sync_problem *problem);
+                                 struct problem *problem);
 
 /* Would the kernel allow each step of @plan? */
-enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan,
-                                 struct sync_problem *problem);
+enum sync_result disk_check_plan(struct disk_tree *tree, const struct plan *plan, struct problem *problem);
 
 /* Opens the directory @path, or else the one in which it would be made. */
 int disk_open_nearest(const char *path);
@@ -352,7 +350,7 @@ int disk_open_nearest(const char *path);
 struct need disk_backup_need(const struct disk *disk, const struct disk_tree *tree, const struct plan *plan);
 
 /* Can our own directory be written, and take a backup of that size? */
-enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct sync_problem *problem);
+enum sync_result disk_check_backup(const struct disk *disk, struct need need, struct problem *problem);
 
 /* The position of the first entry from @at on that an apply to @tree does not leave out. */
 size_t disk_next_applied(const struct disk *disk, const struct disk_tree *tree,
@@ -423,11 +421,10 @@ struct step *plan_add(struct plan *plan, char *path);
 bool plan_is_in_the_way(const struct plan *plan, const struct step *step);
 
 /* Fetches the chunks that the plan lacks for the files that change. */
-enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source,
-                            struct sync_problem *problem);
+enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source, struct problem *problem);
 
 /* Carries out the steps that change something, and syncs them to the disk. */
-enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct sync_problem *problem);
+enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct problem *problem);
 
 /* The name of the temporary file for the configured path of @place. It lies beside that path. */
 void place_temporary_name(const struct place *place, char ret[DISK_TEMPORARY_SIZE]);
@@ -440,7 +437,7 @@ void disk_tree_remove_leftovers(struct disk_tree *tree, const struct manifest *l
 /* Copies the files and links of @local that @chosen marks to a new backup. Fills the directory of @kept. */
 enum sync_result backup_make(const struct disk *disk, struct disk_tree *tree, const struct manifest *local,
                              const bool *chosen, uint64_t epoch, struct disk_kept *kept,
-                             struct sync_problem *problem);
+                             struct problem *problem);
 
 /* ------------------------------------------------------------------ disk/stage.c */
 

@@ -126,7 +126,7 @@ static int read_body(int fd, struct known *known)
 }
 
 enum sync_result known_load(const struct disk *disk, bool with_entries, struct known *ret,
-                            struct sync_problem *problem)
+                            struct problem *problem)
 {
     if (!disk->settings.directory)
         return SYNC_OK;
@@ -223,7 +223,7 @@ static bool is_on_disk(const char *path, const struct wire *w)
            memcmp(old, w->data, w->at) == 0;
 }
 
-enum sync_result known_save(const struct disk *disk, const struct known *known, struct sync_problem *problem)
+enum sync_result known_save(const struct disk *disk, const struct known *known, struct problem *problem)
 {
     size_t size = 64 + disk->settings.paths.count * (PATH_MAX + 16) + list_size(&known->here) +
                   list_size(&known->staged);
@@ -300,7 +300,7 @@ void known_mark(const struct disk *disk, struct known *known, const struct disk_
 }
 
 enum sync_result disk_remember(struct disk *disk, const struct manifest *manifest,
-                               struct sync_problem *ret_problem)
+                               struct problem *ret_problem)
 {
     _cleanup_(known_deinit) struct known known = {0};
     enum sync_result r = known_load(disk, true, &known, ret_problem);
@@ -336,7 +336,7 @@ enum sync_result disk_remember(struct disk *disk, const struct manifest *manifes
 #define REMEDY_SEED "to store this host's files as they are now, run `galera-lease files seed`"
 
 enum sync_result known_check(const struct disk *disk, const struct known *known, const struct disk_tree *tree,
-                             bool own_files, struct sync_problem *problem)
+                             bool own_files, struct problem *problem)
 {
     if (known->damaged && own_files)
         return sync_fail(problem, "check the synced paths; " REMEDY_SEED, "%s is damaged",
@@ -363,7 +363,7 @@ enum sync_result known_check(const struct disk *disk, const struct known *known,
 }
 
 enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be_gone,
-                                      struct sync_problem *ret_problem)
+                                      struct problem *ret_problem)
 {
     _cleanup_(manifest_deinit) struct manifest marked = {0};
     _cleanup_(known_deinit) struct known known = {0};
@@ -380,7 +380,7 @@ enum sync_result disk_check_known_but(struct disk *disk, struct disk_list may_be
     return r == SYNC_OK ? known_check(disk, &known, &tree, true, ret_problem) : r;
 }
 
-enum sync_result disk_check_known(struct disk *disk, struct sync_problem *ret_problem)
+enum sync_result disk_check_known(struct disk *disk, struct problem *ret_problem)
 {
     return disk_check_known_but(disk, (struct disk_list){0}, ret_problem);
 }

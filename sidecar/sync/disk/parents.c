@@ -17,7 +17,7 @@ struct way {
     const struct disk_tree *tree;
     const struct place *place;
     struct owners *owners;
-    struct sync_problem *problem;
+    struct problem *problem;
     struct manifest *scanned;        /* of a scan */
     const struct manifest *manifest; /* of a check or an apply */
     struct parents_verdict verdict;
@@ -112,7 +112,7 @@ static enum sync_result add_parent(struct way *w)
 }
 
 enum sync_result parents_scan(const struct disk_tree *tree, struct owners *owners, struct manifest *manifest,
-                              struct sync_problem *problem)
+                              struct problem *problem)
 {
     struct way w = {.tree = tree, .owners = owners, .scanned = manifest, .problem = problem};
 
@@ -248,14 +248,15 @@ static void warn(struct way *w, const struct manifest_entry *want)
 
     if (w->verdict.warning.reason[0])
         return;
-    sync_fail(&w->verdict.warning,
-              acl_present(want->acl) || acl_present(have->acl)
-                  ? FORMAT(PATH_MAX, "compare `getfacl %s` on the hosts, and make them equal", path)
-                  : FORMAT(PATH_MAX, "if the snapshot is right: chown %s:%s %s && chmod %05o %s", want->user,
-                           want->group, path, want->mode, path),
-              "access to the synced files would differ on this host: the directory %s is %s here, and %s in "
-              "the snapshot",
-              path, DESCRIBE(have), DESCRIBE(want));
+    sync_describe(
+        &w->verdict.warning,
+        acl_present(want->acl) || acl_present(have->acl)
+            ? FORMAT(PATH_MAX, "compare `getfacl %s` on the hosts, and make them equal", path)
+            : FORMAT(PATH_MAX, "if the snapshot is right: chown %s:%s %s && chmod %05o %s", want->user,
+                     want->group, path, want->mode, path),
+        "access to the synced files would differ on this host: the directory %s is %s here, and %s in "
+        "the snapshot",
+        path, DESCRIBE(have), DESCRIBE(want));
 }
 
 static bool has_access_of(const struct way *w, const struct manifest_entry *want, uint32_t uid, uint32_t gid)
@@ -269,7 +270,7 @@ static enum sync_result match_parent(struct way *w)
     const struct manifest_entry *listed = manifest_find_parent(w->manifest, w->here.path);
     struct manifest_entry want = listed ? *listed : plain_directory(w->here.path);
     bool missing = w->folder.fd < 0;
-    struct sync_problem ignored;
+    struct problem ignored;
     uint32_t uid = 0, gid = 0;
 
     if (!missing && (!w->manifest->has_access || dynamic_is_private(w->real)))
@@ -297,7 +298,7 @@ static enum sync_result match_parent(struct way *w)
 }
 
 enum sync_result parents_check(const struct disk_tree *tree, const struct manifest *manifest,
-                               struct parents_verdict *ret, struct sync_problem *problem)
+                               struct parents_verdict *ret, struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     struct way w = {.tree = tree, .owners = &owners, .manifest = manifest, .problem = problem};
@@ -306,15 +307,16 @@ enum sync_result parents_check(const struct disk_tree *tree, const struct manife
 
     *ret = w.verdict;
     if (bypassed)
-        sync_fail(&ret->warning, "make the same directory and the same link on this host",
-                  "access to the synced files would differ on this host: the snapshot's host reaches them "
-                  "through a link into the closed directory %s",
-                  SHORT_PATH(bypassed));
+        sync_describe(
+            &ret->warning, "make the same directory and the same link on this host",
+            "access to the synced files would differ on this host: the snapshot's host reaches them "
+            "through a link into the closed directory %s",
+            SHORT_PATH(bypassed));
     return r;
 }
 
 enum sync_result parents_apply(const struct disk_tree *tree, const struct manifest *manifest,
-                               struct sync_problem *problem)
+                               struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     struct way w = {

@@ -173,8 +173,7 @@ bool disk_is_system_directory(const char *path)
 }
 
 /* @path is that of @place, with or without its links. */
-static enum sync_result refuse_system(const struct place *place, const char *path,
-                                      struct sync_problem *problem)
+static enum sync_result refuse_system(const struct place *place, const char *path, struct problem *problem)
 {
     bool refused = disk_is_system_directory(path);
 
@@ -189,7 +188,7 @@ static enum sync_result refuse_system(const struct place *place, const char *pat
                      SHORT_PATH(place->path), path[0] != '\0' ? SHORT_PATH(path) : "/");
 }
 
-static enum sync_result refuse_shared(const struct place *place, struct sync_problem *problem)
+static enum sync_result refuse_shared(const struct place *place, struct problem *problem)
 {
     for (size_t i = 0; i < ARRAY_SIZE(shared_file_systems); i++)
         if (place->mount.type == shared_file_systems[i].type)
@@ -218,7 +217,7 @@ static void resolve_loosely(const char *path, char ret[PATH_MAX])
 }
 
 static enum sync_result refuse_reserved(const struct disk_tree *tree, const char *reserved,
-                                        struct sync_problem *problem)
+                                        struct problem *problem)
 {
     char real[PATH_MAX];
 
@@ -236,7 +235,7 @@ static enum sync_result refuse_reserved(const struct disk_tree *tree, const char
 }
 
 static enum sync_result refuse_overlaps(const struct disk *disk, const struct disk_tree *tree,
-                                        struct sync_problem *problem)
+                                        struct problem *problem)
 {
     enum sync_result r = refuse_reserved(tree, disk->settings.directory, problem);
 
@@ -261,7 +260,7 @@ struct walk {
     uint32_t depth; /* of the parent */
     bool again, done;
     bool synced; /* it is a synced path */
-    struct sync_problem *problem;
+    struct problem *problem;
 };
 
 static enum sync_result walk_fail(const struct walk *w, int error)
@@ -380,7 +379,7 @@ static enum sync_result walk_component(struct walk *w)
     return walk_step(w, w->path[w->at + strspn(w->path + w->at, "/")] == '\0');
 }
 
-static enum sync_result walk_to(struct place *place, bool synced, struct sync_problem *problem)
+static enum sync_result walk_to(struct place *place, bool synced, struct problem *problem)
 {
     struct walk w = {.place = place, .synced = synced, .problem = problem};
     enum sync_result r = SYNC_OK;
@@ -401,7 +400,7 @@ static enum sync_result walk_to(struct place *place, bool synced, struct sync_pr
     return r;
 }
 
-static enum sync_result resolve(struct place *place, struct sync_problem *problem)
+static enum sync_result resolve(struct place *place, struct problem *problem)
 {
     enum sync_result r = refuse_system(place, place->path, problem);
 
@@ -412,8 +411,7 @@ static enum sync_result resolve(struct place *place, struct sync_problem *proble
     return r == SYNC_OK ? refuse_shared(place, problem) : r;
 }
 
-enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret,
-                                  struct sync_problem *problem)
+enum sync_result folder_open_path(const char *path, mode_t mode, struct folder *ret, struct problem *problem)
 {
     char current[PATH_MAX] = "", absolute[PATH_MAX];
     struct place place = {.path = absolute, .parent.fd = -1};
@@ -461,7 +459,7 @@ void disk_tree_close(struct disk_tree *tree)
 }
 
 enum sync_result disk_tree_open(const struct disk *disk, struct disk_list paths, struct disk_tree *ret,
-                                struct sync_problem *problem)
+                                struct problem *problem)
 {
     enum sync_result r = disk_tree_init(ret, paths) ? SYNC_OK : sync_no_memory(problem);
 

@@ -51,7 +51,7 @@ struct scanner {
     struct large_file fullest; /* the directory with the most entries */
     bool unsteady;
     bool dry; /* it is repeated while it fails, and nothing is stored or applied from it */
-    struct sync_problem *problem;
+    struct problem *problem;
     char path[PATH_MAX];
     uint8_t buffer[MANIFEST_CHUNK_SIZE];
     struct sync_id ids[SYNC_BYTES_MAX / MANIFEST_CHUNK_SIZE];
@@ -625,7 +625,7 @@ static void scanner_freep(struct scanner **s)
 }
 
 static struct scanner *scanner_new(struct disk *disk, unsigned flags, struct manifest *manifest,
-                                   struct sync_problem *problem)
+                                   struct problem *problem)
 {
     struct scanner *s = sync_array(1, sizeof *s);
 
@@ -658,7 +658,7 @@ void disk_scan_deinit(struct disk_scan *scan)
 }
 
 enum sync_result disk_scan(struct disk *disk, struct disk_list paths, const struct chunks *stored,
-                           unsigned flags, struct disk_scan *scan, struct sync_problem *ret_problem)
+                           unsigned flags, struct disk_scan *scan, struct problem *ret_problem)
 {
     _cleanup_(manifest_deinit) struct manifest manifest = {0};
     _cleanup_(scanner_freep) struct scanner *s = scanner_new(disk, flags, &manifest, ret_problem);
@@ -703,7 +703,7 @@ void survey_deinit(struct survey *survey)
 }
 
 enum sync_result disk_survey(struct disk *disk, struct disk_tree *tree, struct disk_list excludes,
-                             bool unfinished, bool dry, struct survey *ret, struct sync_problem *problem)
+                             bool unfinished, bool dry, struct survey *ret, struct problem *problem)
 {
     _cleanup_(scanner_freep) struct scanner *s =
         scanner_new(disk, dry ? DISK_WATCH : DISK_FINAL, &ret->manifest, problem);

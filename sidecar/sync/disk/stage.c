@@ -27,7 +27,7 @@ struct stage {
     bool moves; /* no backup can take a copy of this host's files */
     struct parents_verdict parents;
     bool dry; /* nothing is fetched or written */
-    struct sync_problem *problem;
+    struct problem *problem;
 };
 
 struct stage *stage_free(struct stage *s)
@@ -58,7 +58,7 @@ static enum sync_result open_tree(struct stage *s)
 }
 
 static enum sync_result stage_new(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
-                                  struct stage **ret, struct sync_problem *problem)
+                                  struct stage **ret, struct problem *problem)
 {
     struct stage *s = *ret = calloc(1, sizeof *s);
 
@@ -179,7 +179,7 @@ static enum sync_result add_step(struct stage *s, char *path, const struct manif
 static enum sync_result make_steps(struct stage *s)
 {
     const struct manifest *m = s->manifest, *local = &s->local.manifest;
-    struct sync_problem ignored;
+    struct problem ignored;
     enum sync_result r = disk_survey(s->disk, &s->tree, disk_list_of(m->excludes, m->exclude_count),
                                      s->known.unfinished, s->dry, &s->local, &ignored);
     size_t i = disk_next_applied(s->disk, &s->tree, m, 0), k = 0;
@@ -407,7 +407,7 @@ static enum sync_result copy_to_backup(struct stage *s, uint64_t epoch, struct d
 {
     const struct manifest *local = &s->local.manifest;
     _cleanup_(freep) bool *chosen = sync_array(local->entry_count, sizeof *chosen);
-    struct sync_problem ignored;
+    struct problem ignored;
     enum sync_result r = disk_check_backup(s->disk, disk_backup_need(s->disk, &s->tree, &s->plan), &ignored);
 
     if (r != SYNC_OK || s->dry)
@@ -536,7 +536,7 @@ static enum sync_result remember_result(struct stage *s)
 /* ------------------------------------------------------------------ the calls */
 
 enum sync_result disk_set_aside(struct disk *disk, const struct manifest *manifest, struct disk_backup backup,
-                                struct disk_kept *ret_kept, struct sync_problem *ret_problem)
+                                struct disk_kept *ret_kept, struct problem *ret_problem)
 {
     _cleanup_(stage_freep) struct stage *s = NULL;
     enum sync_result r = stage_new(disk, manifest, disk->settings.paths, &s, ret_problem);
@@ -582,7 +582,7 @@ static enum sync_result prepare(struct stage *s, const struct chunk_source *sour
 
 enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, struct disk_list paths,
                             const struct chunk_source *source, struct disk_backup backup, size_t *ret_changes,
-                            struct disk_kept *ret_kept, struct sync_problem *ret_problem)
+                            struct disk_kept *ret_kept, struct problem *ret_problem)
 {
     _cleanup_(stage_freep) struct stage *s = NULL;
 
@@ -613,7 +613,7 @@ enum sync_result disk_stage(struct disk *disk, const struct manifest *manifest, 
     return r;
 }
 
-enum sync_result disk_apply(struct disk *disk, struct sync_problem *ret_problem)
+enum sync_result disk_apply(struct disk *disk, struct problem *ret_problem)
 {
     _cleanup_(stage_freep) struct stage *s = steal_ptr(disk->stage);
 
@@ -655,7 +655,7 @@ static uint64_t hash_inputs(const struct manifest *manifest, const struct disk_t
 }
 
 enum sync_result disk_check_apply(struct disk *disk, const struct manifest *manifest,
-                                  struct sync_problem *ret_problem)
+                                  struct problem *ret_problem)
 {
     _cleanup_(stage_freep) struct stage *s = NULL;
     enum sync_result r =
@@ -687,7 +687,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
     _cleanup_(owners_deinit) struct owners owners = {0};
     _cleanup_(disk_tree_close) struct disk_tree tree = {0};
     struct parents_verdict parents;
-    struct sync_problem ignored;
+    struct problem ignored;
 
     return disk->dry_run.settled && !disk->dry_run.problem.reason[0] &&
            disk_tree_open(disk, disk_list_of(manifest->paths, manifest->path_count), &tree, &ignored) ==
@@ -700,7 +700,7 @@ static bool seems_unchanged(const struct disk *disk, const struct manifest *mani
 }
 
 enum sync_result disk_recheck_apply(struct disk *disk, const struct manifest *manifest, uint64_t now_ns,
-                                    struct sync_problem *ret_problem)
+                                    struct problem *ret_problem)
 {
     struct dry_run *last = &disk->dry_run;
     uint64_t age_ns = now_ns - last->at_ns;

@@ -62,7 +62,7 @@ static size_t chunks_to_write(const struct step *step)
     return step->changes ? step->want.chunk_count : 0;
 }
 
-static enum sync_result check_complete(const struct plan *plan, struct sync_problem *problem)
+static enum sync_result check_complete(const struct plan *plan, struct problem *problem)
 {
     for (size_t i = 0; i < plan->count; i++)
         for (size_t k = 0; k < chunks_to_write(&plan->steps[i]); k++)
@@ -76,8 +76,7 @@ static enum sync_result check_complete(const struct plan *plan, struct sync_prob
     return SYNC_OK;
 }
 
-enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source,
-                            struct sync_problem *problem)
+enum sync_result plan_fetch(struct plan *plan, const struct chunk_source *source, struct problem *problem)
 {
     _cleanup_(chunks_deinit) struct chunks missing = {0};
 
@@ -512,7 +511,7 @@ static int for_changed_directories(struct writer *w, directory_fn fn)
     return r;
 }
 
-enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct sync_problem *problem)
+enum sync_result write_plan_run(struct plan *plan, struct disk_tree *tree, struct problem *problem)
 {
     _cleanup_(owners_deinit) struct owners owners = {0};
     struct writer w = {.plan = plan, .tree = tree, .owners = &owners};

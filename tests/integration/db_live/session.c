@@ -74,7 +74,7 @@ static void test_server_defaults_do_not_affect_the_session(void **state)
 }
 
 /* If the session cannot override a limit, the limit is reported with a hint while it lasts. */
-static void test_account_limit_is_reported_with_advice(void **state)
+static void test_account_limit_is_reported_with_remedy(void **state)
 {
     struct answers answers = {};
     struct blocking_error error;
@@ -93,7 +93,7 @@ static void test_account_limit_is_reported_with_advice(void **state)
     }
     assert_int_equal(answers.last.outcome, LEASE_RESULT_REFUSED);
     assert_non_null(strstr(client_unusable_reason(client), "max_updates_per_hour"));
-    assert_non_null(strstr(client_unusable_advice(client), "MAX_UPDATES_PER_HOUR 0"));
+    assert_non_null(strstr(client_unusable_remedy(client), "MAX_UPDATES_PER_HOUR 0"));
     read_row(client, &answers); /* a successful read does not clear the reason */
     assert_non_null(client_unusable_reason(client));
     exec_expect(root, "ALTER USER sc@localhost WITH MAX_UPDATES_PER_HOUR 0", 0);
@@ -109,7 +109,7 @@ int db_live_session(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_server_defaults_do_not_affect_the_session),
-        cmocka_unit_test(test_account_limit_is_reported_with_advice),
+        cmocka_unit_test(test_account_limit_is_reported_with_remedy),
     };
 
     return cmocka_run_group_tests_name("session", tests, NULL, NULL);

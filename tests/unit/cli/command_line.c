@@ -162,7 +162,7 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
 {
     static const struct {
         unsigned error;
-        const char *message, *advice; /* NULL: none */
+        const char *message, *remedy; /* NULL: none */
     } rows[] = {{0, "cannot reach the database: ", NULL},
                 {2002, "cannot reach the database: ", NULL},
                 {1045, "cannot use the database: ", "check user and password_file"},
@@ -183,10 +183,10 @@ static void test_unreachable_and_refusing_servers_get_different_messages(void **
         read_and_close(fd, err, sizeof err);
         assert_non_null(strstr(err, rows[i].message));
         assert_non_null(strstr(err, "h:1: text\n"));
-        if (!rows[i].advice)
+        if (!rows[i].remedy)
             assert_null(strstr(err, "do: "));
         else
-            assert_non_null(strstr(strstr(err, "\n      do: "), rows[i].advice));
+            assert_non_null(strstr(strstr(err, "\n      do: "), rows[i].remedy));
     }
 }
 

@@ -226,7 +226,7 @@ FAULT(no_leader_for_long, no_leader(); facts.database.summary.unrenewed_ms = 640
 FAULT(no_live_member, no_leader(); for (size_t i = 0; i < 3; i++) members[i].seen_ms = 60000)
 FAULT(check_hook_error, no_live_member(); strcpy(facts.host.role, "boot");
       strcpy(facts.host.reason, "It stops its controller: exit code 9");
-      strcpy(facts.host.action, "run the check hook by hand"))
+      strcpy(facts.host.remedy, "run the check hook by hand"))
 FAULT(controller_ended, check_hook_error(); strcpy(facts.host.last_output, "cmon: no such table");
       strcpy(facts.host.log_path, "/var/log/cmon.log"))
 FAULT(unhealthy, strcpy(facts.host.health_error, "it answered 404"))

@@ -11,7 +11,7 @@ static const struct {
     const char *name;
     void (*inject)(void);
     enum finding_level level;
-    const char *topic, *text, *fix; /* fix NULL: none */
+    const char *topic, *text, *remedy; /* fix NULL: none */
 } cases[] = {
 #define CASE(name) #name, name
     {CASE(one_unreachable), FINDING_WARN, "endpoint", "refused (error 2002)",
@@ -265,7 +265,7 @@ static bool has_expected_finding(size_t i)
 
         if (finding->level == cases[i].level && strcmp(finding->topic, cases[i].topic) == 0 &&
             strstr(finding->text, cases[i].text) &&
-            (cases[i].fix ? strstr(finding->fix, cases[i].fix) != NULL : finding->fix[0] == '\0'))
+            (cases[i].remedy ? strstr(finding->remedy, cases[i].remedy) != NULL : finding->remedy[0] == '\0'))
             return true;
     }
     return false;
@@ -292,7 +292,7 @@ static void test_healthy_lease_has_no_warning(void **state)
     }
 }
 
-static void test_each_fault_has_its_finding_and_fix(void **state)
+static void test_each_fault_has_its_finding_and_remedy(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -309,7 +309,7 @@ static void test_each_fault_has_its_finding_and_fix(void **state)
         }
         /* Every problem and every note has a fix, and no other finding has one. */
         for (size_t j = 0; j < findings.count; j++)
-            assert_int_equal(findings.list[j].fix[0] != '\0', findings.list[j].level >= FINDING_NOTE);
+            assert_int_equal(findings.list[j].remedy[0] != '\0', findings.list[j].level >= FINDING_NOTE);
     }
 }
 
@@ -336,7 +336,7 @@ static void test_findings_are_sanitised_and_bounded(void **state)
     assert_int_equal(findings.level_counts[FINDING_FAIL], FINDINGS_MAX + 5);
     assert_string_equal(findings.list[0].where, "a?[31m");
     assert_string_equal(findings.list[0].text, "c?d?");
-    assert_string_equal(findings.list[0].fix, "b?");
+    assert_string_equal(findings.list[0].remedy, "b?");
 }
 
 static void test_failure_is_listed_when_the_list_is_full(void **state)
@@ -356,7 +356,7 @@ int doctor_findings_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_healthy_lease_has_no_warning),
-        cmocka_unit_test(test_each_fault_has_its_finding_and_fix),
+        cmocka_unit_test(test_each_fault_has_its_finding_and_remedy),
         cmocka_unit_test(test_older_schema_is_only_a_notice),
         cmocka_unit_test(test_findings_are_sanitised_and_bounded),
         cmocka_unit_test(test_failure_is_listed_when_the_list_is_full),

@@ -189,5 +189,5 @@ void print_findings(void)
     for (size_t i = 0; i < findings.count; i++)
         print_message("  %s %s %s: %s | %s\n", finding_level_name(findings.list[i].level),
                       findings.list[i].topic, findings.list[i].where, findings.list[i].text,
-                      findings.list[i].fix);
+                      findings.list[i].remedy);
 }

@@ -9,7 +9,7 @@ static enum finding_level finding_level_for(const char *text)
     memset(&findings, 0, sizeof findings);
     doctor_check_all(&facts, &findings);
     for (size_t i = 0; i < findings.count; i++)
-        if (strstr(findings.list[i].text, text) || strstr(findings.list[i].fix, text))
+        if (strstr(findings.list[i].text, text) || strstr(findings.list[i].remedy, text))
             return findings.list[i].level;
     return FINDING_LEVELS;
 }
@@ -63,8 +63,8 @@ static void assert_unprotected_at(enum finding_level level, const char *cause, c
     assert_int_equal(finding_level_for(cause), level);
     const struct finding *last = &findings.list[findings.count - 1];
 
-    assert_non_null(strstr(last->fix, remedy));
-    assert_non_null(strstr(last->fix, "galera-lease hold"));
+    assert_non_null(strstr(last->remedy, remedy));
+    assert_non_null(strstr(last->remedy, "galera-lease hold"));
     fixture_reset();
 }
 

@@ -47,7 +47,7 @@ static void test_old_snapshot_is_healthy_and_torn_one_is_a_notice(void **state)
     for (int pauses = 0; pauses <= 1; pauses++) {
         config.sync_pause = pauses;
         assert_only_finding(FINDING_WARN_EXIT_0, "snapshot 7 (torn)");
-        assert_non_null(strstr(findings.list[0].fix, pauses ? "other programs" : "sync_pause = true"));
+        assert_non_null(strstr(findings.list[0].remedy, pauses ? "other programs" : "sync_pause = true"));
     }
 }
 
@@ -77,7 +77,7 @@ static void test_earlier_version_cannot_take_over(void **state)
     members[1].has_takeover = false;
     doctor_check_sync(&facts, &findings);
     assert_int_equal(findings.level_counts[FINDING_WARN], 1);
-    assert_non_null(strstr(findings.list[0].fix, "upgrade"));
+    assert_non_null(strstr(findings.list[0].remedy, "upgrade"));
     assert_false(member_status_can_take_over(&context, &members[1], UINT64_MAX));
     member_status_comment(&context, &members[1], comment, sizeof comment);
     assert_non_null(strstr(comment, "version"));

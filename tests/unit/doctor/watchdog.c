@@ -30,15 +30,15 @@ static void load_config(const char *times)
 static void assert_advised_times_fit(const char *ttl_text, const char *others, enum device_driver driver,
                                      uint32_t min_timeout_s)
 {
-    char times[256], advice[CONFIG_ADVICE_MAX], margin[32], advised_ttl[32];
+    char times[256], remedy[PROBLEM_TEXT_SIZE], margin[32], advised_ttl[32];
 
     snprintf(times, sizeof times, "ttl = \"%s\"; %s", ttl_text, others);
     load_config(times);
     const struct lease_timing before = config.timing;
 
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, advice, sizeof advice);
-    assert_int_equal(sscanf(advice, "Set margin = %31s and ttl = %31s", margin, advised_ttl), 2);
-    assert_non_null(strstr(advice, "has the commands")); /* it is not truncated */
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, driver, min_timeout_s, remedy, sizeof remedy);
+    assert_int_equal(sscanf(remedy, "Set margin = %31s and ttl = %31s", margin, advised_ttl), 2);
+    assert_non_null(strstr(remedy, "has the commands")); /* it is not truncated */
     snprintf(times, sizeof times, "ttl = %s; margin = %s; %s", advised_ttl, margin, others);
     load_config(times);
     const struct feed_lease lease = config_watchdog_lease_times(&config.timing);
@@ -64,45 +64,45 @@ static void test_advised_times_fit_the_watchdog(void **state)
 }
 
 /* The changelog and the manual name these. */
-static void test_advice_names_margin_and_ttl_that_fit(void **state)
+static void test_remedy_names_margin_and_ttl_that_fit(void **state)
 {
-    char advice[CONFIG_ADVICE_MAX];
+    char remedy[PROBLEM_TEXT_SIZE];
 
     (void)state;
     load_config("");
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_ITCO, 5, advice, sizeof advice);
-    assert_non_null(strstr(advice, "margin = \"15300ms\" and ttl = \"46s\""));
-    assert_non_null(strstr(advice, "Or use softdog: blacklist iTCO_wdt"));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1, advice, sizeof advice);
-    assert_non_null(strstr(advice, "margin = \"3300ms\" and ttl = \"24s\""));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 2, advice, sizeof advice);
-    assert_non_null(strstr(advice, "margin = \"6300ms\" and ttl = \"30s\""));
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 3, advice, sizeof advice);
-    assert_non_null(strstr(advice, "margin = \"9300ms\" and ttl = \"35s\""));
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_ITCO, 5, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "margin = \"15300ms\" and ttl = \"46s\""));
+    assert_non_null(strstr(remedy, "Or use softdog: blacklist iTCO_wdt"));
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "margin = \"3300ms\" and ttl = \"24s\""));
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 2, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "margin = \"6300ms\" and ttl = \"30s\""));
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 3, remedy, sizeof remedy);
+    assert_non_null(strstr(remedy, "margin = \"9300ms\" and ttl = \"35s\""));
 }
 
 static void test_softdog_is_advised_when_no_times_fit(void **state)
 {
-    char advice[CONFIG_ADVICE_MAX];
+    char remedy[PROBLEM_TEXT_SIZE];
 
     (void)state;
     load_config("");
-    config_watchdog_format_advice(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1000, advice, sizeof advice);
-    assert_ptr_equal(strstr(advice, "Use softdog: blacklist wdat_wdt"), advice);
-    config_watchdog_format_advice(&config, DEVICE_UNDESCRIBED, DEVICE_DRIVER_IPMI, 1, advice, sizeof advice);
-    assert_ptr_equal(strstr(advice, "Use softdog: blacklist ipmi_watchdog"), advice);
-    config_watchdog_format_advice(&config, DEVICE_BUSY, DEVICE_DRIVER_ITCO, 5, advice, sizeof advice);
-    assert_string_equal(advice, "");
+    config_watchdog_format_remedy(&config, DEVICE_TOO_SLOW, DEVICE_DRIVER_WDAT, 1000, remedy, sizeof remedy);
+    assert_ptr_equal(strstr(remedy, "Use softdog: blacklist wdat_wdt"), remedy);
+    config_watchdog_format_remedy(&config, DEVICE_UNDESCRIBED, DEVICE_DRIVER_IPMI, 1, remedy, sizeof remedy);
+    assert_ptr_equal(strstr(remedy, "Use softdog: blacklist ipmi_watchdog"), remedy);
+    config_watchdog_format_remedy(&config, DEVICE_BUSY, DEVICE_DRIVER_ITCO, 5, remedy, sizeof remedy);
+    assert_string_equal(remedy, "");
 }
 
-static void assert_finding(enum finding_level level, const char *text, const char *fix)
+static void assert_finding(enum finding_level level, const char *text, const char *remedy)
 {
     memset(&findings, 0, sizeof findings);
     doctor_check_watchdog(&facts, &findings);
     assert_int_equal(findings.count, 1);
     assert_int_equal(findings.list[0].level, level);
     assert_non_null(strstr(findings.list[0].text, text));
-    assert_string_equal(findings.list[0].fix, fix);
+    assert_string_equal(findings.list[0].remedy, remedy);
 }
 
 /* After an upgrade, the running sidecar still accepts the device. */
@@ -111,7 +111,7 @@ static void test_check_reports_watchdog_that_fails_after_restart(void **state)
     (void)state;
     fixture_reset();
     strcpy(config.watchdog, "required");
-    facts.host.next_watchdog = (struct config_watchdog_verdict){"slow", "times"};
+    facts.host.next_watchdog = (struct problem){"slow", "times"};
     assert_finding(FINDING_FAIL, "after a restart of the sidecar: slow", "times");
     facts.host.sidecar_running = false;
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
@@ -125,7 +125,7 @@ static void test_check_reports_watchdog_error_of_running_sidecar(void **state)
     (void)state;
     fixture_reset();
     strcpy(config.watchdog, "required");
-    facts.host.watchdog = (struct config_watchdog_verdict){"slow", "times"};
+    facts.host.watchdog = (struct problem){"slow", "times"};
     assert_finding(FINDING_FAIL, "cannot be used: slow", "times");
 }
 
@@ -146,7 +146,7 @@ int doctor_watchdog_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_advised_times_fit_the_watchdog),
         cmocka_unit_test(test_advised_ttl_counts_the_watchdogs_margin),
-        cmocka_unit_test(test_advice_names_margin_and_ttl_that_fit),
+        cmocka_unit_test(test_remedy_names_margin_and_ttl_that_fit),
         cmocka_unit_test(test_softdog_is_advised_when_no_times_fit),
         cmocka_unit_test(test_check_reports_watchdog_that_fails_after_restart),
         cmocka_unit_test(test_check_reports_watchdog_error_of_running_sidecar),

@@ -39,7 +39,7 @@ static void assert_same_verdict(const struct damage *damage)
     shell("%s", damage->command);
 
     enum sync_result foreseen = dry_run(snapshot);
-    struct sync_problem problem = t.problem;
+    struct problem problem = t.problem;
     enum sync_result r = stage(snapshot);
 
     if (r == SYNC_OK)

@@ -200,7 +200,7 @@ void mount_tmpfs(const char *path, const char *options)
 /* ------------------------------------------------------------------ the disk */
 
 static enum sync_result fetch(void *userdata, const struct sync_id *ids, size_t count, struct chunks *into,
-                              struct sync_problem *problem)
+                              struct problem *problem)
 {
     (void)userdata;
     (void)problem;

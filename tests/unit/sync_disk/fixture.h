@@ -37,7 +37,7 @@ extern struct world {
     struct chunk_source source;
     struct manifest snapshots[4];
     size_t snapshot_count;
-    struct sync_problem problem;
+    struct problem problem;
     struct disk_backup backup;
     struct disk_kept kept;
     size_t changes, fetches, fetched;

@@ -1,4 +1,4 @@
-#include "db/link/advice.h"
+#include "db/link/remedy.h"
 
 #include <stddef.h>
 
@@ -16,8 +16,8 @@
 
 static const struct {
     unsigned error;
-    const char *action;
-} advice[] = {
+    const char *remedy;
+} remedies[] = {
     {ER_CON_COUNT_ERROR, "raise max_connections there, or find out who holds the connections"},
     {ER_DBACCESS_DENIED_ERROR, RESTORE_GRANTS},
     {ER_ACCESS_DENIED_ERROR,
@@ -25,7 +25,7 @@ static const struct {
      "--change-password if that file has a new password). Other causes: tls = false while the server "
      "has require_secure_transport; or, on a unix socket, an anonymous account, ''@localhost"},
     {ER_UNKNOWN_COM_ERROR,
-     ADVICE_NO_QUORUM ". If that node is in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
+     REMEDY_NO_QUORUM ". If that node is in the cluster: SET GLOBAL wsrep_reject_queries = NONE there"},
     {ER_BAD_DB_ERROR, RUN_INIT},
     {ER_HOST_IS_BLOCKED,
      "that server blocks every client on this host after max_connect_errors failed handshakes. Fix their "
@@ -69,7 +69,7 @@ static const struct {
     {MYSQL_ER_ACCOUNT_BLOCKED, "correct password_file on every host, then ALTER USER ... ACCOUNT UNLOCK"},
     {WORKER_ERROR_BROKEN_TRIGGER,
      "FLUSH LOCAL TABLES there: an interrupted statement can leave this error in the server's cache"},
-    {WORKER_ERROR_MALFORMED, "to repair the lease row, " ADVICE_RELEASE},
+    {WORKER_ERROR_MALFORMED, "to repair the lease row, " REMEDY_RELEASE},
     {WORKER_ERROR_PASSWORD_FILE, "password_file must belong to root or the sidecar's user, mode 600"},
     {WORKER_ERROR_MYSQL,
      "use a Galera cluster of MariaDB " VERSION_MINIMUM " or later. MySQL " DIALECT_MYSQL_SERIES
@@ -81,20 +81,20 @@ static const struct {
      "check the server's certificate and tls_ca; the certificate must name the host as written in endpoints"},
 };
 
-const char *advice_for_connect(unsigned error)
+const char *remedy_for_connect(unsigned error)
 {
     if (error == CR_SERVER_LOST)
         return "check that the server's host is up, and that no firewall drops packets on the way. If both "
                "are fine, mariadbd hangs there";
-    return advice_for(error);
+    return remedy_for(error);
 }
 
-const char *advice_for(unsigned error)
+const char *remedy_for(unsigned error)
 {
     if (error == WORKER_ERROR_STALLED)
         error = CR_SERVER_LOST;
-    for (size_t i = 0; i < ARRAY_SIZE(advice); i++)
-        if (advice[i].error == error)
-            return advice[i].action;
+    for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
+        if (remedies[i].error == error)
+            return remedies[i].remedy;
     return NULL;
 }

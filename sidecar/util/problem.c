@@ -1,12 +1,12 @@
-#include "util/start_problem.h"
+#include "util/problem.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-bool start_problem_set(struct start_problem *problem, const char *format, ...)
+bool problem_set(struct problem *problem, const char *format, ...)
 {
-    char text[4 * START_PROBLEM_TEXT_SIZE];
+    char text[4 * PROBLEM_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);

@@ -5,14 +5,14 @@
  */
 
 /* NULL: nothing is known about this error. */
-const char *advice_for(unsigned error);
+const char *remedy_for(unsigned error);
 
 /* The same for a connection that could not be opened. A write stall is not the cause then. */
-const char *advice_for_connect(unsigned error);
+const char *remedy_for_connect(unsigned error);
 
-#define ADVICE_NO_QUORUM                                                                                     \
+#define REMEDY_NO_QUORUM                                                                                     \
     "bring the other nodes back, or repair the network. Bootstrap only if you have made sure that all "      \
     "other nodes are off, and not just unreachable: otherwise two controllers run"
-#define ADVICE_RELEASE                                                                                       \
+#define REMEDY_RELEASE                                                                                       \
     "make sure that the controller is stopped on every host, then: galera-lease release --i-stopped-it "     \
     "--reason TEXT"

@@ -1,0 +1,13 @@
+#pragma once
+/* What is wrong and what to do about it, in words for an operator. */
+#include <stdbool.h>
+
+#define PROBLEM_TEXT_SIZE 500
+
+struct problem {
+    char reason[PROBLEM_TEXT_SIZE]; /* empty: there is no problem */
+    char remedy[PROBLEM_TEXT_SIZE];
+};
+
+/* @format has two lines: the reason and the remedy. Returns true. */
+__attribute__((format(printf, 2, 3))) bool problem_set(struct problem *problem, const char *format, ...);
