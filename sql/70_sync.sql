@@ -224,7 +224,7 @@ END$$
 DELIMITER ;
 
 -- One row for each lease that syncs files, or did so. unstored_s, problem and remedy are the owner's.
--- loss_s and limit_percent repeat the rules of sidecar/report/files_cost.c.
+-- loss_s and limit_percent repeat the rules of sidecar/report/sync_cost.c.
 --   bytes_per_day: in the first day it is projected from the time so far, but from at least a minute
 --   rate_percent:  100 is a whole burst at once, or 128 KB/s for a long time.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER

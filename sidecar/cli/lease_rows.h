@@ -23,7 +23,7 @@ struct listing lease_rows_listing(const struct lease_rows *rows, const struct co
 struct lease_rows_report {
     struct lease_facts facts;
     struct lease_summary summary;
-    struct files_summary files;
+    struct sync_summary files;
     struct blocking_error obstacle;
     struct local_status local;
     struct lease_report report;

@@ -12,7 +12,7 @@
 #include "config/config.h"
 #include "report/view_json.h"
 #include "report/member_status.h"
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "util/format.h"
 #include "util/utf8.h"
 
@@ -245,13 +245,13 @@ static void print_last_starts(const struct listing *l, FILE *f)
 void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
 {
     char text[NOTICE_COLUMNS][CELL_MAX];
-    char files[FILES_SUMMARY_TEXT_SIZE], cost[FILES_SUMMARY_TEXT_SIZE];
+    char files[SYNC_SUMMARY_TEXT_SIZE], cost[SYNC_SUMMARY_TEXT_SIZE];
 
     if (long_list)
         print_last_starts(l, f);
-    if (l->facts->files && l->facts->files->mode == FILES_ON)
-        fprintf(f, "Files: %s\n       %s\n", files_summary_describe(l->facts->files, files),
-                files_cost_describe(l->facts->files, l->row, l->facts->context.freshness.stale_ms, cost));
+    if (l->facts->files && l->facts->files->mode == SYNC_MODE_ON)
+        fprintf(f, "Files: %s\n       %s\n", sync_summary_describe(l->facts->files, files),
+                sync_cost_describe(l->facts->files, l->row, l->facts->context.freshness.stale_ms, cost));
     if (l->facts->files && l->facts->files->busiest[0])
         fprintf(f, "       the busiest file is %s\n", l->facts->files->busiest);
     print_findings(l->report, long_list, f);
@@ -349,9 +349,9 @@ int listing_print_json(const struct listing *l, FILE *f)
 
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
-    if (facts->files && facts->files->mode != FILES_UNKNOWN)
+    if (facts->files && facts->files->mode != SYNC_MODE_UNKNOWN)
         json_object_set_new(root, "sync",
-                            view_json_files(facts->files, l->row, facts->context.freshness.stale_ms));
+                            view_json_sync(facts->files, l->row, facts->context.freshness.stale_ms));
     view_json_add_report(root, l->report, REPORT_FINDINGS_MAX);
     return output_json(f, root) == CLI_OK ? 0 : -EIO;
 }

@@ -164,9 +164,9 @@ static const char *explain_sync_state(const char *state)
 /* The problem of a member that may not lead is usually in its reason already. */
 static void print_sync(const json_t *status)
 {
-    static struct files_summary head;
+    static struct sync_summary head;
     const json_t *s = json_object_get(status, "sync"), *unstored = json_object_get(s, "unstored_ms");
-    char text[FILES_SUMMARY_TEXT_SIZE], age[FORMAT_AGE_SIZE];
+    char text[SYNC_SUMMARY_TEXT_SIZE], age[FORMAT_AGE_SIZE];
 
     if (!s)
         return;
@@ -183,7 +183,7 @@ static void print_sync(const json_t *status)
     head.bytes = (uint64_t)number_of(s, "bytes");
     head.torn = json_is_true(json_object_get(s, "torn"));
     if (head.snapshot != 0)
-        print_line("stored:", "%s", files_summary_describe(&head, text));
+        print_line("stored:", "%s", sync_summary_describe(&head, text));
 }
 
 static void print_failback(const json_t *f)

@@ -7,7 +7,7 @@
 #include "cli/cli.h"
 #include "cli/lease_rows.h"
 #include "report/stop_text.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -225,7 +225,7 @@ static int check_files_stored(const struct bar_job *job, bool was_held)
 
     blocking_set_timeout(job->latest.db, READ_MAX_NS);
     _cleanup_(table_freep) struct table *t =
-        blocking_query_or_null(job->latest.db, FILES_OWNER_SQL, job->config->name);
+        blocking_query_or_null(job->latest.db, SYNC_OWNER_SQL, job->config->name);
 
     if (!t || t->rows == 0)
         return require_files_known(job);

@@ -94,7 +94,7 @@ struct config {
     char health_pin[CONFIG_PATH_MAX];
     uint64_t health_timeout_ns;
     struct config_webhooks webhooks;
-    struct config_list files, ignore_lines;
+    struct config_list drift_paths, ignore_lines;
     bool require_match;
     struct config_list sync, sync_exclude;
     bool sync_pause;

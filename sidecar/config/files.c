@@ -86,10 +86,10 @@ static void check_compared_file(struct config_reader *r, const config_setting_t 
                     drift_is_glob(path) ? "nothing matches" : "there is no", path);
 }
 
-void config_check_compared_files(struct config_reader *r)
+void config_check_drift_paths(struct config_reader *r)
 {
-    for (size_t i = 0; r->verify_hook && i < r->config->files.count; i++)
-        check_compared_file(r, config_find_setting(r, "files"), r->config->files.text[i]);
+    for (size_t i = 0; r->verify_hook && i < r->config->drift_paths.count; i++)
+        check_compared_file(r, config_find_setting(r, "files"), r->config->drift_paths.text[i]);
 }
 
 /* A socket path may contain almost any character, so it can hide a second endpoint. */

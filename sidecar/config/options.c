@@ -123,7 +123,7 @@ const struct option_row option_rows[] = {
      "the key that encrypts them, in a private file", "NAME.key beside this file"},
     {"sync_pause", OPTION_BOOL, OPTION_RELOADABLE, FIELD(sync_pause), "true", 0, 0,
      "pause the controller for up to 250 ms if its files keep changing while they are read"},
-    {"files", OPTION_PATHS, OPTION_RELOADABLE, FIELD(files), NULL, 0, DRIFT_FILES_MAX,
+    {"files", OPTION_PATHS, OPTION_RELOADABLE, FIELD(drift_paths), NULL, 0, DRIFT_FILES_MAX,
      "files of the controller that should be the same on all hosts; a member that differs from the leader "
      "ranks last"},
     {"ignore_lines", OPTION_PATTERNS, OPTION_RELOADABLE, FIELD(ignore_lines), NULL, 0,

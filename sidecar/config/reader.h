@@ -81,7 +81,7 @@ void config_get_default_timing(const struct config_reader *r, uint64_t ttl_ns, s
 /* files.c: these check files on this host. They do nothing without r->verify_hook. */
 void config_check_option_file(struct config_reader *r, const struct option_row *o,
                               const config_setting_t *given);
-void config_check_compared_files(struct config_reader *r);
+void config_check_drift_paths(struct config_reader *r);
 void config_check_sockets(struct config_reader *r);
 void config_check_key_pair(struct config_reader *r, const char *name, const char *cert, const char *key);
 

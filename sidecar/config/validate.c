@@ -145,9 +145,9 @@ static void check_dependencies(struct config_reader *r)
 }
 
 /* All paths and their digests must fit into one published line. */
-static void check_files_length(struct config_reader *r)
+static void check_drift_paths_length(struct config_reader *r)
 {
-    const struct config_list *files = &r->config->files;
+    const struct config_list *files = &r->config->drift_paths;
     size_t length = 0;
 
     for (size_t i = 0; i < files->count; i++)
@@ -291,8 +291,8 @@ void config_complete_and_check(struct config_reader *r)
     check_standalone(r);
     set_default_member(r);
     check_dependencies(r);
-    config_check_compared_files(r);
-    check_files_length(r);
+    config_check_drift_paths(r);
+    check_drift_paths_length(r);
     config_check_sockets(r);
     check_tcp_has_password(r);
     check_tls(r);

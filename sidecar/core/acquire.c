@@ -5,7 +5,7 @@
 static void promote(struct lease *l, struct lease_commands *out)
 {
     l->epoch_started = l->own.epoch;
-    l->files.used = l->config.syncs;
+    l->sync.used = l->config.syncs;
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
         adoption_begin_leading(l, out);
         return;
@@ -51,7 +51,7 @@ static void prepare_start(struct lease *l, struct lease_commands *out)
         send_read(l, out, READ_ON_CONTROLLER_NODE);
     if (l->start_phase == LEASE_START_READY && l->guardian.up && !l->guardian.fencing &&
         !l->writes.unsettled && !roster_wait_before_start(l, out) &&
-        (l->adoption.state == LEASE_ADOPTION_CLAIMING || files_drive_prepare(l)))
+        (l->adoption.state == LEASE_ADOPTION_CLAIMING || sync_drive_prepare(l)))
         promote(l, out);
 }
 
@@ -124,8 +124,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }
-    if (files_prepare_failed(l)) {
-        leave_demote(l, out, LEASE_REASON_FILES);
+    if (sync_prepare_failed(l)) {
+        leave_demote(l, out, LEASE_REASON_SYNC);
         return;
     }
     bool overdue = ((l->controller.stopped || adopting) && l->now.fast_ns >= give_up_fast_ns(l)) ||

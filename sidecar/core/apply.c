@@ -212,7 +212,7 @@ static void apply_settings(struct lease *l, const struct lease_event *e)
     if (l->config.has_health_url && !e->settings.has_health_url)
         l->controller.health_failures = 0;
     l->config.has_health_url = e->settings.has_health_url;
-    l->files.used = l->files.used || (l->config.syncs && l->holding && !l->controller.stopped);
+    l->sync.used = l->sync.used || (l->config.syncs && l->holding && !l->controller.stopped);
 }
 
 /*
@@ -226,7 +226,7 @@ static void apply_health(struct lease *l, const struct lease_event *e)
     l->controller.health_failures =
         e->health.healthy ? 0 : l->controller.health_failures + !stall_in_grace(l);
     l->startup.health_good = l->startup.active && e->health.healthy;
-    l->files.health_good = l->files.health_good || (e->health.healthy && l->config.syncs);
+    l->sync.health_good = l->sync.health_good || (e->health.healthy && l->config.syncs);
 }
 
 /* A running check may have run before the process ended, so schedule another check. */
@@ -276,7 +276,7 @@ void apply_event(struct lease *l, const struct lease_event *e, struct lease_comm
     case LEASE_EVENT_PART_ENDED: apply_part_ended(l, e); break;
     case LEASE_EVENT_PROBE: roster_apply_probe(l, e, out); break;
     case LEASE_EVENT_SHUTDOWN: l->shutting_down = true; break;
-    case LEASE_EVENT_FILES: files_apply_event(l, e); break;
+    case LEASE_EVENT_SYNC: sync_apply_event(l, e); break;
     case LEASE_EVENT_ENDPOINTS: roster_apply_endpoints(l, e); break;
     }
 }

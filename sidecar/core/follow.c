@@ -224,7 +224,7 @@ static bool stop_awaits_our_release(const struct lease *l)
 
 void follow_decide(struct lease *l, struct lease_commands *out)
 {
-    files_end_backoff_if_corrected(l);
+    sync_end_backoff_if_corrected(l);
     if (l->guardian.deaths >= GUARDIAN_DEATHS_MAX) { /* do not lead for a while */
         l->guardian.deaths = 0;
         l->election.backoff_until_fast_ns =

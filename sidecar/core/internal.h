@@ -58,7 +58,7 @@ static inline uint64_t from_now(const struct lease *l, uint64_t duration_ns)
 /* A role that waits for the database or the disk gives up after one ttl. The files have their own budget. */
 static inline uint64_t give_up_fast_ns(const struct lease *l)
 {
-    uint64_t since_ns = l->files.task == LEASE_FILES_PREPARE ? l->files.until_fast_ns : l->role_since_fast_ns;
+    uint64_t since_ns = l->sync.task == LEASE_SYNC_PREPARE ? l->sync.until_fast_ns : l->role_since_fast_ns;
 
     return add_ns(since_ns, l->config.timing.ttl_ns);
 }
@@ -174,17 +174,17 @@ bool watch_pulse_seen_recently(const struct lease *l);
 /* acquire.c */
 void acquire_decide(struct lease *l, struct lease_commands *out);
 
-/* files.c */
-void files_apply_event(struct lease *l, const struct lease_event *e);
-bool files_drive_prepare(struct lease *l);
-bool files_prepare_failed(const struct lease *l);
-bool files_drive_flush(struct lease *l);
-bool files_drive_restart(struct lease *l);
-void files_end_backoff_if_corrected(struct lease *l);
-bool files_flush_pending(const struct lease *l);
-void files_pause_flush(struct lease *l, uint64_t pause_ns);
-bool files_forbid_handover(const struct lease *l);
-unsigned files_preference(const struct lease *l, const char *member);
+/* sync.c */
+void sync_apply_event(struct lease *l, const struct lease_event *e);
+bool sync_drive_prepare(struct lease *l);
+bool sync_prepare_failed(const struct lease *l);
+bool sync_drive_flush(struct lease *l);
+bool sync_drive_restart(struct lease *l);
+void sync_end_backoff_if_corrected(struct lease *l);
+bool sync_flush_pending(const struct lease *l);
+void sync_pause_flush(struct lease *l, uint64_t pause_ns);
+bool sync_forbid_handover(const struct lease *l);
+unsigned sync_rank(const struct lease *l, const char *member);
 
 /* lead.c */
 void lead_begin_handover(struct lease *l, enum lease_reason reason);

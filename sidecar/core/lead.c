@@ -118,7 +118,7 @@ static bool apply_check_result(struct lease *l, struct lease_commands *out)
 
     l->controller.check_failures = good ? 0 : l->controller.check_failures + !stall_in_grace(l);
     l->startup.check_good = l->startup.active && good;
-    l->files.check_good = l->files.check_good || (good && l->config.syncs);
+    l->sync.check_good = l->sync.check_good || (good && l->config.syncs);
     if (good && l->controller.health_failures == 0 && !l->startup.active &&
         sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
         l->restart.used = 0;
@@ -198,8 +198,8 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    l->files.check_good = l->config.syncs && l->role != LEASE_PROMOTING; /* it was checked just now */
-    l->files.health_good = false;
+    l->sync.check_good = l->config.syncs && l->role != LEASE_PROMOTING; /* it was checked just now */
+    l->sync.health_good = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_until_fast_ns, l->now.fast_ns);
     lease_set_role(l, out, LEASE_LEADER, reason);
 }

@@ -71,7 +71,7 @@ void lease_set_role(struct lease *l, struct lease_commands *out, enum lease_role
     l->reason = reason;
     l->role_since_fast_ns = l->now.fast_ns;
     l->restart.requested = false;
-    l->files.task = LEASE_FILES_NONE;
+    l->sync.task = LEASE_SYNC_NONE;
     lease_emit_note(l, out, LEASE_NOTE_ROLE, reason);
     out->list[out->count - 1].note.from = from;
 }
@@ -89,7 +89,7 @@ void lease_clear_holding(struct lease *l)
     l->handover.active = false;
     l->handover.announced = false;
     l->handover.forced = false;
-    l->files.used = false;
+    l->sync.used = false;
     memset(l->handover.target, 0, sizeof l->handover.target);
     memset(&l->hold, 0, sizeof l->hold);
     l->stall = (struct lease_stall){0};
@@ -275,8 +275,8 @@ static uint64_t fast_wakeup_ns(const struct lease *l)
         wake = earlier_wakeup(l, wake, deadline_unenforced_fast_ns(l));
     if (l->handover.active && is_leader)
         wake = earlier_wakeup(l, wake, l->handover.due_fast_ns);
-    if (l->files.task != LEASE_FILES_NONE)
-        wake = earlier_wakeup(l, wake, l->files.until_fast_ns);
+    if (l->sync.task != LEASE_SYNC_NONE)
+        wake = earlier_wakeup(l, wake, l->sync.until_fast_ns);
     if (l->restart.wanted)
         wake = earlier_wakeup(l, wake, l->restart.due_fast_ns);
     if (l->op.id == 0 && (is_follower || l->role == LEASE_BOOT))

@@ -145,7 +145,7 @@ bool lease_controller_proven(const struct lease *lease);
 bool lease_awaits_package(const struct lease *lease);
 
 /* What the worker that syncs files must know (R18). Pass it on after each step in which it changes. */
-struct lease_files_order lease_files_order(const struct lease *lease);
+struct lease_sync_order lease_sync_order(const struct lease *lease);
 
 /* What is left of a hold (R12), on the fast clock; 0: none. */
 uint64_t lease_hold_left_ns(const struct lease *lease);

@@ -101,7 +101,7 @@ static void back_off(struct lease *l)
     if (l->reason == LEASE_REASON_PROMOTE_FAILED)
         wait = ttl << min_u64(l->controller.promote_failures, 4);
     else if (l->reason == LEASE_REASON_UNVERIFIED || l->reason == LEASE_REASON_UNHEALTHY ||
-             l->reason == LEASE_REASON_GUARDIAN || l->reason == LEASE_REASON_FILES ||
+             l->reason == LEASE_REASON_GUARDIAN || l->reason == LEASE_REASON_SYNC ||
              l->reason == LEASE_REASON_ADDRESS || l->reason == LEASE_REASON_TRACKED_UNIT)
         wait = ttl;
     else if (l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER)
@@ -163,7 +163,7 @@ bool leave_start_to_others(const struct lease *l)
 static void cancel_handover(struct lease *l)
 {
     l->handover = (struct lease_handover){0};
-    l->reason = LEASE_REASON_FILES;
+    l->reason = LEASE_REASON_SYNC;
     l->restart.wanted = true;
     l->restart.due_fast_ns = l->now.fast_ns;
 }
@@ -194,11 +194,11 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     bool in_time = l->holding && l->deadline_ns != 0 && l->now.fast_ns < deadline_demote_fast_ns(l);
 
-    if (in_time && files_forbid_handover(l) && !l->restart.impossible && !l->writes.lapsed)
+    if (in_time && sync_forbid_handover(l) && !l->restart.impossible && !l->writes.lapsed)
         cancel_handover(l);
     if (l->restart.wanted && in_time && !l->shutting_down && !l->handover.active && !l->guardian.fencing) {
         /* Wait for a check that began during the pause: never start beside a rogue controller (R13). */
-        if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0 || !files_drive_restart(l) ||
+        if (l->now.fast_ns < l->restart.due_fast_ns || l->hook.id != 0 || !sync_drive_restart(l) ||
             l->restart.upgrading) {
             send_renewal_if_due(l, out);
             return;
@@ -217,7 +217,7 @@ void leave_decide_demoting(struct lease *l, struct lease_commands *out)
         return;
     }
     l->restart.wanted = false;
-    if (!files_drive_flush(l))
+    if (!sync_drive_flush(l))
         send_renewal_if_due(l, out);
     else if (!give_up_release_if_due(l, out))
         drive_release(l, out);

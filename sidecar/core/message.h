@@ -137,7 +137,7 @@ enum lease_reason {
     LEASE_REASON_DUPLICATE,      /* another live sidecar uses this member's name */
     LEASE_REASON_ADOPT,          /* the lease is taken for a controller that already runs */
     LEASE_REASON_RESTART,        /* an operator or the host asked for a stop or restart of the controller */
-    LEASE_REASON_FILES,          /* the controller's files could not be applied or stored */
+    LEASE_REASON_SYNC,           /* the controller's files could not be applied or stored */
     LEASE_REASON_ADDRESS,        /* a floating IP could not be restored, or its network does not answer */
     LEASE_REASON_TRACKED_UNIT,   /* a tracked unit is down */
     LEASE_REASONS
@@ -185,7 +185,7 @@ enum lease_event_type {
     LEASE_EVENT_PART_ENDED, /* a part of the controller has ended: the check hook runs at once */
     LEASE_EVENT_PROBE,      /* the answer of one endpoint */
     LEASE_EVENT_SHUTDOWN,
-    LEASE_EVENT_FILES,     /* a report of the worker that syncs files (R18) */
+    LEASE_EVENT_SYNC,      /* a report of the worker that syncs files (R18) */
     LEASE_EVENT_ENDPOINTS, /* an operator has changed the list of endpoints */
 };
 
@@ -212,25 +212,24 @@ enum lease_request {
 };
 
 /* What the core waits for from the worker that syncs files (R18). */
-enum lease_files_task {
-    LEASE_FILES_NONE,
-    LEASE_FILES_PREPARE,  /* before the promote hook: make the files ready */
-    LEASE_FILES_FLUSH,    /* after a planned stop: store all of them */
-    LEASE_FILES_CATCH_UP, /* after any other stop, or in a restart: the same, if it has been healthy */
+enum lease_sync_task {
+    LEASE_SYNC_NONE,
+    LEASE_SYNC_PREPARE,  /* before the promote hook: make the files ready */
+    LEASE_SYNC_FLUSH,    /* after a planned stop: store all of them */
+    LEASE_SYNC_CATCH_UP, /* after any other stop, or in a restart: the same, if it has been healthy */
 };
 
-struct lease_files_order {
-    enum lease_files_task task; /* if there is one, the controller is confirmed stopped */
-    uint32_t id;                /* of the task */
-    uint64_t epoch;             /* of the task, or of the controller that runs here; 0: neither */
-    bool healthy;               /* that controller answers well */
-    bool stalled;               /* writes would only wait (R15) */
-    bool stopped;               /* no controller runs here: that is confirmed */
-    bool crashed;               /* the last one has failed, or its promote hook */
+struct lease_sync_order {
+    enum lease_sync_task task; /* if there is one, the controller is confirmed stopped */
+    uint32_t id;               /* of the task */
+    uint64_t epoch;            /* of the task, or of the controller that runs here; 0: neither */
+    bool healthy;              /* that controller answers well */
+    bool stalled;              /* writes would only wait (R15) */
+    bool stopped;              /* no controller runs here: that is confirmed */
+    bool crashed;              /* the last one has failed, or its promote hook */
 };
 
-static inline bool lease_files_order_equal(const struct lease_files_order *a,
-                                           const struct lease_files_order *b)
+static inline bool lease_sync_order_equal(const struct lease_sync_order *a, const struct lease_sync_order *b)
 {
     return a->task == b->task && a->id == b->id && a->epoch == b->epoch && a->healthy == b->healthy &&
            a->stalled == b->stalled && a->stopped == b->stopped && a->crashed == b->crashed;
@@ -336,7 +335,7 @@ struct lease_event {
             bool ok;
             bool corrected; /* starts have failed, and the files on this host were edited just now */
             char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1]; /* have files that the store lacks */
-        } files;
+        } sync;
     };
 };
 

@@ -167,8 +167,8 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
 {
     if (lease_backoff_left_ns(l) != 0)
         return true;
-    if (files_preference(l, m->name) != files_preference(l, l->config.member))
-        return files_preference(l, m->name) < files_preference(l, l->config.member);
+    if (sync_rank(l, m->name) != sync_rank(l, l->config.member))
+        return sync_rank(l, m->name) < sync_rank(l, l->config.member);
     if ((m->drifted || m->differs) != (l->election.drifted || l->election.differs))
         return l->election.drifted || l->election.differs;
     if (m->priority != l->config.priority)
@@ -209,7 +209,7 @@ unsigned lease_rank(const struct lease *l)
         const struct lease_peer *p = &l->peers[i];
         /* The last holder has failed or wants to leave, unless a stop ended its term. But see R18. */
         bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0 &&
-                           files_preference(l, p->member.name) == LEASE_PREFERRED_MAX;
+                           sync_rank(l, p->member.name) == LEASE_PREFERRED_MAX;
         bool other = !is_our_name(l, p->member.name) && !last_holder;
 
         if (other && p->member.priority != 0 && keeps_rank(l, p, own_heartbeat_slow_ns) &&

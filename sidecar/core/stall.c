@@ -21,7 +21,7 @@ static bool stall_timed_out(const struct lease *l)
  */
 static bool needs_lease(const struct lease *l)
 {
-    return !l->controller.stopped || files_flush_pending(l) || lease_awaits_package(l);
+    return !l->controller.stopped || sync_flush_pending(l) || lease_awaits_package(l);
 }
 
 /* After the demote point a claim may be on its way, which no pulse can stop. */
@@ -48,7 +48,7 @@ static void pause_budgets(struct lease *l)
         l->hook.until_fast_ns = add_ns(l->hook.until_fast_ns, pause_ns);
     if (l->role == LEASE_LEADER && l->startup.active)
         l->stall.start_pause_ns += pause_ns;
-    files_pause_flush(l, pause_ns);
+    sync_pause_flush(l, pause_ns);
 }
 
 /* The configured ttl counts, not the row's: the ttl of a hold may have been shortened meanwhile. */

@@ -264,8 +264,8 @@ struct lease_hook_run {
 };
 
 /* The wait for the controller's files (R18). A change of the role ends it. */
-struct lease_files {
-    enum lease_files_task task;
+struct lease_sync {
+    enum lease_sync_task task;
     uint32_t id;
     uint64_t epoch, until_fast_ns;
     bool answered, ok;
@@ -337,7 +337,7 @@ struct lease {
     struct lease_startup startup;
     struct lease_stop stop;
     struct lease_restart restart;
-    struct lease_files files;
+    struct lease_sync sync;
     bool address_lost, tracked_down; /* as the shell last reported (R19, R26) */
 
     /* write stalls (R15) */

@@ -75,7 +75,7 @@ static void describe_sync(const struct config *c, struct member_setting *ret)
     member_setting_set(ret, items, c->sync.count);
 }
 
-static void describe_files(const struct node *n, struct member_files *ret)
+static void describe_sync_state(const struct node *n, struct member_sync *ret)
 {
     const struct sync_status *s = &n->sync.report.status;
 
@@ -187,7 +187,7 @@ void detail_publish(struct node *n)
     describe_controller(c, &d.settings[SETTING_CONTROLLER]);
     describe_addresses(c, &d.settings[SETTING_ADDRESSES]);
     describe_sync(c, &d.settings[SETTING_SYNC]);
-    describe_files(n, &d.files);
+    describe_sync_state(n, &d.files);
     describe_network(&n->floating_ips.report.network, &d.network);
     describe_pending(n, &d.pending);
     strcpy(d.old_program, packages_old_program(n));

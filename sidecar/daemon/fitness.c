@@ -39,7 +39,7 @@ static bool start_blocked(const struct node *n)
 }
 
 /* R18: an adoption never waits for files. */
-static bool files_blocked(const struct node *n)
+static bool sync_blocked(const struct node *n)
 {
     return !sync_child_allows_election(&n->sync) && n->lease.adoption.until_fast_ns == 0;
 }
@@ -50,7 +50,7 @@ static bool is_fit(const struct node *n)
     bool precheck_ok = !n->config->precheck[0] || (f->has_precheck_result && f->precheck_result.ok);
 
     return precheck_ok && f->endpoint_reachable && !f->watchdog_missing && !f->selftest_missing &&
-           !start_blocked(n) && !files_blocked(n);
+           !start_blocked(n) && !sync_blocked(n);
 }
 
 /*
@@ -220,7 +220,7 @@ void fitness_unfit_reason(const struct node *n, char *buf, size_t size)
                  n->config->watchdog_device, guardian_watchdog_fault(n));
     else if (first_start_problem(f)->reason[0])
         snprintf(buf, size, ROWS_CANNOT_START_PREFIX "%s.", first_start_problem(f)->reason);
-    else if (files_blocked(n))
+    else if (sync_blocked(n))
         snprintf(buf, size, "%s%s.", n->sync.report.status.problem.remedy[0] ? ROWS_CANNOT_START_PREFIX : "",
                  n->sync.report.status.problem.reason);
     else if (start_blocked(n))
@@ -240,15 +240,15 @@ const char *fitness_remedy(const struct node *n)
         return NULL;
     if (first_start_problem(f)->reason[0])
         return first_start_problem(f)->remedy;
-    return files_blocked(n) && n->sync.report.status.problem.remedy[0] ? n->sync.report.status.problem.remedy
-                                                                       : NULL;
+    return sync_blocked(n) && n->sync.report.status.problem.remedy[0] ? n->sync.report.status.problem.remedy
+                                                                      : NULL;
 }
 
 enum rows_reason fitness_unfit_code(const struct node *n)
 {
     if (n->fitness.selftest_missing || !fitness_remedy(n))
         return ROWS_REASON_OTHER;
-    return first_start_problem(&n->fitness)->reason[0] ? ROWS_REASON_CANNOT_START : ROWS_REASON_NO_FILES;
+    return first_start_problem(&n->fitness)->reason[0] ? ROWS_REASON_CANNOT_START : ROWS_REASON_SYNC_BLOCKED;
 }
 
 /* ---------------------------------------------------------------- precheck */

@@ -80,7 +80,7 @@ static bool is_older_than(uint64_t read_ns, uint64_t limit_ns)
 void lease_facts_make_report(struct node *n)
 {
     static struct rows_member members[LEASE_MEMBERS_MAX + 1]; /* only the pages in use cost memory */
-    static struct files_summary files;
+    static struct sync_summary files;
     struct known_facts *k = &n->facts;
     struct view *v = &n->status.view;
     const struct view_now now = {.clocks = v->at, .wall_s = v->details.written_s};
@@ -88,7 +88,7 @@ void lease_facts_make_report(struct node *n)
                                 .failover_ms = lease_timing_failover_ns(&v->timing) / LEASE_NS_PER_MS,
                                 .members = members,
                                 .summary = &k->summary,
-                                .files = view_summarise_files(v, &now, &files) ? &files : NULL,
+                                .files = view_summarise_sync(v, &now, &files) ? &files : NULL,
                                 .row_unknown = !view_is_leader(v, &now) &&
                                                (!v->row_known || view_database_is_silent(v, &now)),
                                 .members_unknown = is_older_than(k->members_read_ns, 2 * v->timing.ttl_ns),

@@ -144,11 +144,11 @@ static void renew_drift(struct node *n)
 
     n->monitors.drift = drift_free(n->monitors.drift);
     pthread_mutex_lock(&n->config_lock);
-    for (size_t i = 0; i < c->files.count; i++)
-        paths[i] = c->files.text[i];
+    for (size_t i = 0; i < c->drift_paths.count; i++)
+        paths[i] = c->drift_paths.text[i];
     for (size_t i = 0; i < c->ignore_lines.count; i++)
         patterns[i] = c->ignore_lines.text[i];
-    int r = drift_new(paths, c->files.count, patterns, c->ignore_lines.count, &n->monitors.drift);
+    int r = drift_new(paths, c->drift_paths.count, patterns, c->ignore_lines.count, &n->monitors.drift);
 
     for (size_t i = 0; r == 0 && i < c->sync.count; i++)
         r = drift_skip_synced(n->monitors.drift, c->sync.text[i]);
@@ -161,12 +161,12 @@ static void renew_drift(struct node *n)
 }
 
 /* Runs in the poller's thread. The tag is the version of the options. */
-static void hash_files(void *userdata, struct poller_result *ret)
+static void compute_drift_digest(void *userdata, struct poller_result *ret)
 {
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
 
-    ret->tag = atomic_load(&m->files_version);
+    ret->tag = atomic_load(&m->drift_options_version);
     if (ret->tag != m->drift_version)
         renew_drift(n);
     m->drift_version = ret->tag;
@@ -201,13 +201,13 @@ static void drop_partial_hashes(char *digest)
     *to = '\0';
 }
 
-static void on_files_hashed(void *userdata)
+static void on_drift_digest(void *userdata)
 {
     struct node *n = userdata;
     struct monitors *m = &n->monitors;
     struct poller_result result;
 
-    if (!poller_take_result(m->files, &result) || result.tag != atomic_load(&m->files_version))
+    if (!poller_take_result(m->drift_poller, &result) || result.tag != atomic_load(&m->drift_options_version))
         return;
     if (!schema_knows_partial_hashes(n))
         drop_partial_hashes(result.text);
@@ -238,15 +238,15 @@ void monitors_set_drift(struct node *n, const char *drift)
                  n->config->name, n->config->member);
 }
 
-void monitors_reload_files(struct node *n)
+void monitors_reload_drift(struct node *n)
 {
     struct monitors *m = &n->monitors;
 
-    atomic_fetch_add(&m->files_version, 1);
-    if (m->files || n->config->files.count == 0)
+    atomic_fetch_add(&m->drift_options_version, 1);
+    if (m->drift_poller || n->config->drift_paths.count == 0)
         return;
     strcpy(m->digest, DRIFT_UNREAD);
-    monitors_start_poller(n, "files", hash_files, on_files_hashed, &m->files);
+    monitors_start_poller(n, "files", compute_drift_digest, on_drift_digest, &m->drift_poller);
 }
 
 /* ---------------------------------------------------------------- start and end */
@@ -254,7 +254,7 @@ void monitors_reload_files(struct node *n)
 void monitors_start(struct node *n)
 {
     monitors_reload_health(n);
-    monitors_reload_files(n);
+    monitors_reload_drift(n);
 }
 
 void monitors_end(struct monitors *m)
@@ -262,6 +262,6 @@ void monitors_end(struct monitors *m)
     atomic_store(&m->ending, true);
     if (m->health)
         poller_stop_and_free(m->health, MONITORS_END_TIMEOUT_NS);
-    if (!m->files || poller_stop_and_free(m->files, MONITORS_END_TIMEOUT_NS))
+    if (!m->drift_poller || poller_stop_and_free(m->drift_poller, MONITORS_END_TIMEOUT_NS))
         m->drift = drift_free(m->drift); /* else its thread still uses it */
 }

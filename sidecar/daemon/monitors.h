@@ -14,20 +14,20 @@ struct monitors {
     struct poller *health;            /* NULL: there has been no health URL */
     struct poller_result last_health; /* tag: the epoch of that answer; 0: none */
     uint64_t grace_until_ns; /* a reload has changed the URL: until then it may fail, unless it has passed */
-    struct poller *files;    /* NULL: none have been compared */
-    struct drift *drift;     /* belongs to that poller, like the next field */
+    struct poller *drift_poller; /* NULL: no files have been compared */
+    struct drift *drift;         /* belongs to that poller, like the next field */
     uint64_t drift_version;
     char digest[POLLER_TEXT_MAX + 1]; /* of the files, as published; "": none are compared */
     char drift_list[256];             /* files that differ from the leader's (our member row); "": none */
 
     _Atomic uint64_t leading_epoch; /* for the pollers: the epoch while this member leads, else 0 */
-    _Atomic uint64_t health_version, files_version; /* count the changes of their options */
-    atomic_bool ending;                             /* also for the pollers */
+    _Atomic uint64_t health_version, drift_options_version; /* count the changes of their options */
+    atomic_bool ending;                                     /* also for the pollers */
 };
 
 void monitors_start(struct node *node);
 void monitors_reload_health(struct node *node);
-void monitors_reload_files(struct node *node);
+void monitors_reload_drift(struct node *node);
 void monitors_end(struct monitors *monitors);
 
 /* After each step of the core: tells the pollers whether this member leads. */

@@ -296,7 +296,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
     case CLIENT_FAILBACK_REQUEST:
     case CLIENT_HEARTBEAT:
     case CLIENT_DETAIL:
-    case CLIENT_FILES_REPORT:
+    case CLIENT_SYNC_REPORT:
     case CLIENT_ABANDON_REQUESTS: break;
     }
     run_steps(n); /* one dispatch may bring several answers */

@@ -175,7 +175,7 @@ static const char *why_fixed(const struct reload *r, const struct option_row *o)
         return endpoints_why_fixed(n, &r->loaded);
     if (wordlist_has(SYNC_OPTIONS " ignore_lines", o->name) && r->config->sync.count > 0 &&
         r->loaded.sync.count == 0 &&
-        (n->sync.report.status.state != SYNC_STATE_OFF || n->sync.order.task != LEASE_FILES_NONE))
+        (n->sync.report.status.state != SYNC_STATE_OFF || n->sync.order.task != LEASE_SYNC_NONE))
         return why_syncing;
     return NULL;
 }
@@ -232,7 +232,7 @@ static void tell_parts(struct node *n, const char *applied)
         {"health_url health_text health_timeout health_ca health_pin", monitors_reload_health},
         {"extra_hooks", hooks_reload},
         {"floating_ip neighbours", floating_ips_reload},
-        {"files ignore_lines sync", monitors_reload_files},
+        {"files ignore_lines sync", monitors_reload_drift},
         {"webhooks notify_budget", notifications_reload},
         {"http_listen http_tls_cert http_tls_key", http_child_reload},
         {SYNC_OPTIONS " ignore_lines " ENDPOINT_OPTIONS, sync_child_reload},

@@ -374,7 +374,7 @@ void requests_apply_note(struct node *n, const struct lease_command *c)
     } else if (now_follower && hold) {
         finish_request(n, "refused: the lease was given up before the database confirmed it");
     } else if (!hold && c->note.note == LEASE_NOTE_ROLE && c->note.role == LEASE_ACQUIRING &&
-               c->note.reason == LEASE_REASON_FILES) {
+               c->note.reason == LEASE_REASON_SYNC) {
         finish_with_unstored_files(n,
                                    "refused: " ACTION_UNSTORED_TEXT ", so the controller starts here again "
                                    "(--force hands over without them)");

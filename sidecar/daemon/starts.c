@@ -89,7 +89,7 @@ static const char *find_cause(const struct node *n, enum lease_reason reason)
     const struct poller_result *health = &n->monitors.last_health;
     const char *files = n->sync.report.status.problem.reason;
 
-    if (reason == LEASE_REASON_FILES && files[0])
+    if (reason == LEASE_REASON_SYNC && files[0])
         return files;
     if (reason != LEASE_REASON_UNHEALTHY)
         return reason_explain(reason);
@@ -176,7 +176,7 @@ static bool is_failure(const struct node *n, const struct lease_command *c)
     if (c->note.role != LEASE_DEMOTING)
         return false;
     if (c->note.from == LEASE_ACQUIRING)
-        return reason == LEASE_REASON_FILES || reason == LEASE_REASON_GUARDIAN ||
+        return reason == LEASE_REASON_SYNC || reason == LEASE_REASON_GUARDIAN ||
                (reason == LEASE_REASON_UNVERIFIED && !n->lease.restart.impossible);
     if (n->starts.resumed)
         return false;

@@ -121,7 +121,7 @@ static void collect_details(struct node *n, struct view_details *d)
     floating_ips_status(&n->floating_ips, &d->floating_ips);
     d->sync = n->sync.report.status;
     d->unstored = n->sync.report.unstored;
-    d->files_usage = n->sync.report.usage;
+    d->sync_usage = n->sync.report.usage;
     d->missed_flush = n->sync.missed_flush;
     client_get_status(n->client, &d->database);
     d->loop_stall_max_ns = loop_longest_stall_ns(n->loop);

@@ -6,7 +6,7 @@
 #include "daemon/node.h"
 #include "db/link/remedy.h"
 #include "report/stop_text.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "util/format.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
@@ -165,7 +165,7 @@ const char *why_not_remedy(const struct node *n, char *buf, size_t size)
     if (status == LEASE_STATUS_UNFIT && fitness_remedy(n))
         return fitness_remedy(n);
     if (status == LEASE_STATUS_NO_SYNC)
-        return FILES_SUMMARY_JOIN_REMEDY;
+        return SYNC_SUMMARY_JOIN_REMEDY;
     if (status == LEASE_STATUS_STOPPED)
         return STOP_TEXT_START_REMEDY;
     if (status == LEASE_STATUS_RETIRED)

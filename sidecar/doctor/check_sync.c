@@ -3,7 +3,7 @@
 
 #include "db/sql/version.h"
 #include "doctor/check.h"
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "util/format.h"
 #include "util/strbuf.h"
 
@@ -28,13 +28,13 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
     const struct doctor_sync *s = &facts->sync;
     size_t failures = f->level_counts[FINDING_FAIL];
 
-    if (d->lease_found && d->files.mode == FILES_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
+    if (d->lease_found && d->files.mode == SYNC_MODE_UNKNOWN && doctor_knows(facts, DOCTOR_PART_SCHEMA) &&
         d->schema.revision < SCHEMA_REVISION_FOR_SYNC)
         findings_add(f, FINDING_FAIL, TOPIC, NULL, DOCTOR_INIT_REMEDY,
                      "the schema is too old for the option sync, so this member is not elected");
-    else if (d->files.mode == FILES_UNKNOWN)
+    else if (d->files.mode == SYNC_MODE_UNKNOWN)
         findings_add(f, FINDING_SKIP, TOPIC, NULL, NULL, "the state of the stored files cannot be read");
-    if (d->files.mode == FILES_OFF)
+    if (d->files.mode == SYNC_MODE_OFF)
         return false;
     if (s->key_forbidden)
         findings_add(f, FINDING_SKIP, TOPIC, s->key_file, NULL,
@@ -50,7 +50,7 @@ static bool check_this_host(const struct doctor_facts *facts, struct findings *f
         findings_add(f, FINDING_FAIL, TOPIC, NULL, "run galera-lease files seed on the host that led last",
                      "the head of the stored files is damaged or forged, so no other host can get them");
     if (s->unconfigured_paths[0])
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_REMEDY,
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, SYNC_SUMMARY_JOIN_REMEDY,
                      "the lease syncs %s, but the option sync of this host lacks it", s->unconfigured_paths);
     if (s->unstored_paths[0])
         findings_add(f, FINDING_WARN, TOPIC, NULL, "run galera-lease enable --sync PATH on the leader",
@@ -66,7 +66,7 @@ static void check_disk(const struct doctor_facts *facts, struct findings *f)
 
     if (s->seed_problem.reason[0])
         findings_add(f, FINDING_FAIL, TOPIC, NULL, s->seed_problem.remedy, "%s", s->seed_problem.reason);
-    if (facts->database.files.mode == FILES_OFF)
+    if (facts->database.files.mode == SYNC_MODE_OFF)
         return;
     for (const struct doctor_hazard *h = s->hazards; h < s->hazards + s->hazard_count; h++)
         findings_add(
@@ -115,15 +115,15 @@ static void describe_head(const struct doctor_facts *facts, const struct lease_r
                           struct findings *f)
 {
     const struct doctor_database *d = &facts->database;
-    char text[FILES_SUMMARY_TEXT_SIZE], cost[2 * FILES_SUMMARY_TEXT_SIZE];
+    char text[SYNC_SUMMARY_TEXT_SIZE], cost[2 * SYNC_SUMMARY_TEXT_SIZE];
 
-    if (d->files.mode != FILES_ON)
+    if (d->files.mode != SYNC_MODE_ON)
         return;
-    files_summary_describe(&d->files, text);
-    files_cost_describe(&d->files, &d->row, doctor_member_context(facts).freshness.stale_ms, cost);
+    sync_summary_describe(&d->files, text);
+    sync_cost_describe(&d->files, &d->row, doctor_member_context(facts).freshness.stale_ms, cost);
     if (d->files.busiest[0])
         strbuf_append_or_cut(cost, sizeof cost, "; the busiest file is %s", d->files.busiest);
-    bool healthy = !d->files.torn && !report_has(report, REPORT_FILES_UNSTORED);
+    bool healthy = !d->files.torn && !report_has(report, REPORT_SYNC_UNSTORED);
 
     if (d->files.torn)
         findings_add(f, FINDING_WARN_EXIT_0, TOPIC, NULL, torn_remedy(facts->config),
@@ -142,7 +142,7 @@ void doctor_check_sync(const struct doctor_facts *facts, struct findings *f)
     if (facts->config->sync.count > 0)
         own_is_reported = check_this_host(facts, f);
     else if (d->row.syncs)
-        findings_add(f, FINDING_FAIL, TOPIC, NULL, FILES_SUMMARY_JOIN_REMEDY,
+        findings_add(f, FINDING_FAIL, TOPIC, NULL, SYNC_SUMMARY_JOIN_REMEDY,
                      "the lease syncs files, but this host lacks the option sync: it cannot take over");
     else
         return;

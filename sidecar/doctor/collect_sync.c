@@ -116,7 +116,7 @@ static void read_stored(struct blocking *db, struct doctor_facts *facts)
     if (s->key_forbidden || local_load_key(s->key_file, c->name, &key, &s->key_problem) != SYNC_OK)
         return;
     store.limit_ns = db ? blocking_time_left_ns(db) / 2 : 0;
-    if (db && facts->database.files.mode == FILES_ON)
+    if (db && facts->database.files.mode == SYNC_MODE_ON)
         read_head(&store, facts);
     store_deinit(&store);
     explicit_bzero(&key, sizeof key);

@@ -10,7 +10,7 @@
 #include "systemd/shape.h"
 #include "systemd/startable.h"
 #include "db/report/lease_summary.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/report/freshness.h"
 #include "report/member_status.h"
 #include "db/sql/rows.h"
@@ -106,7 +106,7 @@ struct doctor_database {
     size_t member_count;
     bool *http_unreachable; /* malloc'ed, per member: its HTTP port is unreachable */
     struct lease_summary summary;
-    struct files_summary files;
+    struct sync_summary files;
     bool cluster_recorded;       /* the database says which cluster the leases belong to */
     struct schema_report schema; /* compared with this program's schema */
     bool tables_read;

@@ -4,7 +4,7 @@
 #include "db/sql/verb_sql.h"
 #include "doctor/local_status.h"
 #include "config/sync.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "sync/busiest.h"
 #include "sync/local.h"
 #include "util/cleanup.h"
@@ -32,10 +32,10 @@ static void read_bar(struct blocking *db, const char *lease, struct lease_summar
 }
 
 /* What a fresh status says replaces this member's row: a worker that hangs or fails cannot update that. */
-static void update_own_files(const struct config *c, struct files_summary *summary)
+static void update_own_sync(const struct config *c, struct sync_summary *summary)
 {
     const struct local_sync sync = local_status_fresh(c).sync;
-    struct files_member own = {.unstored = sync.changes_wait, .unstored_ms = sync.unstored_ms};
+    struct sync_member own = {.unstored = sync.changes_wait, .unstored_ms = sync.unstored_ms};
 
     if (!sync.runs)
         return;
@@ -43,20 +43,20 @@ static void update_own_files(const struct config *c, struct files_summary *summa
     utf8_copy(own.remedy, sizeof own.remedy, sync.problem.remedy);
     if (own.remedy[0]) /* else it passes by itself */
         utf8_copy(own.problem, sizeof own.problem, sync.problem.reason);
-    files_summary_set_member(summary, &own);
+    sync_summary_set_member(summary, &own);
 }
 
 /* Only a user who may read the key learns the name. */
-static void read_busiest_file(struct blocking *db, const struct config *c, struct files_summary *summary)
+static void read_busiest_file(struct blocking *db, const struct config *c, struct sync_summary *summary)
 {
     static struct config_sync options;
     struct problem ignored;
     struct busiest busiest;
     struct seal_key key;
 
-    if (c->sync.count == 0 || summary->mode != FILES_ON || !summary->usage.known)
+    if (c->sync.count == 0 || summary->mode != SYNC_MODE_ON || !summary->usage.known)
         return;
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, FILES_BUSIEST_SQL, c->name);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_BUSIEST_SQL, c->name);
     const struct table_cell *cell = table_cell(t, 0, 0);
 
     config_get_sync(c, &options);
@@ -67,23 +67,23 @@ static void read_busiest_file(struct blocking *db, const struct config *c, struc
     utf8_copy(summary->busiest, sizeof summary->busiest, busiest.first.path);
 }
 
-void lease_facts_read_files(struct blocking *db, const struct config *c, struct files_summary *files)
+void lease_facts_read_sync(struct blocking *db, const struct config *c, struct sync_summary *files)
 {
-    files_summary_read(db, c->name, files);
+    sync_summary_read(db, c->name, files);
     read_busiest_file(db, c, files);
-    update_own_files(c, files);
+    update_own_sync(c, files);
 }
 
 /* The history comes last: a lock on it must not use up the time of the other reads. */
 void lease_facts_read(struct blocking *db, const struct config *c, const struct lease_row *row,
-                      struct lease_summary *summary, struct files_summary *files)
+                      struct lease_summary *summary, struct sync_summary *files)
 {
     struct blocking_error error;
 
     *summary = (struct lease_summary){0};
     memset(files, 0, sizeof *files);
     if (row->syncs || c->sync.count > 0)
-        lease_facts_read_files(db, c, files);
+        lease_facts_read_sync(db, c, files);
     blocking_require_objects(db, true);
     read_renewal_and_hold(db, c->name, summary);
     if (rows_lease_is_barred(row))

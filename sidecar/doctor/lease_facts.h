@@ -12,8 +12,8 @@ struct local_sidecar {
 
 /* Call it after the row and the members were watched. A failure shows in blocking_failed_read(). */
 void lease_facts_read(struct blocking *db, const struct config *config, const struct lease_row *row,
-                      struct lease_summary *ret_summary, struct files_summary *ret_files);
-void lease_facts_read_files(struct blocking *db, const struct config *config, struct files_summary *ret);
+                      struct lease_summary *ret_summary, struct sync_summary *ret_files);
+void lease_facts_read_sync(struct blocking *db, const struct config *config, struct sync_summary *ret);
 
 /* Adds what this host knows to the @facts from the database. Pure. Borrows from both. */
 void lease_facts_add_host(struct lease_facts *facts, const struct config *config, struct local_sidecar local);

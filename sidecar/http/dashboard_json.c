@@ -25,7 +25,7 @@ struct context {
     size_t count;
     struct freshness stall;
     struct member_context member_context;
-    struct files_summary *files; /* NULL: nothing is known */
+    struct sync_summary *files; /* NULL: nothing is known */
 };
 
 /* Sanitises @text: JSON does not escape 8-bit control characters or bidirectional overrides. */
@@ -325,7 +325,7 @@ static json_t *dashboard_object(const struct context *s)
                         json_pack("s?", s->view->row.retired ? s->view->row.retired_by : NULL));
     json_object_set_new(root, "write_stall", view_json_write_stall(&s->stall, &s->view->row));
     if (s->files)
-        json_object_set_new(root, "sync", view_json_files(s->files, &s->view->row, s->stall.stale_ms));
+        json_object_set_new(root, "sync", view_json_sync(s->files, &s->view->row, s->stall.stale_ms));
     view_json_add_report(root, view_report(s->view, s->now), REPORT_FINDINGS_MAX);
     json_object_set_new(root, "alarms", alarms_json(s));
     json_object_set_new(root, "events", events_json(s));
@@ -337,11 +337,11 @@ static json_t *dashboard_object(const struct context *s)
 json_t *dashboard_json(const struct dashboard *d, const struct view *v, const struct view_now *now)
 {
     struct context s = {.dashboard = d, .view = v, .now = now, .stall = view_write_stall(v, now)};
-    _cleanup_(freep) struct files_summary *files = malloc(sizeof *files);
+    _cleanup_(freep) struct sync_summary *files = malloc(sizeof *files);
 
     s.history_rows = d->history.table.columns == COLUMNS ? d->history.table.rows : 0;
     decode_members(&s);
-    s.files = files && view_summarise_files(v, now, files) ? files : NULL;
+    s.files = files && view_summarise_sync(v, now, files) ? files : NULL;
     json_t *root = dashboard_object(&s);
 
     free(s.list);

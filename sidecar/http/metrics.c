@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "util/cleanup.h"
 #include "util/macro.h"
 
@@ -273,23 +273,22 @@ static void render_sync(struct metrics *m, const struct view *v, const struct vi
 /* These are about the lease, so all hosts have them. */
 static void render_sync_cost(struct metrics *m, const struct view *v, const struct view_now *now)
 {
-    _cleanup_(freep) struct files_summary *files = malloc(sizeof *files);
+    _cleanup_(freep) struct sync_summary *files = malloc(sizeof *files);
     uint64_t percent;
 
-    if (!files || !view_summarise_files(v, now, files) || files->mode != FILES_ON)
+    if (!files || !view_summarise_sync(v, now, files) || files->mode != SYNC_MODE_ON)
         return;
     add_duration_gauge(m, "sync_loss_seconds",
-                       files_cost_loss_ms(files, &v->row, view_write_stall(v, now).stale_ms) *
-                           LEASE_NS_PER_MS,
+                       sync_cost_loss_ms(files, &v->row, view_write_stall(v, now).stale_ms) * LEASE_NS_PER_MS,
                        "A failover would now lose the changes of up to this time.");
     if (files->usage.known)
         add_metric(m, "sync_daily_bytes", "gauge", files->usage.bytes_per_day,
                    "The bytes that file sync writes to the database in a day.");
     add_family(m, "sync_limit_ratio", "gauge", "How much of each limit of file sync is used: 1 is all.");
-    for (enum files_limit i = 0; i < FILES_LIMITS; i++) {
-        if (!files_limit_percent(files, i, &percent))
+    for (enum sync_limit i = 0; i < SYNC_LIMITS; i++) {
+        if (!sync_limit_percent(files, i, &percent))
             continue;
-        begin_sample(m, "", "limit", files_limit_name(i), NULL, NULL);
+        begin_sample(m, "", "limit", sync_limit_name(i), NULL, NULL);
         strbuf_add(m->out, "%" PRIu64 ".%02" PRIu64 "\n", percent / 100, percent % 100);
     }
 }

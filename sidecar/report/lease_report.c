@@ -5,7 +5,7 @@
 
 #include "report/rules.h"
 #include "report/stop_text.h"
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "util/format.h"
 #include "util/strbuf.h"
 
@@ -73,15 +73,15 @@ static void check_leadership(const struct lease_facts *f, struct lease_report *r
 }
 
 /* In a write stall no push can end, and the stall has its own finding. */
-static void check_unstored_files(const struct lease_facts *f, const struct files_member *m,
+static void check_unstored_files(const struct lease_facts *f, const struct sync_member *m,
                                  struct lease_report *report)
 {
     char age[FORMAT_AGE_SIZE];
 
-    if (!m->problem[0] && (m->unstored_ms < FILES_SUMMARY_LATE_MS || f->context.freshness.stale_ms > 0))
+    if (!m->problem[0] && (m->unstored_ms < SYNC_SUMMARY_LATE_MS || f->context.freshness.stale_ms > 0))
         return;
     report_add(
-        report, REPORT_FILES_UNSTORED, NULL,
+        report, REPORT_SYNC_UNSTORED, NULL,
         m->remedy[0]
             ? m->remedy
             : FORMAT(192,
@@ -92,22 +92,22 @@ static void check_unstored_files(const struct lease_facts *f, const struct files
 }
 
 /* R18: would the next leader get the current files? */
-static void check_files(const struct lease_facts *f, struct lease_report *report)
+static void check_sync(const struct lease_facts *f, struct lease_report *report)
 {
-    if (!f->files || f->files->mode == FILES_UNKNOWN)
+    if (!f->files || f->files->mode == SYNC_MODE_UNKNOWN)
         return;
-    const struct files_member *unstored = files_summary_unstored(f->files, f->context.row);
+    const struct sync_member *unstored = sync_summary_unstored(f->files, f->context.row);
 
     if (unstored)
         check_unstored_files(f, unstored, report);
-    else if (f->files->mode == FILES_UNSEEDED)
+    else if (f->files->mode == SYNC_MODE_UNSEEDED)
         report_add(
-            report, REPORT_FILES_UNSEEDED, NULL, FILES_SUMMARY_SEED_REMEDY,
+            report, REPORT_SYNC_UNSEEDED, NULL, SYNC_SUMMARY_SEED_REMEDY,
             "the option sync is set, but no host has stored the files yet: no member with it is elected");
-    else if (f->files->mode == FILES_OFF)
-        report_add(report, REPORT_FILES_OFF, NULL, "remove the option sync, or " FILES_SUMMARY_SEED_REMEDY,
+    else if (f->files->mode == SYNC_MODE_OFF)
+        report_add(report, REPORT_SYNC_OFF, NULL, "remove the option sync, or " SYNC_SUMMARY_SEED_REMEDY,
                    "the option sync is set, but syncing is turned off: each member leads with its own files");
-    files_cost_check_limits(f->files, report);
+    sync_cost_check_limits(f->files, report);
 }
 
 static bool has_run_since(const struct lease_facts *f, uint64_t epoch)
@@ -175,7 +175,7 @@ void lease_report_make(const struct lease_facts *f, struct lease_report *ret)
                    "it is unknown whether a failover would work: the state of the members is not known");
     else
         check_leadership(f, ret);
-    check_files(f, ret);
+    check_sync(f, ret);
     check_crash_loop(f, ret);
     if (!f->members_unknown)
         rules_edits(f, ret);

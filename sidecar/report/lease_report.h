@@ -6,7 +6,7 @@
  *
  * To add a finding, add its facts here, a row to the table in findings.c, and a rule. Pure. Thread: any.
  */
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/report/lease_summary.h"
 #include "report/findings.h"
 #include "report/member_status.h"
@@ -22,7 +22,7 @@ struct lease_facts {
     const struct rows_member *members;
     size_t member_count;
     const struct lease_summary *summary; /* never NULL */
-    const struct files_summary *files;
+    const struct sync_summary *files;
 
     bool row_unknown, members_unknown, alarms_unknown; /* not read, or too long ago */
 

@@ -39,17 +39,17 @@ static void check_suspects(const struct lease_facts *f, struct lease_report *rep
     const struct rows_member *m = find_witness(f);
     char paths[2 * DETAIL_TEXT_SIZE] = "";
 
-    if (!m || !f->files || f->files->mode != FILES_ON || rules_controller_runs(f) ||
+    if (!m || !f->files || f->files->mode != SYNC_MODE_ON || rules_controller_runs(f) ||
         next_host_may_succeed(f, m))
         return;
-    const struct member_files *files = &m->detail.files;
+    const struct member_sync *files = &m->detail.files;
 
     /* The text comes from the database, and an operator pastes it into a shell. */
     if (!files->suspect_paths[strspn(files->suspect_paths, SYNC_SHELL_SAFE " ")])
         WORDLIST_FOREACH (path, files->suspect_paths)
             strbuf_append_or_cut(paths, sizeof paths, " --path %s", path.word);
     report_add(
-        report, REPORT_FILES_SUSPECT, NULL,
+        report, REPORT_SYNC_SUSPECT, NULL,
         FORMAT(REPORT_TEXT_SIZE,
                "if they are the cause, correct them on a host whose start has failed: it then tries again. "
                "To see the changes: galera-lease files diff %" PRIu64 " %" PRIu64
@@ -66,7 +66,7 @@ static void check_access(const struct lease_facts *f, struct lease_report *repor
 {
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.access[0] && facts_member_is_alive(f, m))
-            report_add(report, REPORT_FILES_ACCESS, m->member.name,
+            report_add(report, REPORT_SYNC_ACCESS, m->member.name,
                        FORMAT(REPORT_TEXT_SIZE,
                               "make that directory equal on all hosts. galera-lease check on %s says how",
                               m->member.name),
@@ -80,7 +80,7 @@ void rules_edits(const struct lease_facts *f, struct lease_report *report)
     FACTS_FOREACH_MEMBER (m, f)
         if (m->detail.files.edited[0] && facts_member_is_alive(f, m))
             report_add(
-                report, REPORT_FILES_EDITED, m->member.name,
+                report, REPORT_SYNC_EDITED, m->member.name,
                 FORMAT(REPORT_TEXT_SIZE,
                        "to keep a change, make it on the leader, too, or copy the file there. To see the "
                        "changes, run on %s: galera-lease files diff --lease %s. If they are not needed: "

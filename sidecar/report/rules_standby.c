@@ -135,27 +135,27 @@ static void check_last_start(const struct lease_facts *f, const struct rows_memb
  * True: the member's files explain why it is not elected. A failing push, and a lease without a seed, have
  * one finding for all members.
  */
-static bool check_files(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
+static bool check_sync(const struct lease_facts *f, const struct rows_member *m, struct lease_report *report)
 {
-    const struct files_member *files = f->files ? files_summary_find(f->files, m->member.name) : NULL;
-    bool unseeded = f->files && f->files->mode == FILES_UNSEEDED, unfit = m->member.priority == 0;
+    const struct sync_member *files = f->files ? sync_summary_find(f->files, m->member.name) : NULL;
+    bool unseeded = f->files && f->files->mode == SYNC_MODE_UNSEEDED, unfit = m->member.priority == 0;
 
     if (member_status_lacks_sync(&f->context, m)) {
         report_add(
-            report, REPORT_NOT_ELECTED_FOR_FILES, m->member.name,
+            report, REPORT_NOT_ELECTED_FOR_SYNC, m->member.name,
             rows_member_reason(m) == ROWS_REASON_NO_SYNC
-                ? "on that host, " FILES_SUMMARY_JOIN_REMEDY ". If it has the option, restart its sidecar"
-                : "on that host, upgrade galera-lease, " FILES_SUMMARY_JOIN_REMEDY,
+                ? "on that host, " SYNC_SUMMARY_JOIN_REMEDY ". If it has the option, restart its sidecar"
+                : "on that host, upgrade galera-lease, " SYNC_SUMMARY_JOIN_REMEDY,
             "the lease syncs files, but its sidecar runs without the option sync: it cannot take over");
         return true;
     }
     if (!files || !files->problem[0])
-        return unseeded && rows_member_reason(m) == ROWS_REASON_NO_FILES;
-    if (!unseeded && files != files_summary_unstored(f->files, f->context.row))
-        report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_FILES : REPORT_FILES_PROBLEM, m->member.name,
+        return unseeded && rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED;
+    if (!unseeded && files != sync_summary_unstored(f->files, f->context.row))
+        report_add(report, unfit ? REPORT_NOT_ELECTED_FOR_SYNC : REPORT_SYNC_PROBLEM, m->member.name,
                    files->remedy, "%s%s", unfit ? "it is not elected: " : "", files->problem);
     /* 0.3.0 has no code for that reason. */
-    return rows_member_reason(m) == ROWS_REASON_NO_FILES || strstr(m->why_not, files->problem);
+    return rows_member_reason(m) == ROWS_REASON_SYNC_BLOCKED || strstr(m->why_not, files->problem);
 }
 
 /* Most reasons pass by themselves, or are meant. They matter only while no member leads. */
@@ -171,7 +171,7 @@ static void check_electable(const struct lease_facts *f, const struct rows_membe
     if (report_has(report, REPORT_OUTAGE) && reason == ROWS_REASON_UNSTOPPED &&
         member_status_is_holder(&f->context, m))
         return; /* the outage has this reason */
-    if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_NO_FILES)
+    if (reason == ROWS_REASON_CANNOT_START || reason == ROWS_REASON_SYNC_BLOCKED)
         report_add(report, REPORT_NOT_ELECTED, m->member.name,
                    local && f->local.remedy ? f->local.remedy : STATUS_REMEDY, "it is not elected. %s",
                    m->why_not);
@@ -233,7 +233,7 @@ void rules_members(const struct lease_facts *f, struct lease_report *report)
                        "its controller's files differ from the leader's");
         if (!facts_member_is_alive(f, m))
             continue;
-        if (!check_files(f, m, report))
+        if (!check_sync(f, m, report))
             check_electable(f, m, report);
         compare_with_others(f, m, report);
         rules_changes(f, m, report);

@@ -132,32 +132,32 @@ struct member_context view_update_members(const struct view *v, const struct vie
     return context;
 }
 
-bool view_summarise_files(const struct view *v, const struct view_now *now, struct files_summary *files)
+bool view_summarise_sync(const struct view *v, const struct view_now *now, struct sync_summary *files)
 {
     const struct sync_status *s = &v->details.sync;
-    struct files_member own = {.unstored = s->unstored_since_ns != 0,
-                               .unstored_ms = view_unstored_ns(v, now) / LEASE_NS_PER_MS};
+    struct sync_member own = {.unstored = s->unstored_since_ns != 0,
+                              .unstored_ms = view_unstored_ns(v, now) / LEASE_NS_PER_MS};
 
     if (s->state == SYNC_STATE_NONE || s->state == SYNC_STATE_UNKNOWN)
         return false;
     files->member_count = 0;
     files->restore_asked = false;
-    files->mode = s->state == SYNC_STATE_OFF         ? FILES_OFF
-                  : v->row.syncs || s->snapshot != 0 ? FILES_ON
-                                                     : FILES_UNSEEDED;
+    files->mode = s->state == SYNC_STATE_OFF         ? SYNC_MODE_OFF
+                  : v->row.syncs || s->snapshot != 0 ? SYNC_MODE_ON
+                                                     : SYNC_MODE_UNSEEDED;
     files->snapshot = s->snapshot;
     files->proven = s->proven;
     files->age_ms = view_snapshot_age_ns(v, now) / LEASE_NS_PER_MS;
     files->files = s->files;
     files->bytes = s->bytes;
     files->torn = s->torn;
-    files->usage = v->details.files_usage;
+    files->usage = v->details.sync_usage;
     files->busiest[0] = '\0';
     utf8_copy(files->owner, sizeof files->owner, s->owner ? v->constants.member : v->details.unstored.name);
     utf8_copy(own.name, sizeof own.name, v->constants.member);
     utf8_copy(own.problem, sizeof own.problem, s->problem.remedy[0] ? s->problem.reason : "");
     utf8_copy(own.remedy, sizeof own.remedy, s->problem.remedy);
-    files_summary_set_member(files, &v->details.unstored);
-    files_summary_set_member(files, &own);
+    sync_summary_set_member(files, &v->details.unstored);
+    sync_summary_set_member(files, &own);
     return true;
 }

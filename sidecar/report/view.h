@@ -10,7 +10,7 @@
 #include <sys/types.h>
 
 #include "db/client/client.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/report/freshness.h"
 #include "report/counters.h"
 #include "report/findings.h"
@@ -101,8 +101,8 @@ struct view_details {
     struct view_failback failback;
     struct view_floating_ips floating_ips;
     struct sync_status sync;
-    struct files_member unstored; /* as the holder or the owner has published it */
-    struct files_usage files_usage;
+    struct sync_member unstored; /* as the holder or the owner has published it */
+    struct sync_usage sync_usage;
     bool missed_flush; /* a planned stop has left files unstored */
     struct crash_loop crash_loop;
     bool crash_loop_reported;  /* it stays while the database does not answer */
@@ -207,4 +207,4 @@ struct member_context view_update_members(const struct view *view, const struct 
                                           struct rows_member *members, size_t *count);
 
 /* From the worker's last report, so it costs no statement. False: nothing is known. */
-bool view_summarise_files(const struct view *view, const struct view_now *now, struct files_summary *ret);
+bool view_summarise_sync(const struct view *view, const struct view_now *now, struct sync_summary *ret);

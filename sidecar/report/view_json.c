@@ -1,6 +1,6 @@
 #include "report/view_json.h"
 
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "util/macro.h"
 
 #define STATUS_WARNINGS_MAX 10 /* the verbs of all versions must be able to read the file */
@@ -49,27 +49,27 @@ void view_json_add_report(json_t *object, const struct lease_report *report, siz
     json_object_set_new(object, "notes", notes);
 }
 
-void view_json_add_files_cost(json_t *o, const struct files_summary *s, const struct lease_row *row,
-                              uint64_t stall_ms)
+void view_json_add_sync_cost(json_t *o, const struct sync_summary *s, const struct lease_row *row,
+                             uint64_t stall_ms)
 {
     json_t *percents = json_object();
-    bool on = s->mode == FILES_ON;
+    bool on = s->mode == SYNC_MODE_ON;
     uint64_t percent;
 
-    for (enum files_limit i = 0; i < FILES_LIMITS; i++)
-        json_object_set_new(percents, files_limit_name(i),
-                            files_limit_percent(s, i, &percent) ? u64_json(percent) : json_null());
-    json_object_set_new(o, "loss_ms", on ? u64_json(files_cost_loss_ms(s, row, stall_ms)) : json_null());
+    for (enum sync_limit i = 0; i < SYNC_LIMITS; i++)
+        json_object_set_new(percents, sync_limit_name(i),
+                            sync_limit_percent(s, i, &percent) ? u64_json(percent) : json_null());
+    json_object_set_new(o, "loss_ms", on ? u64_json(sync_cost_loss_ms(s, row, stall_ms)) : json_null());
     json_object_set_new(o, "bytes_per_day",
                         on && s->usage.known ? u64_json(s->usage.bytes_per_day) : json_null());
     json_object_set_new(o, "busiest_file", json_pack("s?", s->busiest[0] ? s->busiest : NULL));
     json_object_set_new(o, "limit_percent", percents);
 }
 
-json_t *view_json_files(const struct files_summary *s, const struct lease_row *row, uint64_t stall_ms)
+json_t *view_json_sync(const struct sync_summary *s, const struct lease_row *row, uint64_t stall_ms)
 {
     static const char *const modes[] = {"unknown", "unseeded", "on", "off"};
-    const struct files_member *m = files_summary_unstored(s, row);
+    const struct sync_member *m = sync_summary_unstored(s, row);
     json_t *o = json_pack("{s:s, s:s?, s:o, s:o, s:b, s:s, s:s}", "state", modes[s->mode], "unstored_on",
                           m ? m->name : NULL, "files", u64_json(s->files), "bytes", u64_json(s->bytes),
                           "torn", s->torn, "problem", m ? m->problem : "", "remedy", m ? m->remedy : "");
@@ -78,7 +78,7 @@ json_t *view_json_files(const struct files_summary *s, const struct lease_row *r
     json_object_set_new(o, "proven", s->proven != 0 ? u64_json(s->proven) : json_null());
     json_object_set_new(o, "age_ms", s->snapshot != 0 ? u64_json(s->age_ms) : json_null());
     json_object_set_new(o, "unstored_ms", m ? u64_json(m->unstored_ms) : json_null());
-    view_json_add_files_cost(o, s, row, stall_ms);
+    view_json_add_sync_cost(o, s, row, stall_ms);
     return o;
 }
 

@@ -20,8 +20,8 @@ void view_json_add_report(json_t *object, const struct lease_report *report, siz
 json_t *view_json_member(const struct member_context *context, const struct rows_member *member);
 
 /* The field "sync" of `list` and the dashboard. */
-json_t *view_json_files(const struct files_summary *summary, const struct lease_row *row, uint64_t stall_ms);
+json_t *view_json_sync(const struct sync_summary *summary, const struct lease_row *row, uint64_t stall_ms);
 
-/* The part of it that files_cost.h computes. */
-void view_json_add_files_cost(json_t *object, const struct files_summary *summary,
-                              const struct lease_row *row, uint64_t stall_ms);
+/* The part of it that sync_cost.h computes. */
+void view_json_add_sync_cost(json_t *object, const struct sync_summary *summary, const struct lease_row *row,
+                             uint64_t stall_ms);

@@ -12,7 +12,7 @@
 /* An ordinary push waits for a moment, and has no problem. The report warns by the same rule. */
 static bool is_old(const struct store_loss *loss)
 {
-    return loss->owner.unstored && (loss->owner.problem[0] || loss->span_ms >= FILES_SUMMARY_LATE_MS);
+    return loss->owner.unstored && (loss->owner.problem[0] || loss->span_ms >= SYNC_SUMMARY_LATE_MS);
 }
 
 void loss_note_read(struct sync_loss *l, struct sync_protocol *p, const struct store *store)
@@ -40,7 +40,7 @@ void loss_amend_status(const struct sync_loss *l, struct sync_status *status)
 
 uint64_t loss_take_alarm(struct sync_loss *l, const struct sync_protocol *p, struct problem *text)
 {
-    const struct files_member *m = &l->owner;
+    const struct sync_member *m = &l->owner;
     char age[FORMAT_AGE_SIZE];
 
     if (l->epoch == 0 || head_position(p).epoch != l->epoch)

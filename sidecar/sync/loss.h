@@ -14,7 +14,7 @@ struct sync_loss {
 
     /* The files of the start with this epoch are old; 0: no such start. */
     uint64_t epoch, snapshot;
-    struct files_member owner;
+    struct sync_member owner;
 };
 
 /* After each good read. */

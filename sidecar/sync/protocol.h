@@ -98,7 +98,7 @@ enum sync_plan protocol_plan(const struct sync_record *record, const struct sync
 /* Adds what the record says to the state that a sidecar starts with. */
 void protocol_amend_saved_state(const struct sync_record *record, struct lease_saved_state *saved);
 
-/* The task LEASE_FILES_PREPARE. */
+/* The task LEASE_SYNC_PREPARE. */
 struct sync_start {
     enum { SYNC_START_PLAN, SYNC_START_STAGED, SYNC_START_READY, SYNC_START_SCANNED } phase;
     enum sync_plan plan;
@@ -175,7 +175,7 @@ struct sync_protocol {
     struct problem note_problem; /* of the last alarm */
 
     uint64_t now_ns, proof_ns, pause_until_ns, read_due_ns;
-    struct lease_files_order order;
+    struct lease_sync_order order;
     struct sync_seed seed;
     bool record_dirty, seed_spent, stored_known, needs_causal_read, prune_due;
     bool has_saved_commit; /* it follows the save of the record */
@@ -211,7 +211,7 @@ struct sync_protocol {
 /* @proof_ns: the healthy time that makes a snapshot the proven one. */
 void protocol_init(struct sync_protocol *protocol, const struct sync_record *record, uint64_t proof_ns);
 
-void protocol_set_order(struct sync_protocol *protocol, const struct lease_files_order *order,
+void protocol_set_order(struct sync_protocol *protocol, const struct lease_sync_order *order,
                         uint64_t now_ns);
 void protocol_set_seed(struct sync_protocol *protocol, const struct sync_seed *seed);
 void protocol_request_push(struct sync_protocol *protocol, uint64_t now_ns);

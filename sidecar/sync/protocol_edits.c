@@ -89,7 +89,7 @@ struct sync_step protocol_find_edits_if_due(struct sync_protocol *p, enum sync_p
     if (e->changed && needs_set_aside(p, plan) && may_correct(p)) /* a correction needs no alarm */
         e->due_ns = 0;
     /* Once a start has its answer, its controller may run before the next order arrives. */
-    return searches(p, plan) && p->order.task == LEASE_FILES_NONE && !p->order.stalled &&
+    return searches(p, plan) && p->order.task == LEASE_SYNC_NONE && !p->order.stalled &&
                    p->now_ns >= e->due_ns
                ? protocol_find_edits(p)
                : NOTHING;

@@ -23,12 +23,12 @@ static inline struct sync_position head_position(const struct sync_protocol *p)
 
 static inline bool task_open(const struct sync_protocol *p)
 {
-    return p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id;
+    return p->order.task != LEASE_SYNC_NONE && p->order.id != p->answered_id;
 }
 
 static inline bool preparing(const struct sync_protocol *p)
 {
-    return task_open(p) && p->order.task == LEASE_FILES_PREPARE;
+    return task_open(p) && p->order.task == LEASE_SYNC_PREPARE;
 }
 
 static inline void answer_order(struct sync_protocol *p, bool ok)
@@ -56,7 +56,7 @@ void protocol_forget_edits(struct sync_protocol *p);
 
 /* protocol_verdict.c */
 void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *commit);
-void protocol_judge_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns);
+void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns);
 void protocol_judge_stored(struct sync_protocol *p);
 struct sync_step protocol_record_start_if_due(struct sync_protocol *p);
 

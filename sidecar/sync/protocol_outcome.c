@@ -32,15 +32,15 @@ static void start_over(struct sync_protocol *p)
     p->pause_until_ns = 0;
 }
 
-void protocol_set_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns)
+void protocol_set_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
-    bool new_task = order->task != LEASE_FILES_NONE && order->id != p->order.id;
+    bool new_task = order->task != LEASE_SYNC_NONE && order->id != p->order.id;
     bool interrupted = task_open(p) && order->id != p->order.id;
 
     if (new_task || interrupted || (order->epoch != 0 && order->epoch != p->order.epoch)) {
         start_over(p);
         p->start = (struct sync_start){0};
-        p->flush_ns = new_task && order->task != LEASE_FILES_PREPARE ? now_ns : p->request_ns;
+        p->flush_ns = new_task && order->task != LEASE_SYNC_PREPARE ? now_ns : p->request_ns;
     }
     if (p->order.stalled && !order->stalled) /* changes may have waited for that */
         p->scan.due_ns = min_u64(p->scan.due_ns, p->scan.rested_ns);

@@ -168,7 +168,7 @@ struct sync_step protocol_next_for_owner(struct sync_protocol *p, bool our_epoch
 {
     uint64_t epoch = p->stored.epoch;
     bool trusted =
-        (our_epoch && (p->order.healthy || p->order.task == LEASE_FILES_FLUSH)) || p->request_ns != 0;
+        (our_epoch && (p->order.healthy || p->order.task == LEASE_SYNC_FLUSH)) || p->request_ns != 0;
 
     if (our_epoch && head_position(p).epoch != epoch && !p->order.stalled) /* an adoption */
         return protocol_send_commit(p, protocol_make_commit(p, SYNC_PLAN_KEEP, false));

@@ -32,7 +32,7 @@ void protocol_open_verdict(struct sync_protocol *p, const struct sync_step *comm
 }
 
 /* As R22: a crash soon after the first good check makes it a failed start. */
-void protocol_judge_order(struct sync_protocol *p, const struct lease_files_order *order, uint64_t now_ns)
+void protocol_judge_order(struct sync_protocol *p, const struct lease_sync_order *order, uint64_t now_ns)
 {
     struct sync_verdict *v = &p->verdict;
 

@@ -2,7 +2,7 @@
 #include <sys/random.h>
 
 #include "db/link/remedy.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "db/sql/statement.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
@@ -106,7 +106,7 @@ static void open_restore(const struct store *s, const struct table_cell *cell, s
 }
 
 /* 0: there is nothing to report. */
-static uint64_t report_digest(const struct statement_files_report *r)
+static uint64_t report_digest(const struct statement_sync_report *r)
 {
     if (r->preference == 0 && !r->unstored && !r->problem[0])
         return 0;
@@ -126,7 +126,7 @@ enum {
     MEMBER_OBSOLETE
 };
 
-static void decode_unstored(const struct table *t, size_t row, struct files_member *ret)
+static void decode_unstored(const struct table *t, size_t row, struct sync_member *ret)
 {
     ret->unstored = true;
     ret->unstored_ms = number_at(t, row, MEMBER_UNSTORED_MS);
@@ -141,14 +141,14 @@ static enum sync_result read_members(struct store *s, const char *holder, const 
     _cleanup_(table_freep) struct table *t = NULL;
     size_t count = 0;
     enum sync_result r =
-        store_run(s, false, FORMAT(SQL_SIZE, FILES_REPORTS_SQL, s->lease, MEMBER_ROWS), &t, problem);
+        store_run(s, false, FORMAT(SQL_SIZE, SYNC_REPORTS_SQL, s->lease, MEMBER_ROWS), &t, problem);
 
     for (size_t i = 0; r == SYNC_OK && i < t->rows; i++) {
-        const struct statement_files_report row = {.preference = (unsigned)number_at(t, i, MEMBER_PREFERENCE),
-                                                   .epoch = number_at(t, i, MEMBER_EPOCH),
-                                                   .number = number_at(t, i, MEMBER_NUMBER),
-                                                   .unstored = table_cell(t, i, MEMBER_UNSTORED_MS) != NULL,
-                                                   .problem = table_text(t, i, MEMBER_PROBLEM)};
+        const struct statement_sync_report row = {.preference = (unsigned)number_at(t, i, MEMBER_PREFERENCE),
+                                                  .epoch = number_at(t, i, MEMBER_EPOCH),
+                                                  .number = number_at(t, i, MEMBER_NUMBER),
+                                                  .unstored = table_cell(t, i, MEMBER_UNSTORED_MS) != NULL,
+                                                  .problem = table_text(t, i, MEMBER_PROBLEM)};
 
         if (table_equals(t, i, MEMBER_NAME, s->member))
             s->members.own_digest = report_digest(&row);
@@ -188,7 +188,7 @@ enum sync_result store_read(struct store *s, bool causal, struct problem *proble
     };
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
-        store_run(s, causal, FORMAT(SQL_SIZE, FILES_HEAD_SQL, s->lease, s->lease, s->lease), &t, problem);
+        store_run(s, causal, FORMAT(SQL_SIZE, SYNC_HEAD_SQL, s->lease, s->lease, s->lease), &t, problem);
 
     if (r != SYNC_OK)
         return r;
@@ -215,11 +215,11 @@ enum sync_result store_read(struct store *s, bool causal, struct problem *proble
 enum sync_result store_read_usage(struct store *s, struct problem *problem)
 {
     _cleanup_(table_freep) struct table *t = NULL;
-    enum sync_result r = store_run(s, false, FORMAT(SQL_SIZE, FILES_USAGE_SQL, s->lease), &t, problem);
+    enum sync_result r = store_run(s, false, FORMAT(SQL_SIZE, SYNC_USAGE_SQL, s->lease), &t, problem);
 
     if (r == SYNC_RETRY)
         return r;
-    files_usage_decode(t, &s->usage);
+    sync_usage_decode(t, &s->usage);
     return SYNC_OK;
 }
 
@@ -228,7 +228,7 @@ enum sync_result store_list_snapshots(struct store *s, struct sync_snapshot ret[
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
-        store_run(s, false, FORMAT(SQL_SIZE, FILES_SNAPSHOTS_SQL, s->lease, SYNC_SNAPSHOTS_MAX), &t, problem);
+        store_run(s, false, FORMAT(SQL_SIZE, SYNC_SNAPSHOTS_SQL, s->lease, SYNC_SNAPSHOTS_MAX), &t, problem);
 
     *ret_count = r == SYNC_OK ? min_u64(t->rows, SYNC_SNAPSHOTS_MAX) : 0;
     for (size_t i = 0; i < *ret_count; i++) {
@@ -272,7 +272,7 @@ enum sync_result store_list_chunks(struct store *s, struct problem *problem)
 
         format_hex(last.bytes, sizeof last.bytes, after);
         const char *text =
-            FORMAT(SQL_SIZE, FILES_CHUNK_IDS_SQL, s->lease, first ? "=" : "", after, TABLE_ROWS_MAX);
+            FORMAT(SQL_SIZE, SYNC_CHUNK_IDS_SQL, s->lease, first ? "=" : "", after, TABLE_ROWS_MAX);
         enum sync_result r = store_run(s, false, text, &t, problem);
 
         if (r != SYNC_OK)
@@ -319,7 +319,7 @@ static enum sync_result fetch_chunks(void *userdata, const struct sync_id *ids, 
         size_t wanted = 0;
 
         strbuf_init(&sql, text, sizeof text);
-        strbuf_add(&sql, FILES_CHUNKS_PREFIX, SYNC_CHUNK_MAX + SEAL_OVERHEAD, s->lease);
+        strbuf_add(&sql, SYNC_CHUNKS_PREFIX, SYNC_CHUNK_MAX + SEAL_OVERHEAD, s->lease);
         for (; i < count && wanted < FETCH_IDS; i++) {
             const struct chunk *have = chunks_find(into, &ids[i]);
 
@@ -385,41 +385,41 @@ enum sync_result store_ask_restore(struct store *s, const struct sync_snapshot *
     if (!seal_close(s->key, SEAL_RESTORE, NULL, plain, size, sealed))
         return sync_no_memory(problem);
     format_hex(sealed, size + SEAL_OVERHEAD, hex);
-    return store_run(
-        s, false, FORMAT(SQL_SIZE, FILES_ASK_RESTORE_SQL, s->lease, s->token, token, hex, snapshot->number),
-        NULL, problem);
+    return store_run(s, false,
+                     FORMAT(SQL_SIZE, SYNC_ASK_RESTORE_SQL, s->lease, s->token, token, hex, snapshot->number),
+                     NULL, problem);
 }
 
 /* An owner names the snapshot that lacks its changes. So each snapshot renews the report, and its age. */
-struct statement_files_report store_make_report(const struct sync_status *status, struct sync_position record,
-                                                uint64_t now_ns)
+struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
+                                               uint64_t now_ns)
 {
     bool lasting = status->state != SYNC_STATE_UNKNOWN && status->problem.remedy[0];
     bool ahead = status->preference == SYNC_PREFER_AHEAD;
 
-    return (struct statement_files_report){.preference = status->preference,
-                                           .epoch = ahead ? record.epoch : 0,
-                                           .number = ahead           ? record.number
-                                                     : status->owner ? status->snapshot
-                                                                     : 0,
-                                           .unstored = status->unstored_since_ns != 0 &&
-                                                       (lasting || status->preference != SYNC_PREFER_NONE),
-                                           .unstored_ms = sync_unstored_ns(status, now_ns) / LEASE_NS_PER_MS,
-                                           .problem = lasting ? status->problem.reason : "",
-                                           .remedy = lasting ? status->problem.remedy : ""};
+    return (struct statement_sync_report){.preference = status->preference,
+                                          .epoch = ahead ? record.epoch : 0,
+                                          .number = ahead           ? record.number
+                                                    : status->owner ? status->snapshot
+                                                                    : 0,
+                                          .unstored = status->unstored_since_ns != 0 &&
+                                                      (lasting || status->preference != SYNC_PREFER_NONE),
+                                          .unstored_ms = sync_unstored_ns(status, now_ns) / LEASE_NS_PER_MS,
+                                          .problem = lasting ? status->problem.reason : "",
+                                          .remedy = lasting ? status->problem.remedy : ""};
 }
 
-bool store_has_report(const struct store *s, const struct statement_files_report *report)
+bool store_has_report(const struct store *s, const struct statement_sync_report *report)
 {
     return report_digest(report) == s->members.own_digest;
 }
 
-enum sync_result store_report(struct store *s, const struct statement_files_report *report,
+enum sync_result store_report(struct store *s, const struct statement_sync_report *report,
                               struct problem *problem)
 {
     char sql[SQL_SIZE];
 
-    if (statement_report_files(sql, sizeof sql, s->lease, s->member, report) < 0)
+    if (statement_report_sync(sql, sizeof sql, s->lease, s->member, report) < 0)
         return sync_fail(problem, "", "The report on the files does not fit into a statement");
     s->members.own_digest = report_digest(report); /* the next read corrects it */
     return store_run(s, false, sql, NULL, problem);

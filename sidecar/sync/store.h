@@ -8,7 +8,7 @@
  */
 
 #include "db/blocking/blocking.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/sql/statement.h"
 #include "sync/busiest.h"
 #include "sync/manifest.h"
@@ -18,12 +18,12 @@
 /* What the members have reported. */
 struct store_members {
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    uint64_t own_digest;          /* see store_has_report() */
-    struct files_member unstored; /* see files_summary_unstored(); for display */
+    uint64_t own_digest;         /* see store_has_report() */
+    struct sync_member unstored; /* see sync_summary_unstored(); for display */
 
     /* The head lacks changes of its owner, as far as that has reported. */
     struct store_loss {
-        struct files_member owner;
+        struct sync_member owner;
         uint64_t span_ms; /* from the oldest of them to the owner's last heartbeat */
     } loss;
 };
@@ -42,7 +42,7 @@ struct store {
     struct sync_stored stored; /* as last read or written */
     uint64_t files, bytes;     /* of the head; not authenticated */
     struct store_members members;
-    struct files_usage usage; /* see store_read_usage() */
+    struct sync_usage usage; /* see store_read_usage() */
 
     uint64_t token, snapshot_count, table_bytes;
     struct chunks ids; /* of all stored chunks, if ids_token is the token */
@@ -87,12 +87,12 @@ enum sync_result store_ask_restore(struct store *store, const struct sync_snapsh
 enum sync_result store_read_usage(struct store *store, struct problem *ret_problem);
 
 /* What a member with @status has to report. It points into @status. */
-struct statement_files_report store_make_report(const struct sync_status *status, struct sync_position record,
-                                                uint64_t now_ns);
+struct statement_sync_report store_make_report(const struct sync_status *status, struct sync_position record,
+                                               uint64_t now_ns);
 
 /* Did the last read find @report as this member's? Its age is not compared. */
-bool store_has_report(const struct store *store, const struct statement_files_report *report);
-enum sync_result store_report(struct store *store, const struct statement_files_report *report,
+bool store_has_report(const struct store *store, const struct statement_sync_report *report);
+enum sync_result store_report(struct store *store, const struct statement_sync_report *report,
                               struct problem *ret_problem);
 
 /* ------------------------------------------------------------------ mixed versions (store_form.c) */

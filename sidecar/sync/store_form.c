@@ -1,7 +1,7 @@
 /* Which form of a manifest can all members read? */
 #include <stdio.h>
 
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "sync/store_internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -18,7 +18,7 @@ enum sync_result store_find_old_reader(struct store *s, char ret[LEASE_NAME_MAX 
 {
     _cleanup_(table_freep) struct table *t = NULL;
     enum sync_result r =
-        store_run(s, false, FORMAT(WORKER_SQL_MAX, FILES_VERSIONS_SQL, s->lease, s->member), &t, problem);
+        store_run(s, false, FORMAT(WORKER_SQL_MAX, SYNC_VERSIONS_SQL, s->lease, s->member), &t, problem);
 
     ret[0] = '\0';
     for (size_t i = 0; r == SYNC_OK && i < t->rows; i++)

@@ -1,5 +1,5 @@
 /* The table file_start: the last good start, and its snapshot (R24). Schemas before 0.4.0 lack it. */
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "sync/store_internal.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -22,7 +22,7 @@ enum sync_result store_read_starts(struct store *s, bool causal, struct problem 
 
     if (causal || may_have_changed(s)) {
         enum sync_result r =
-            store_run(s, false, FORMAT(WORKER_SQL_MAX, FILES_STARTS_SQL, s->lease), &t, problem);
+            store_run(s, false, FORMAT(WORKER_SQL_MAX, SYNC_STARTS_SQL, s->lease), &t, problem);
 
         if (r == SYNC_RETRY)
             return r;
@@ -44,7 +44,7 @@ enum sync_result store_read_starts(struct store *s, bool causal, struct problem 
 enum sync_result store_record_starts(struct store *s, uint64_t epoch, const struct sync_starts *starts,
                                      struct problem *problem)
 {
-    const char *sql = FORMAT(WORKER_SQL_MAX, FILES_RECORD_START_SQL, s->lease, epoch, starts->last.epoch,
+    const char *sql = FORMAT(WORKER_SQL_MAX, SYNC_RECORD_START_SQL, s->lease, epoch, starts->last.epoch,
                              starts->last.number, starts->previous.epoch, starts->previous.number);
     enum sync_result r = store_run(s, false, sql, NULL, problem);
 

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "db/sql/node_sql.h"
 #include "sync/problem.h"
 #include "sync/store_internal.h"
@@ -104,7 +104,7 @@ static enum sync_result batch_send(struct batch *b, const struct store_commit *c
     if (r != SYNC_OK)
         return r;
     strbuf_init(&sql, b->sql, sizeof b->sql);
-    strbuf_add(&sql, FILES_WRITE_PREFIX, s->lease, b->epoch, s->token, token, b->seeds);
+    strbuf_add(&sql, SYNC_WRITE_PREFIX, s->lease, b->epoch, s->token, token, b->seeds);
     add_bytes(&sql, b->new_chunks, b->new_size);
     add_bytes(&sql, b->old_chunks, b->old_size);
     strbuf_add(&sql, "'%s', ", b->old_snapshots);
@@ -291,7 +291,7 @@ static enum sync_result load_busiest(struct store *s, uint64_t epoch, struct pro
 
     if (s->busiest_epoch == epoch)
         return SYNC_OK;
-    if (store_run(s, false, FORMAT(256, FILES_BUSIEST_SQL, s->lease), &t, problem) == SYNC_RETRY)
+    if (store_run(s, false, FORMAT(256, SYNC_BUSIEST_SQL, s->lease), &t, problem) == SYNC_RETRY)
         return SYNC_RETRY;
     const struct table_cell *cell = table_cell(t, 0, 0);
 
@@ -315,7 +315,7 @@ static enum sync_result describe_snapshot(struct store *s, const struct store_co
     if (!commit->seeds)
         busiest_count(&s->busiest, m, &s->ids, commit->head->stored_s);
     format_hex(sealed, busiest_seal(&s->busiest, s->key, sealed), hex);
-    return store_run(s, false, FORMAT(1024, FILES_DESCRIBE_SQL, m->entry_count - (size_t)m->files, hex), NULL,
+    return store_run(s, false, FORMAT(1024, SYNC_DESCRIBE_SQL, m->entry_count - (size_t)m->files, hex), NULL,
                      problem);
 }
 

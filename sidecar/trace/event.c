@@ -96,13 +96,13 @@ static const struct field ended_fields[] = {{"left", FIELD_BOOL, EVENT_OFFSET(en
                                             {"requested", FIELD_BOOL, EVENT_OFFSET(ended.requested)},
                                             {"upgrading", FIELD_BOOL, EVENT_OFFSET(ended.upgrading)},
                                             {NULL}};
-static const struct field files_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(files.id)},
-                                            {"ok", FIELD_BOOL, EVENT_OFFSET(files.ok)},
-                                            {"corrected", FIELD_BOOL, EVENT_OFFSET(files.corrected)},
-                                            {"first", FIELD_NAME, EVENT_OFFSET(files.preferred[0])},
-                                            {"second", FIELD_NAME, EVENT_OFFSET(files.preferred[1])},
-                                            {"third", FIELD_NAME, EVENT_OFFSET(files.preferred[2])},
-                                            {NULL}};
+static const struct field sync_fields[] = {{"id", FIELD_U32, EVENT_OFFSET(sync.id)},
+                                           {"ok", FIELD_BOOL, EVENT_OFFSET(sync.ok)},
+                                           {"corrected", FIELD_BOOL, EVENT_OFFSET(sync.corrected)},
+                                           {"first", FIELD_NAME, EVENT_OFFSET(sync.preferred[0])},
+                                           {"second", FIELD_NAME, EVENT_OFFSET(sync.preferred[1])},
+                                           {"third", FIELD_NAME, EVENT_OFFSET(sync.preferred[2])},
+                                           {NULL}};
 
 static const struct field member_name_field[] = {{"name", FIELD_NAME, MEMBER_OFFSET(name)}, {NULL}};
 static const struct field member_fields[] = {{"incarnation", FIELD_NONCE, MEMBER_OFFSET(incarnation)},
@@ -131,7 +131,7 @@ static const struct line_format formats[] = {
     {"ended", ended_fields},
     {"probe", probe_fields},
     {"stop", NULL},
-    {"files", files_fields},
+    {"files", sync_fields},
     {"endpoints", endpoints_fields},
     {NULL},
 };

@@ -71,7 +71,7 @@ int trace_state_parse(const char *line, struct lease *ret, struct trace_error *r
 int trace_summary_print(const struct lease *l, char *buf, size_t size)
 {
     static const char *const tasks[] = {"", "prepare", "flush", "catch-up"};
-    struct lease_files_order order = lease_files_order(l);
+    struct lease_sync_order order = lease_sync_order(l);
     struct strbuf line;
 
     strbuf_init(&line, buf, size);
@@ -88,7 +88,7 @@ int trace_summary_print(const struct lease *l, char *buf, size_t size)
     }
     if (lease_stalled(l))
         strbuf_add(&line, " stalled");
-    if (order.task != LEASE_FILES_NONE)
+    if (order.task != LEASE_SYNC_NONE)
         strbuf_add(&line, " %s=%" PRIu32, tasks[order.task], order.id);
     if (order.healthy)
         strbuf_add(&line, " healthy");

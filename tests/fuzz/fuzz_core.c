@@ -267,11 +267,11 @@ static void answer_files(const struct world *w, struct input *in, struct lease_e
 {
     uint8_t how = take(in);
 
-    *e = (struct lease_event){.type = LEASE_EVENT_FILES};
-    e->files.id = w->lease.files.id - (how >> 6 & 1);
-    e->files.ok = how & 1;
+    *e = (struct lease_event){.type = LEASE_EVENT_SYNC};
+    e->sync.id = w->lease.sync.id - (how >> 6 & 1);
+    e->sync.ok = how & 1;
     for (unsigned i = 0; i < (how >> 1 & 3u); i++)
-        take_name(in, e->files.preferred[i]);
+        take_name(in, e->sync.preferred[i]);
 }
 
 static void next_event(struct world *w, struct input *in, struct lease_event *e)

@@ -111,7 +111,7 @@ static void renumber(const struct lease *l, struct lease_event *e)
     case LEASE_EVENT_HOOK: e->hook.id = l->hook.id; break;
     case LEASE_EVENT_SAVED: e->saved.id = l->save.id; break;
     case LEASE_EVENT_PROBE: e->probe.id = l->probe.id; break;
-    case LEASE_EVENT_FILES: e->files.id = e->files.id != 0 ? l->files.id : 0; break;
+    case LEASE_EVENT_SYNC: e->sync.id = e->sync.id != 0 ? l->sync.id : 0; break;
     case LEASE_EVENT_START:
     case LEASE_EVENT_TICK:
     case LEASE_EVENT_GUARDIAN:

@@ -206,7 +206,7 @@ static int verb_files(struct play *p, char *words[], unsigned count, const char 
 {
     static struct trace_event t;
 
-    t.event = (struct lease_event){.type = LEASE_EVENT_FILES, .files = {.id = p->lease.files.id}};
+    t.event = (struct lease_event){.type = LEASE_EVENT_SYNC, .sync = {.id = p->lease.sync.id}};
     int r = verb_parse_over(&t, "files", words, count, ret_error);
 
     if (r == 0)

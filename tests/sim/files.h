@@ -92,7 +92,7 @@ struct file_worker {
     uint64_t published_at, causal_read_at;
 
     /* what waits to be passed on */
-    struct lease_files_order orders[8];
+    struct lease_sync_order orders[8];
     unsigned order_count;
     bool changed, push_asked, seed_asked;
 
@@ -129,7 +129,7 @@ struct file_host {
     struct file_disk disk, image;
     struct file_worker worker;
     struct file_report report, accepted;
-    struct lease_files_order order;
+    struct lease_sync_order order;
     struct file_facts facts;
 };
 
@@ -253,7 +253,7 @@ bool edits_inject(struct world *w, struct host *h, bool typo);
 void edits_find(struct world *w, struct host *h, const struct tree *head);
 
 /* files_check.c */
-void files_check_order(struct world *w, struct host *h, const struct lease_files_order *order);
+void files_check_order(struct world *w, struct host *h, const struct lease_sync_order *order);
 void files_check_apply(struct world *w, struct host *h, unsigned file);
 void files_check_step(struct world *w, struct host *h, const struct sync_step *step);
 void files_check_commit(struct world *w, const struct file_stmt *s);

@@ -27,19 +27,19 @@ void files_check_event(struct world *w, struct host *h, const struct lease_event
     k->must_flush = l->holding && (k->must_flush || l->role == LEASE_PROMOTING || l->role == LEASE_LEADER);
 }
 
-void files_check_order(struct world *w, struct host *h, const struct lease_files_order *order)
+void files_check_order(struct world *w, struct host *h, const struct lease_sync_order *order)
 {
     struct file_host *f = files_of(w, h);
     struct file_facts *k = &f->facts;
 
-    f->disk.chosen |= order->healthy || order->task == LEASE_FILES_FLUSH;
-    if (f->order.task == LEASE_FILES_FLUSH)
+    f->disk.chosen |= order->healthy || order->task == LEASE_SYNC_FLUSH;
+    if (f->order.task == LEASE_SYNC_FLUSH)
         k->must_flush = false; /* if it has failed, the sidecar raises an alarm */
-    if (order->task == LEASE_FILES_FLUSH) {
+    if (order->task == LEASE_SYNC_FLUSH) {
         k->trusted_epoch = order->epoch;
         k->flush_at = w->now;
     }
-    if (order->task != LEASE_FILES_PREPARE)
+    if (order->task != LEASE_SYNC_PREPARE)
         return;
     k->prepared_at = w->now;
     k->final = *files_head(w);
@@ -169,7 +169,7 @@ void files_check_step(struct world *w, struct host *h, const struct sync_step *s
 {
     struct file_host *f = files_of(w, h);
     struct file_worker *k = &f->worker;
-    bool excused = k->protocol.order.task == LEASE_FILES_PREPARE || step->seeds || f->facts.push_at != 0 ||
+    bool excused = k->protocol.order.task == LEASE_SYNC_PREPARE || step->seeds || f->facts.push_at != 0 ||
                    has_lost_head(&f->disk, &k->read);
 
     k->steps_in_a_row = step->kind == SYNC_WAIT && step->until_ns > w->now ? 0 : k->steps_in_a_row + 1;

@@ -21,7 +21,7 @@ static bool has_task(const struct world *w, const struct host *h)
 {
     const struct file_host *f = files_of(w, h);
 
-    return f->order.task != LEASE_FILES_NONE || f->worker.protocol.order.task != LEASE_FILES_NONE ||
+    return f->order.task != LEASE_SYNC_NONE || f->worker.protocol.order.task != LEASE_SYNC_NONE ||
            h->sidecar.lease.role == LEASE_ACQUIRING || h->sidecar.lease.role == LEASE_PROMOTING;
 }
 

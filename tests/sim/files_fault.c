@@ -204,7 +204,7 @@ void files_repair(struct world *w)
     for (struct host *h = w->hosts; h < w->hosts + w->options.members; h++) {
         struct file_host *f = files_of(w, h);
 
-        if (is_stuck_in_apply(w, f) && f->order.task == LEASE_FILES_NONE && !h->controller.alive &&
+        if (is_stuck_in_apply(w, f) && f->order.task == LEASE_SYNC_NONE && !h->controller.alive &&
             !h->promote.alive) {
             install(w, f);
             f->accepted.fit = f->report.fit = false;

@@ -153,7 +153,7 @@ static bool scan(struct world *w, struct host *h, unsigned phase)
     k->outcome.unsteady = k->step.instant && k->scanned_generation != f->disk.generation;
     if (k->step.pause) /* the writer goes on, so each answer is tried with and without a change */
         k->outcome.pause =
-            k->protocol.order.task != LEASE_FILES_NONE || h->index % 2 == 0
+            k->protocol.order.task != LEASE_SYNC_NONE || h->index % 2 == 0
                 ? (struct sync_pause){.result = SYNC_PAUSE_IMPOSSIBLE}
                 : (struct sync_pause){random_chance(w, 20) ? SYNC_PAUSE_MISSED : SYNC_PAUSE_HELD, 10 * MS};
     k->outcome.watched = k->watches;
@@ -255,7 +255,7 @@ static void move_head(struct world *w, struct host *h)
     }
     if (step->snapshot || row->disk != f->disk.id)
         row->generation = step->snapshot ? f->worker.scanned_generation : 0;
-    if (f->worker.protocol.order.task == LEASE_FILES_PREPARE)
+    if (f->worker.protocol.order.task == LEASE_SYNC_PREPARE)
         f->worker.newest_at_start = w->files->newest;
     f->disk.chosen |= step->snapshot;
     row->disk = f->disk.id;

@@ -63,9 +63,9 @@ static void report_if_changed(struct world *w, struct host *h, const struct sync
     r.id = p->answered_id;
     r.ok = p->answered_ok;
     r.corrected = p->edits.corrected;
-    if (r.id != f->report.id && r.id == f->order.id && r.ok && f->order.task == LEASE_FILES_FLUSH)
+    if (r.id != f->report.id && r.id == f->order.id && r.ok && f->order.task == LEASE_SYNC_FLUSH)
         files_check_flushed(w, h);
-    if (r.id != f->report.id && !r.ok && p->order.task == LEASE_FILES_PREPARE)
+    if (r.id != f->report.id && !r.ok && p->order.task == LEASE_SYNC_PREPARE)
         outage_on_failed_apply(w, h, f->facts.prepared_at);
     memcpy(r.preferred, f->worker.preferred, sizeof r.preferred);
     if (r.corrected != f->report.corrected || r.fit != f->report.fit ||
@@ -84,7 +84,7 @@ static void publish(struct world *w, struct host *h, const struct sync_status *s
     if (row.preference == SYNC_PREFER_AHEAD)
         row.record = sync_lineage_end(&p->record.stored);
     if (k->connection == 0 || p->needs_causal_read || p->order.stalled ||
-        (p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id) ||
+        (p->order.task != LEASE_SYNC_NONE && p->order.id != p->answered_id) ||
         w->now - k->published_at < 500 * MS ||
         (row.preference == old->preference && memcmp(&row.record, &old->record, sizeof row.record) == 0))
         return;
@@ -188,14 +188,14 @@ static void on_answer(struct world *w, struct host *h, const struct file_stmt *s
 static void accept_report(struct world *w, struct host *h)
 {
     struct file_host *f = files_of(w, h);
-    struct lease_event e = {.type = LEASE_EVENT_FILES, .files = {.id = f->report.id, .ok = f->report.ok}};
+    struct lease_event e = {.type = LEASE_EVENT_SYNC, .sync = {.id = f->report.id, .ok = f->report.ok}};
     bool differs = f->report.id != f->accepted.id ||
                    memcmp(f->report.preferred, f->accepted.preferred, sizeof f->report.preferred) != 0;
 
-    e.files.corrected = f->report.corrected && !f->accepted.corrected;
+    e.sync.corrected = f->report.corrected && !f->accepted.corrected;
     f->accepted = f->report;
-    memcpy(e.files.preferred, f->report.preferred, sizeof e.files.preferred);
-    if (differs || e.files.corrected)
+    memcpy(e.sync.preferred, f->report.preferred, sizeof e.sync.preferred);
+    if (differs || e.sync.corrected)
         sidecar_feed(w, h, &e);
     bool fit = f->accepted.fit || h->sidecar.lease.adoption.until_fast_ns != 0;
 
@@ -210,7 +210,7 @@ void files_on_sidecar_start(struct world *w, struct host *h)
     struct file_host *f = files_of(w, h);
 
     f->worker.alive = f->facts.must_flush = false;
-    f->order = (struct lease_files_order){0};
+    f->order = (struct lease_sync_order){0};
     f->report = f->accepted = (struct file_report){0};
     worker_start(w, h);
 }
@@ -221,12 +221,12 @@ void files_on_core_step(struct world *w, struct host *h, const struct lease_even
         return;
     struct file_host *f = files_of(w, h);
     struct file_worker *k = &f->worker;
-    const struct lease_files_order order = lease_files_order(&h->sidecar.lease);
+    const struct lease_sync_order order = lease_sync_order(&h->sidecar.lease);
 
     if ((f->accepted.fit || h->sidecar.lease.adoption.until_fast_ns != 0) != h->sidecar.lease.election.fit)
         world_schedule(w, 0, EV_FILES_REPORT, h->index, 0, h->sidecar.gen, 0);
     files_check_event(w, h, e);
-    if (lease_files_order_equal(&order, &f->order))
+    if (lease_sync_order_equal(&order, &f->order))
         return;
     simlog(w, host_name(h->index), "files: task %d, epoch %" PRIu64 "%s", order.task, order.epoch,
            order.healthy ? ", healthy" : "");

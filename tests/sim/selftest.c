@@ -148,7 +148,7 @@ static struct file_store store_first_host(struct world *w)
 
 static void exercise_f1(struct world *w, bool broken)
 {
-    files_check_order(w, &w->hosts[0], &(struct lease_files_order){.task = LEASE_FILES_PREPARE});
+    files_check_order(w, &w->hosts[0], &(struct lease_sync_order){.task = LEASE_SYNC_PREPARE});
     w->files->hosts[0].disk.half_applied = broken;
     files_check_start(w, &w->hosts[0]);
 }
@@ -157,7 +157,7 @@ static void exercise_f2(struct world *w, bool broken)
 {
     store_first_host(w);
     w->now += S;
-    files_check_order(w, &w->hosts[1], &(struct lease_files_order){.task = LEASE_FILES_PREPARE});
+    files_check_order(w, &w->hosts[1], &(struct lease_sync_order){.task = LEASE_SYNC_PREPARE});
     w->files->hosts[1].disk.tree = w->files->hosts[0].disk.tree;
     w->files->hosts[1].disk.tree.version[1] += broken;
     files_check_start(w, &w->hosts[1]);
@@ -168,7 +168,7 @@ static void exercise_f3(struct world *w, bool broken)
     store_first_host(w);
     if (broken)
         files_write(w, &w->hosts[0]);
-    files_check_order(w, &w->hosts[0], &(struct lease_files_order){.task = LEASE_FILES_FLUSH});
+    files_check_order(w, &w->hosts[0], &(struct lease_sync_order){.task = LEASE_SYNC_FLUSH});
     files_check_flushed(w, &w->hosts[0]);
 }
 

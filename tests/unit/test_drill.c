@@ -22,7 +22,7 @@ static const struct drill_times times = {.ttl_ns = 10 * S,
                                          .watch_ns = 20 * S};
 static struct lease_row row;
 static struct rows_member members[HOSTS];
-static struct files_summary files;
+static struct sync_summary files;
 static struct drill_view view;
 static struct drill drill;
 static uint64_t now_ns;
@@ -46,7 +46,7 @@ static int set_up(void **state)
     for (size_t i = 0; i < HOSTS; i++)
         members[i] = (struct rows_member){.member = {.name = {"abc"[i]}, .priority = 100}};
     view = (struct drill_view){.row = &row, .members = members, .count = HOSTS};
-    files = (struct files_summary){.mode = FILES_ON, .snapshot = 7};
+    files = (struct sync_summary){.mode = SYNC_MODE_ON, .snapshot = 7};
     now_ns = 100 * S;
     stalled = unreadable = false;
     start_on(A);
@@ -115,10 +115,10 @@ static void test_refusals(void **state)
     expect_refusal(CLI_FAILED, "could not return");
     view.facts.busy = true;
     expect_refusal(CLI_FAILED, "under way");
-    strcpy(view.facts.files_problem, "too large");
+    strcpy(view.facts.sync_problem, "too large");
     expect_refusal(CLI_FAILED, "too large");
     row.syncs = true;
-    files.mode = FILES_UNKNOWN;
+    files.mode = SYNC_MODE_UNKNOWN;
     expect_refusal(CLI_FAILED, "cannot be read");
     files.restore_asked = true;
     expect_refusal(CLI_FAILED, "restore");

@@ -153,7 +153,7 @@ static void test_settings_differ_only_if_both_are_known(void **state)
 
 static void test_restore_is_advised_only_where_it_can_help(void **state)
 {
-    static const struct files_summary files = {.mode = FILES_ON, .snapshot = 9, .proven = 8};
+    static const struct sync_summary files = {.mode = SYNC_MODE_ON, .snapshot = 9, .proven = 8};
 
     (void)state;
     facts.files = &files;
@@ -161,7 +161,7 @@ static void test_restore_is_advised_only_where_it_can_help(void **state)
     set_holder("follower", ROWS_REASON_BACKOFF);
     holder->detail.start = (struct member_start){START_FAILED, 7};
     holder->detail.files =
-        (struct member_files){.suspects_since = 5, .suspects = "/etc/a", .suspect_paths = "/etc/a"};
+        (struct member_sync){.suspects_since = 5, .suspects = "/etc/a", .suspect_paths = "/etc/a"};
     assert_null(strstr(codes(), "files-suspect")); /* the standby has not tried yet */
     standby->detail.start = (struct member_start){START_FAILED, 6};
     assert_non_null(strstr(codes(), "no-leader, files-suspect"));

@@ -209,11 +209,11 @@ static void run(uint64_t duration_ns)
     }
 }
 
-static void order(enum lease_files_task task, uint64_t epoch, bool healthy)
+static void order(enum lease_sync_task task, uint64_t epoch, bool healthy)
 {
     static uint32_t id;
 
-    protocol_set_order(&t.p, &(struct lease_files_order){task, task ? ++id : 0, epoch, healthy}, t.now_ns);
+    protocol_set_order(&t.p, &(struct lease_sync_order){task, task ? ++id : 0, epoch, healthy}, t.now_ns);
     run(S);
 }
 
@@ -230,8 +230,8 @@ static int lead(void **state)
     t.pause.result = SYNC_PAUSE_IMPOSSIBLE;
     protocol_init(&t.p, &(struct sync_record){.host = {{1}}}, 60 * S);
     protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .epoch = 4});
-    order(LEASE_FILES_PREPARE, 5, false);
-    order(LEASE_FILES_NONE, 5, true);
+    order(LEASE_SYNC_PREPARE, 5, false);
+    order(LEASE_SYNC_NONE, 5, true);
     t.commits = t.scans = t.p.notes = 0;
     return head_number() != 1;
 }
@@ -354,19 +354,19 @@ static void test_rate_is_limited_but_not_for_a_flush(void **state)
     assert_in_range(t.sent_bytes, UINT64_C(600) * 128 << 10, UINT64_C(600) * 256 << 10);
     t.change_every_ns = 0;
     change();
-    order(LEASE_FILES_FLUSH, 5, false);
+    order(LEASE_SYNC_FLUSH, 5, false);
     assert_true(t.p.answered_ok && sync_id_equal(&t.disk, &t.db.head.root));
 }
 
 static void test_change_is_stored_as_soon_as_a_stall_ends(void **state)
 {
     (void)state;
-    protocol_set_order(&t.p, &(struct lease_files_order){.epoch = 5, .healthy = true, .stalled = true},
+    protocol_set_order(&t.p, &(struct lease_sync_order){.epoch = 5, .healthy = true, .stalled = true},
                        t.now_ns);
     change();
     run(200 * MS);
     assert_true(t.scans == 1 && t.commits == 0);
-    order(LEASE_FILES_NONE, 5, true);
+    order(LEASE_SYNC_NONE, 5, true);
     assert_int_equal(head_number(), 2);
 }
 
@@ -468,14 +468,14 @@ static void test_outside_writer_gives_a_torn_snapshot(void **state)
 static void test_applied_torn_snapshot_stays_torn(void **state)
 {
     (void)state;
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     other_leads(6);
     t.db.head.torn = true;
     t.db.epoch = 7;
     t.db.other_holder = false;
-    order(LEASE_FILES_PREPARE, 7, false);
+    order(LEASE_SYNC_PREPARE, 7, false);
     assert_true(t.p.answered_ok && (t.p.notes >> SYNC_NOTE_TORN & 1));
-    order(LEASE_FILES_NONE, 7, true);
+    order(LEASE_SYNC_NONE, 7, true);
     run(200 * S);
     assert_true(head_number() == 2 && t.db.head.torn && t.db.head.proven == 0);
 }
@@ -486,9 +486,9 @@ static void test_restored_torn_snapshot_stays_torn(void **state)
     t.db.restore = (struct sync_restore){.epoch = 5, .number = 1, .root = {{99}}};
     t.restores_torn = true;
     t.db.epoch = 6;
-    order(LEASE_FILES_PREPARE, 6, false);
+    order(LEASE_SYNC_PREPARE, 6, false);
     assert_true(t.p.answered_ok && (t.p.notes >> SYNC_NOTE_TORN & 1));
-    order(LEASE_FILES_NONE, 6, true);
+    order(LEASE_SYNC_NONE, 6, true);
     run(200 * S);
     assert_true(head_number() == 2 && t.db.head.torn && t.db.head.proven == 0);
 }
@@ -526,8 +526,8 @@ static void test_whole_snapshot_is_proven_by_a_healthy_minute(void **state)
 {
     (void)state;
     run(50 * S);
-    order(LEASE_FILES_NONE, 5, false);
-    order(LEASE_FILES_NONE, 5, true);
+    order(LEASE_SYNC_NONE, 5, false);
+    order(LEASE_SYNC_NONE, 5, true);
     t.change_every_ns = BUSY_NS;
     run(55 * S);
     assert_int_equal(t.db.head.proven, 0);
@@ -575,12 +575,12 @@ static void test_alarm_after_30_s_without_a_connection(void **state)
 static void test_seed_is_void_once_another_host_has_led(void **state)
 {
     (void)state;
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .replace = true, .epoch = 5});
     other_leads(6);
     t.db.epoch = 7;
     t.db.other_holder = false;
-    order(LEASE_FILES_PREPARE, 7, false);
+    order(LEASE_SYNC_PREPARE, 7, false);
     assert_true(t.p.answered_ok && t.disk.bytes[0] == 200 && t.db.head.root.bytes[0] == 200);
 }
 
@@ -588,10 +588,10 @@ static void test_seed_is_void_once_another_host_has_led(void **state)
 static void test_seed_does_not_descend_from_lost_snapshots(void **state)
 {
     (void)state;
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .replace = true, .epoch = 7});
     t.db.epoch = 8;
-    order(LEASE_FILES_PREPARE, 8, false);
+    order(LEASE_SYNC_PREPARE, 8, false);
     assert_int_equal(head_number(), 2);
     assert_true(sync_lineage_contains(&t.db.head.lineage,
                                       (struct sync_position){5, 1, sync_writer_of(t.p.record.host)}));
@@ -609,7 +609,7 @@ static void test_nothing_is_stored_under_another_members_epoch(void **state)
     run(5 * S);
     t.db = (struct sync_stored){.epoch = 5, .other_holder = true};
     run(5 * S);
-    order(LEASE_FILES_PREPARE, 5, false);
+    order(LEASE_SYNC_PREPARE, 5, false);
     assert_int_equal(t.commits, 0);
 }
 
@@ -619,10 +619,10 @@ static void test_lost_files_are_backed_up_if_another_host_has_led(void **state)
 
     (void)state;
     change();
-    order(LEASE_FILES_FLUSH, 5, false);
+    order(LEASE_SYNC_FLUSH, 5, false);
     t.db = old;
     other_leads(6);
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     run(5 * S);
     assert_int_equal(t.backups, 1);
     assert_int_equal(t.p.notes, 1u << SYNC_NOTE_REGRESSION);
@@ -634,13 +634,13 @@ static void test_lost_files_are_backed_up_if_their_position_is_used_again(void *
 
     (void)state;
     t.db.epoch = 6;
-    order(LEASE_FILES_PREPARE, 6, false);
+    order(LEASE_SYNC_PREPARE, 6, false);
     change();
-    order(LEASE_FILES_FLUSH, 6, false);
+    order(LEASE_SYNC_FLUSH, 6, false);
     t.db = old;
     other_leads(6);
     assert_int_equal(head_number(), sync_lineage_end(&t.p.record.stored).number);
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     run(5 * S);
     assert_int_equal(t.backups, 1);
     assert_int_equal(t.p.notes, 1u << SYNC_NOTE_REGRESSION);
@@ -653,7 +653,7 @@ static void test_host_is_unfit_while_its_backup_fails(void **state)
     (void)state;
     t.backup_fails = true;
     other_leads(6);
-    order(LEASE_FILES_NONE, 0, false);
+    order(LEASE_SYNC_NONE, 0, false);
     run(30 * S);
     protocol_status(&t.p, &status);
     assert_false(status.fit);
@@ -667,7 +667,7 @@ static void test_host_is_unfit_while_its_backup_fails(void **state)
 /* No push precedes this start, as after a crash. */
 static void test_partial_restore_first_stores_the_rest(void **state)
 {
-    const struct lease_files_order start = {.task = LEASE_FILES_PREPARE, .id = 99, .epoch = 6};
+    const struct lease_sync_order start = {.task = LEASE_SYNC_PREPARE, .id = 99, .epoch = 6};
     struct sync_step step = {0};
 
     (void)state;
@@ -692,7 +692,7 @@ static void test_restore_over_a_damaged_head_backs_up_all_that_differs(void **st
     t.db.restore = (struct sync_restore){.epoch = 6, .number = 1, .root = {{99}}};
     t.db.epoch = 7;
     t.db.other_holder = false;
-    order(LEASE_FILES_PREPARE, 7, false);
+    order(LEASE_SYNC_PREPARE, 7, false);
     assert_true(t.p.answered_ok && t.disk.bytes[0] == 99 && t.backups == 1);
     assert_false(t.p.notes >> SYNC_NOTE_REGRESSION & 1);
 }
@@ -702,7 +702,7 @@ static void test_replayed_restore_is_void(void **state)
     (void)state;
     t.db.restore = (struct sync_restore){.epoch = 4, .number = 1, .root = {{99}}};
     t.db.epoch = 6;
-    order(LEASE_FILES_PREPARE, 6, false);
+    order(LEASE_SYNC_PREPARE, 6, false);
     assert_true(t.p.answered_ok && t.disk.bytes[0] == 1);
 }
 
@@ -728,7 +728,7 @@ static bool keeps_edit(bool by_all, uint64_t good_epoch)
     sync_lineage_extend(&t.db.head.lineage, (struct sync_position){6, 1, 200});
     t.db.epoch = 7;
     t.disk.bytes[0]++;
-    order(LEASE_FILES_PREPARE, 7, false);
+    order(LEASE_SYNC_PREPARE, 7, false);
     assert_true(t.p.answered_ok);
     return !sync_id_equal(&t.disk, &t.db.head.root);
 }
@@ -745,7 +745,7 @@ static void test_seed_ends_the_backoff(void **state)
 {
     (void)state;
     other_leads(6);
-    protocol_set_order(&t.p, &(struct lease_files_order){.stopped = true}, t.now_ns);
+    protocol_set_order(&t.p, &(struct lease_sync_order){.stopped = true}, t.now_ns);
     run(2 * S);
     assert_false(t.p.edits.corrected);
     protocol_set_seed(&t.p, &(struct sync_seed){.present = true, .replace = true, .epoch = 6});
@@ -761,8 +761,8 @@ static void test_correction_is_stored_despite_the_rate(void **state)
     change();
     t.p.edits.names.count = 1;
     t.db.epoch = 6;
-    order(LEASE_FILES_PREPARE, 6, false);
-    order(LEASE_FILES_NONE, 6, true);
+    order(LEASE_SYNC_PREPARE, 6, false);
+    order(LEASE_SYNC_NONE, 6, true);
     assert_int_equal(head_number(), 2);
     change();
     run(10 * S);
@@ -787,7 +787,7 @@ static void test_partial_restore_keeps_the_alarm_of_a_torn_head(void **state)
     t.db.restore = (struct sync_restore){.epoch = 6, .number = 1, .root = {{1}}, .only.count = 1};
     t.db.epoch = 7;
     t.db.other_holder = false;
-    order(LEASE_FILES_PREPARE, 7, false);
+    order(LEASE_SYNC_PREPARE, 7, false);
     assert_true(t.p.answered_ok && t.p.notes >> SYNC_NOTE_TORN & 1);
 }
 

@@ -208,10 +208,10 @@ static void random_event(struct trace_event *t)
         e->fitness.tracked_down = random_below(2);
         e->fitness.upgrading = random_below(2);
         break;
-    case LEASE_EVENT_FILES:
-        e->files.id = (uint32_t)random_number();
-        e->files.ok = random_below(2);
-        random_name(e->files.preferred[random_below(LEASE_PREFERRED_MAX)]);
+    case LEASE_EVENT_SYNC:
+        e->sync.id = (uint32_t)random_number();
+        e->sync.ok = random_below(2);
+        random_name(e->sync.preferred[random_below(LEASE_PREFERRED_MAX)]);
         break;
     case LEASE_EVENT_SETTINGS: random_settings(e); break;
     case LEASE_EVENT_ENDPOINTS: random_endpoints(e); break;

@@ -161,16 +161,16 @@ static int check_lease(struct drill *d, const struct drill_view *v)
     return CLI_OK;
 }
 
-static int check_files(struct drill *d, const struct drill_view *v, const struct files_summary *files)
+static int check_sync(struct drill *d, const struct drill_view *v, const struct sync_summary *files)
 {
-    if (v->row->syncs && files->mode == FILES_UNKNOWN)
+    if (v->row->syncs && files->mode == SYNC_MODE_UNKNOWN)
         return refuse(d, CLI_FAILED, "the snapshots cannot be read. See galera-lease check");
-    if (files->mode != FILES_ON)
+    if (files->mode != SYNC_MODE_ON)
         return CLI_OK;
-    if (v->facts.files_problem[0])
+    if (v->facts.sync_problem[0])
         return refuse(d, CLI_FAILED,
                       TEXT("%s has a problem with its files: %s. See galera-lease files", v->row->holder,
-                           v->facts.files_problem));
+                           v->facts.sync_problem));
     if (files->restore_asked)
         return refuse(d, CLI_FAILED, "the next start will restore a snapshot. See galera-lease files");
     d->snapshot = files->snapshot;
@@ -210,7 +210,7 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     return CLI_OK;
 }
 
-int drill_plan(const struct drill_times *times, const struct drill_view *v, const struct files_summary *files,
+int drill_plan(const struct drill_times *times, const struct drill_view *v, const struct sync_summary *files,
                struct drill *d)
 {
     memset(d, 0, sizeof *d);
@@ -222,7 +222,7 @@ int drill_plan(const struct drill_times *times, const struct drill_view *v, cons
     int r = check_lease(d, v);
 
     if (r == CLI_OK)
-        r = check_files(d, v, files);
+        r = check_sync(d, v, files);
     for (size_t i = 0; r == CLI_OK && i < v->count; i++)
         if (strcmp(v->members[i].member.name, v->row->holder) != 0)
             r = plan_standby(d, v, &v->members[i]);
@@ -305,8 +305,8 @@ static void prove_start(struct drill *d, const struct drill_view *v)
 {
     struct drill_host *host = d->start.host;
 
-    if (v->facts.files_problem[0]) /* a failover from this host would lose files */
-        fail_host(d, host, SOURCE_DRILL, TEXT("It has a problem with its files: %s", v->facts.files_problem));
+    if (v->facts.sync_problem[0]) /* a failover from this host would lose files */
+        fail_host(d, host, SOURCE_DRILL, TEXT("It has a problem with its files: %s", v->facts.sync_problem));
     d->start.proven = true;
     if (host->result == DRILL_UNTESTED)
         host->result = DRILL_PASSED;

@@ -7,7 +7,7 @@
  * Pure: all times are arguments, on CLOCK_BOOTTIME.
  */
 #include "config/config.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/sql/drill.h"
 
 #define DRILL_TEXT_SIZE 640
@@ -94,7 +94,7 @@ struct drill_times drill_times(const struct config *config, uint64_t stop_ns, ui
 
 /* Returns CLI_OK, or the exit code of a refusal, with its text in @ret->reason. */
 int drill_plan(const struct drill_times *times, const struct drill_view *view,
-               const struct files_summary *files, struct drill *ret);
+               const struct sync_summary *files, struct drill *ret);
 bool drill_same_plan(const struct drill *a, const struct drill *b);
 
 /* Of a plan: the number of switchovers, and the outage if all starts but the last one fail slowly. */

@@ -102,7 +102,7 @@ static int read_view(struct job *j, uint64_t first_epoch)
 
 static int plan(struct job *j, struct drill *ret)
 {
-    static struct files_summary files;
+    static struct sync_summary files;
     const char *lease = j->config.name;
 
     j->db = blocking_close(j->db);
@@ -119,7 +119,7 @@ static int plan(struct job *j, struct drill *ret)
                                 "the schema is too old. Run galera-lease init first. " NOTHING_MOVED);
     blocking_set_timeout(j->db, j->times.ttl_ns + QUERY_LIMIT_NS);
     freshness_watch(j->db, lease, j->times.ttl_ns);
-    files_summary_read(j->db, lease, &files);
+    sync_summary_read(j->db, lease, &files);
     r = session_require_reads(j->db, "cannot plan the drill");
     if (r == CLI_OK)
         r = session_read_lease(j->db, true, lease, &j->row);

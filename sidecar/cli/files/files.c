@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cli/service.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "sync/problem.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
@@ -70,7 +70,7 @@ int files_require_schema(struct blocking *db)
 {
     _cleanup_(table_freep) struct table *t = NULL;
     struct blocking_error error = {0};
-    int r = blocking_query(db, false, FILES_READABLE_SQL, &t, &error);
+    int r = blocking_query(db, false, SYNC_READABLE_SQL, &t, &error);
 
     if (r == BLOCKING_OK)
         return CLI_OK;

@@ -4,7 +4,7 @@
 #include <poll.h>
 
 #include "cli/files/verb_files.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
 #include "util/format.h"
@@ -54,7 +54,7 @@ static int read_last_event(struct restore *t)
 
     blocking_set_timeout(f->store.db, f->options->timeout_ns);
     int r =
-        session_query(f->store.db, "cannot read the history", &rows, FILES_LAST_EVENT_SQL, f->config->name);
+        session_query(f->store.db, "cannot read the history", &rows, SYNC_LAST_EVENT_SQL, f->config->name);
 
     table_u64(rows, 0, 0, &t->last_event);
     return r;
@@ -141,7 +141,7 @@ static int end_backoff(struct restore *t, bool *ret_starts)
     int r = session_read_members(f->store.db, true, f->config->name, &members, &count);
 
     if (r == CLI_OK)
-        r = session_query(f->store.db, "cannot read the files", &storer, FILES_STORER_SQL, f->config->name);
+        r = session_query(f->store.db, "cannot read the files", &storer, SYNC_STORER_SQL, f->config->name);
     for (size_t i = 0; r == CLI_OK && i < count; i++) {
         const struct rows_member *m = &members[i];
 
@@ -176,7 +176,7 @@ static void read_event(struct restore *t)
 {
     const struct files *f = &t->job->files;
     _cleanup_(table_freep) struct table *rows = blocking_query_or_null(
-        f->store.db, FILES_RESTORE_EVENT_SQL, sync_note_name(SYNC_NOTE_RESTORED), f->config->name,
+        f->store.db, SYNC_RESTORE_EVENT_SQL, sync_note_name(SYNC_NOTE_RESTORED), f->config->name,
         t->last_event, t->epoch, sync_note_name(SYNC_NOTE_RESTORED), sync_note_name(SYNC_NOTE_FAILED));
 
     t->restored = table_equals(rows, 0, 0, "1");

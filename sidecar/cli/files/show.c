@@ -5,11 +5,11 @@
 
 #include "cli/listing.h"
 #include "cli/files/verb_files.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "db/blocking/report_read.h"
 #include "doctor/lease_facts.h"
 #include "doctor/status_file.h"
-#include "report/files_cost.h"
+#include "report/sync_cost.h"
 #include "report/view_json.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -87,26 +87,26 @@ static int read_rows(struct blocking *db, const struct column *columns, const ch
 /* The loss, the cost and the near limits, as `list` has them. */
 static int read_cost(struct blocking *db, const struct config *c, const struct lease_row *row, json_t *report)
 {
-    static struct files_summary summary;
+    static struct sync_summary summary;
     static struct lease_report findings;
-    char text[FILES_SUMMARY_TEXT_SIZE];
+    char text[SYNC_SUMMARY_TEXT_SIZE];
     uint64_t stall_ms = freshness_read(db, c->name, row, c->timing.ttl_ns / LEASE_NS_PER_MS).stale_ms;
 
-    lease_facts_read_files(db, c, &summary);
+    lease_facts_read_sync(db, c, &summary);
     findings.count = 0;
-    files_cost_check_limits(&summary, &findings);
-    view_json_add_files_cost(report, &summary, row, stall_ms);
+    sync_cost_check_limits(&summary, &findings);
+    view_json_add_sync_cost(report, &summary, row, stall_ms);
     view_json_add_report(report, &findings, REPORT_FINDINGS_MAX);
-    files_cost_describe(&summary, row, stall_ms, text);
+    sync_cost_describe(&summary, row, stall_ms, text);
     text[0] = (char)toupper((unsigned char)text[0]);
-    json_object_set_new(report, "cost", text_json(summary.mode == FILES_ON ? text : NULL));
+    json_object_set_new(report, "cost", text_json(summary.mode == SYNC_MODE_ON ? text : NULL));
     return session_require_reads(db, "cannot read the files");
 }
 
 /* A schema before 0.4.0 lacks the table. */
 static int mark_started(struct blocking *db, const char *lease, json_t *snapshots)
 {
-    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, FILES_SHOW_STARTED_SQL, lease);
+    _cleanup_(table_freep) struct table *t = blocking_query_or_null(db, SYNC_SHOW_STARTED_SQL, lease);
     uint64_t started = 0;
 
     if (t)
@@ -131,13 +131,13 @@ static int read_views(const struct files *f, json_t *report, struct lease_row *r
     if (r == CLI_OK)
         r = files_require_schema(db);
     if (r == CLI_OK)
-        r = read_rows(db, head_columns, FORMAT(512, FILES_SHOW_HEAD_SQL, lease), heads);
+        r = read_rows(db, head_columns, FORMAT(512, SYNC_SHOW_HEAD_SQL, lease), heads);
     if (r == CLI_OK)
-        r = read_rows(db, snapshot_columns, FORMAT(512, FILES_SHOW_SNAPSHOTS_SQL, lease), snapshots);
+        r = read_rows(db, snapshot_columns, FORMAT(512, SYNC_SHOW_SNAPSHOTS_SQL, lease), snapshots);
     if (r == CLI_OK)
         r = mark_started(db, lease, snapshots);
     if (r == CLI_OK)
-        r = read_rows(db, member_columns, FORMAT(1024, FILES_SHOW_MEMBERS_SQL, lease, lease), members);
+        r = read_rows(db, member_columns, FORMAT(1024, SYNC_SHOW_MEMBERS_SQL, lease, lease), members);
     if (r == CLI_OK)
         r = read_cost(db, f->config, ret_row, report);
     json_array_append_new(heads, row_json(NULL, 0, head_columns));

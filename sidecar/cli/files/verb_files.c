@@ -6,7 +6,7 @@
 
 #include "cli/membership.h"
 #include "cli/service.h"
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "doctor/local_status.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -145,7 +145,7 @@ static int push(struct files_job *job)
     int r = files_read(f);
 
     if (r == CLI_OK)
-        r = session_query(f->store.db, "cannot read the files", &t, FILES_OWNER_SQL, c->name);
+        r = session_query(f->store.db, "cannot read the files", &t, SYNC_OWNER_SQL, c->name);
     if (r != CLI_OK)
         return r;
     if (t->rows == 0)
@@ -265,7 +265,7 @@ static int require_sync(const struct files *f, struct blocking *db)
 
     if (r != CLI_OK || f->config->sync.count > 0)
         return r;
-    r = session_query(db, "cannot read the files", &t, FILES_EVER_SYNCED_SQL, f->config->name);
+    r = session_query(db, "cannot read the files", &t, SYNC_EVER_SYNCED_SQL, f->config->name);
     if (r != CLI_OK || t->rows > 0)
         return r;
     return output_fail(CLI_NO_LEADER,

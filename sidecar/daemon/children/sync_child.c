@@ -84,10 +84,10 @@ static void publish_for_worker(struct node *n, const struct problem *problem)
     if (status.unstored_since_ns == 0)
         status.unstored_since_ns = c->heard_ns;
     c->published_ns = clocks_boot_ns();
-    const struct statement_files_report report =
+    const struct statement_sync_report report =
         store_make_report(&status, (struct sync_position){0}, c->published_ns);
 
-    client_report_files(n->client, &report);
+    client_report_sync(n->client, &report);
 }
 
 /* A worker reports only between two pushes, and only if its own connection works. */
@@ -140,9 +140,9 @@ static void accept_status(struct node *n, const struct sync_status *s)
 static void accept_report(struct node *n, const struct sync_report *r)
 {
     struct sync_child *c = &n->sync;
-    struct lease_event e = {.type = LEASE_EVENT_FILES, .files = {.id = r->answered_id, .ok = r->answered_ok}};
+    struct lease_event e = {.type = LEASE_EVENT_SYNC, .sync = {.id = r->answered_id, .ok = r->answered_ok}};
 
-    e.files.corrected = r->corrected && !c->report.corrected;
+    e.sync.corrected = r->corrected && !c->report.corrected;
     c->report.corrected = r->corrected;
     c->heard_ns = clocks_boot_ns();
     c->silent = false;
@@ -158,13 +158,13 @@ static void accept_report(struct node *n, const struct sync_report *r)
         accept_status(n, &r->status);
     if (r->has_note && r->note < SYNC_NOTES)
         report_note_with_age(n, r->note, r->alarm, &r->text, r->files_age_ms);
-    if (r->answered_id == c->report.answered_id && !e.files.corrected &&
+    if (r->answered_id == c->report.answered_id && !e.sync.corrected &&
         memcmp(r->preferred, c->report.preferred, sizeof r->preferred) == 0)
         return;
     c->report.answered_id = r->answered_id;
     c->report.answered_ok = r->answered_ok;
     memcpy(c->report.preferred, r->preferred, sizeof r->preferred);
-    memcpy(e.files.preferred, r->preferred, sizeof r->preferred);
+    memcpy(e.sync.preferred, r->preferred, sizeof r->preferred);
     event_queue_push(&n->events, &e);
 }
 
@@ -326,12 +326,12 @@ static void report_missed_task(struct node *n)
     struct sync_child *c = &n->sync;
     const struct problem *problem = c->report.status.problem.remedy[0] ? &c->report.status.problem : &late;
 
-    if (c->order.task == LEASE_FILES_FLUSH) {
+    if (c->order.task == LEASE_SYNC_FLUSH) {
         c->missed_flush = n->status_due = true;
         publish_for_worker(n, problem);
         report_sync_note(n, SYNC_NOTE_UNSTORED, true, problem);
-    } else if (c->order.task == LEASE_FILES_PREPARE && c->report.answered_id != c->order.id &&
-               n->lease.reason == LEASE_REASON_FILES) {
+    } else if (c->order.task == LEASE_SYNC_PREPARE && c->report.answered_id != c->order.id &&
+               n->lease.reason == LEASE_REASON_SYNC) {
         report_sync_note(n, SYNC_NOTE_FAILED, true, problem);
     }
 }
@@ -339,13 +339,13 @@ static void report_missed_task(struct node *n)
 void sync_child_update(struct node *n)
 {
     struct sync_child *c = &n->sync;
-    struct lease_files_order order = lease_files_order(&n->lease);
+    struct lease_sync_order order = lease_sync_order(&n->lease);
 
-    if (!n->lease.config.syncs || lease_files_order_equal(&order, &c->order))
+    if (!n->lease.config.syncs || lease_sync_order_equal(&order, &c->order))
         return;
-    if (c->order.task != LEASE_FILES_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
+    if (c->order.task != LEASE_SYNC_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =
-            c->missed_flush && c->order.task == LEASE_FILES_PREPARE && c->report.status.problem.reason[0];
+            c->missed_flush && c->order.task == LEASE_SYNC_PREPARE && c->report.status.problem.reason[0];
     else if (order.id != c->order.id)
         report_missed_task(n);
     c->order = order;

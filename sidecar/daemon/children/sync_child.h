@@ -13,11 +13,11 @@ struct sync_child {
     pid_t pid; /* 0: none runs */
     int pidfd, socket_fd;
     uint64_t started_ns, heard_ns;
-    uint64_t published_ns;          /* when the sidecar last reported unstored files for its worker */
-    struct lease_files_order order; /* the last one of the core */
-    bool order_due;                 /* the worker does not have it yet */
-    struct sync_report report;      /* the last one */
-    bool missed_flush; /* a planned stop could not store all files, and they are still unstored */
+    uint64_t published_ns;         /* when the sidecar last reported unstored files for its worker */
+    struct lease_sync_order order; /* the last one of the core */
+    bool order_due;                /* the worker does not have it yet */
+    struct sync_report report;     /* the last one */
+    bool missed_flush;             /* a planned stop could not store all files, and they are still unstored */
     bool silent;
     unsigned deaths; /* of workers in a row that did not run for long */
 };

@@ -63,7 +63,7 @@ static _Noreturn void end_process(struct sync_worker *w)
 
 /* ------------------------------------------------------------------ reports */
 
-static struct statement_files_report own_report(const struct sync_worker *w, const struct sync_status *status)
+static struct statement_sync_report own_report(const struct sync_worker *w, const struct sync_status *status)
 {
     return store_make_report(status, sync_lineage_end(&w->protocol.record.stored), clocks_boot_ns());
 }
@@ -95,7 +95,7 @@ static void make_report(const struct sync_worker *w, struct sync_report *ret)
     memcpy(&ret->unstored, &store->members.unstored, sizeof ret->unstored);
     memcpy(&ret->usage, &store->usage, sizeof ret->usage);
     loss_amend_status(&w->loss, &ret->status);
-    const struct statement_files_report own = own_report(w, &ret->status);
+    const struct statement_sync_report own = own_report(w, &ret->status);
 
     ret->published = own.unstored && store_has_report(store, &own);
 }
@@ -247,13 +247,13 @@ static void close_if_broken(struct sync_worker *w)
 static void publish(struct sync_worker *w)
 {
     const struct sync_protocol *p = &w->protocol;
-    const struct statement_files_report own = own_report(w, &w->sent.status);
+    const struct statement_sync_report own = own_report(w, &w->sent.status);
     struct store *store = &w->steps.store;
     uint64_t now_ns = clocks_boot_ns();
     struct problem ignored;
 
     if (!store->db || p->needs_causal_read || p->order.stalled ||
-        (p->order.task != LEASE_FILES_NONE && p->order.id != p->answered_id))
+        (p->order.task != LEASE_SYNC_NONE && p->order.id != p->answered_id))
         return;
     if (!store_has_report(store, &own) && now_ns - w->published_ns >= PUBLISH_EVERY_NS) {
         w->published_ns = now_ns;
@@ -393,7 +393,7 @@ static void take_input(struct sync_worker *w, uint64_t until_ns)
     bool scan_soon = scan->change_ns != 0; /* a busy writer must not keep us awake */
     int watch_fd = w->steps.disk && !scan_soon ? disk_watch_fd(w->steps.disk) : -1;
     struct pollfd fds[] = {{SYNC_SOCKET_FD, POLLIN}, {w->fifo_fd, POLLIN}, {watch_fd, POLLIN}};
-    struct lease_files_order order;
+    struct lease_sync_order order;
     ssize_t size;
 
     poll(fds, ARRAY_SIZE(fds), (int)((clocks_until_ns(until_ns) + NS_PER_MS - 1) / NS_PER_MS));

@@ -3,9 +3,9 @@
  * What the sidecar (sync_child.c) and its worker for files (sync_main.c) send each other. The worker is the
  * sidecar's own program under another name, so both are always of the same build.
  *
- * The sidecar sends a struct lease_files_order whenever that changes. The worker sends reports.
+ * The sidecar sends a struct lease_sync_order whenever that changes. The worker sends reports.
  */
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "sync/protocol.h"
 
 #define SYNC_PROGRAM "galera-lease-sync"
@@ -29,8 +29,8 @@ struct sync_report {
     bool answered_ok;
     bool corrected; /* see struct sync_edits */
     char preferred[LEASE_PREFERRED_MAX][LEASE_NAME_MAX + 1];
-    struct files_member unstored; /* as the holder or the owner has published it */
-    struct files_usage usage;
+    struct sync_member unstored; /* as the holder or the owner has published it */
+    struct sync_usage usage;
     bool published; /* the database has this host's report of unstored changes */
 
     bool has_note, alarm;

@@ -97,7 +97,7 @@ static int try_endpoint(struct blocking *db, const struct blocking_config *confi
     strcpy(wc.password, config->password ? config->password : "");
     if (config->lease)
         admission_format_tag(wc.tag, config->lease, config->member,
-                             config->bulk ? ADMISSION_FILES : ADMISSION_OTHER);
+                             config->bulk ? ADMISSION_SYNC : ADMISSION_OTHER);
     snprintf(wc.backoff_dir, sizeof(wc.backoff_dir), "%s", config->run_dir ? config->run_dir : "");
     wc.tls = config->tls;
     wc.connect_timeout_s = wc.io_timeout_s = (uint32_t)min_u64(limit_s, 3600);

@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <string.h>
 
-#include "db/sql/files_sql.h"
+#include "db/sql/sync_sql.h"
 #include "db/sql/pulse.h"
 #include "db/sql/version.h"
 #include "util/cleanup.h"
@@ -152,7 +152,7 @@ static uint64_t number_at(const struct table *table, size_t row, size_t column)
     return value;
 }
 
-static bool read_members(struct blocking *db, const char *lease, struct files_summary *s)
+static bool read_members(struct blocking *db, const char *lease, struct sync_summary *s)
 {
     enum { NAME, UNSTORED_MS, PROBLEM, REMEDY };
     _cleanup_(table_freep) struct table *t = blocking_query_or_null(
@@ -162,18 +162,18 @@ static bool read_members(struct blocking *db, const char *lease, struct files_su
         lease, LEASE_MEMBERS_MAX);
 
     for (size_t i = 0; t && i < t->rows; i++) {
-        struct files_member m = {0};
+        struct sync_member m = {0};
 
         m.unstored = table_u64(t, i, UNSTORED_MS, &m.unstored_ms);
         utf8_copy(m.name, sizeof m.name, table_text(t, i, NAME));
         utf8_copy(m.problem, sizeof m.problem, table_text(t, i, PROBLEM));
         utf8_copy(m.remedy, sizeof m.remedy, table_text(t, i, REMEDY));
-        files_summary_set_member(s, &m);
+        sync_summary_set_member(s, &m);
     }
     return t != NULL;
 }
 
-void files_summary_read(struct blocking *db, const char *lease, struct files_summary *ret)
+void sync_summary_read(struct blocking *db, const char *lease, struct sync_summary *ret)
 {
     enum { SYNC, SNAPSHOT, PROVEN, AGE_S, FILES, BYTES, TORN, RESTORE_ASKED, OWNER, TABLE_BYTES };
     _cleanup_(table_freep) struct table *t =
@@ -185,7 +185,9 @@ void files_summary_read(struct blocking *db, const char *lease, struct files_sum
     memset(ret, 0, sizeof *ret);
     if (!t || !read_members(db, lease, ret))
         return;
-    ret->mode = t->rows == 0 ? FILES_UNSEEDED : table_equals(t, 0, SYNC, "off") ? FILES_OFF : FILES_ON;
+    ret->mode = t->rows == 0                      ? SYNC_MODE_UNSEEDED
+                : table_equals(t, 0, SYNC, "off") ? SYNC_MODE_OFF
+                                                  : SYNC_MODE_ON;
     ret->snapshot = number_at(t, 0, SNAPSHOT);
     ret->proven = number_at(t, 0, PROVEN);
     ret->age_ms = number_at(t, 0, AGE_S) * 1000;
@@ -195,9 +197,9 @@ void files_summary_read(struct blocking *db, const char *lease, struct files_sum
     ret->restore_asked = table_equals(t, 0, RESTORE_ASKED, "1");
     utf8_copy(ret->owner, sizeof ret->owner, table_text(t, 0, OWNER));
     ret->usage.table_bytes = number_at(t, 0, TABLE_BYTES);
-    _cleanup_(table_freep) struct table *usage = blocking_query_or_null(db, FILES_USAGE_SQL, lease);
+    _cleanup_(table_freep) struct table *usage = blocking_query_or_null(db, SYNC_USAGE_SQL, lease);
 
-    files_usage_decode(usage, &ret->usage);
+    sync_usage_decode(usage, &ret->usage);
 }
 
 /* ---- selftest ---- */

@@ -4,12 +4,12 @@
  * Their results count only if blocking_failed_read() has no error afterwards.
  */
 #include "db/blocking/blocking.h"
-#include "db/report/files_summary.h"
+#include "db/report/sync_summary.h"
 #include "db/report/freshness.h"
 #include "db/report/selftest_record.h"
 
 /* The mode stays unknown if the schema is too old, or if the database does not answer. */
-void files_summary_read(struct blocking *db, const char *lease, struct files_summary *ret);
+void sync_summary_read(struct blocking *db, const char *lease, struct sync_summary *ret);
 
 /* Works with every schema revision. A query that fails gives no evidence. */
 struct freshness freshness_read(struct blocking *db, const char *lease, const struct lease_row *row,

@@ -56,7 +56,7 @@ static bool is_read(enum client_kind kind)
 
 static bool is_queued_only_once(enum client_kind kind)
 {
-    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_FILES_REPORT ||
+    return kind == CLIENT_HEARTBEAT || kind == CLIENT_DETAIL || kind == CLIENT_SYNC_REPORT ||
            kind == CLIENT_ABANDON_REQUESTS || is_read(kind);
 }
 

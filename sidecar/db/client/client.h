@@ -64,7 +64,7 @@ enum client_kind {
     CLIENT_WRITE,
     CLIENT_HEARTBEAT,
     CLIENT_DETAIL,
-    CLIENT_FILES_REPORT,
+    CLIENT_SYNC_REPORT,
     CLIENT_MEMBERS,
     CLIENT_REQUESTS,
     CLIENT_CLAIM_REQUEST,
@@ -202,7 +202,7 @@ int client_probe(struct client *client, uint32_t id, uint32_t endpoints, const s
 /* Background statements. 0, -ENOBUFS, -EALREADY, -EINVAL, -ENOMEM. */
 int client_send_heartbeat(struct client *client, const struct statement_heartbeat *heartbeat);
 int client_send_detail(struct client *client, const struct member_detail *detail); /* or -ENOTSUP */
-int client_report_files(struct client *client, const struct statement_files_report *report);
+int client_report_sync(struct client *client, const struct statement_sync_report *report);
 int client_read_members(struct client *client, bool causal);
 int client_read_requests(struct client *client);
 int client_claim_request(struct client *client, uint64_t request); /* before acting on it */

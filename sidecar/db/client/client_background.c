@@ -53,11 +53,11 @@ int client_send_detail(struct client *client, const struct member_detail *detail
     return r < 0 ? r : enqueue(client, CLIENT_DETAIL, 0, false, sql);
 }
 
-int client_report_files(struct client *client, const struct statement_files_report *report)
+int client_report_sync(struct client *client, const struct statement_sync_report *report)
 {
     char sql[WORKER_SQL_MAX];
-    int r = statement_report_files(sql, sizeof(sql), client->config.lease, client->config.member, report);
-    return r < 0 ? r : enqueue(client, CLIENT_FILES_REPORT, 0, false, sql);
+    int r = statement_report_sync(sql, sizeof(sql), client->config.lease, client->config.member, report);
+    return r < 0 ? r : enqueue(client, CLIENT_SYNC_REPORT, 0, false, sql);
 }
 
 int client_read_members(struct client *client, bool causal)

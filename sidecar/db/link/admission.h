@@ -30,7 +30,7 @@ struct link;
 enum admission_lane {
     ADMISSION_LEASE, /* the lease connection: nothing else may delay it */
     ADMISSION_OTHER, /* the background queue, the controller's endpoint, and commands */
-    ADMISSION_FILES, /* file sync: no heartbeat waits for it */
+    ADMISSION_SYNC,  /* file sync: no heartbeat waits for it */
 };
 
 void admission_format_tag(char ret_tag[WORKER_TAG_SIZE], const char *lease, const char *member,

@@ -27,7 +27,7 @@ static const char *const explanations[LEASE_REASONS] = {
     [LEASE_REASON_DUPLICATE] = "another sidecar has the same name",
     [LEASE_REASON_ADOPT] = "it adopted the running controller",
     [LEASE_REASON_RESTART] = "an operator or the host asked for a restart of the controller",
-    [LEASE_REASON_FILES] = "the controller's files could not be applied or stored",
+    [LEASE_REASON_SYNC] = "the controller's files could not be applied or stored",
     [LEASE_REASON_ADDRESS] = "the leader had lost a floating IP, or the network of one",
     [LEASE_REASON_TRACKED_UNIT] = "a tracked unit was down on the leader",
 };

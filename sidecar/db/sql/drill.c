@@ -15,7 +15,7 @@
                    "AND outcome NOT LIKE 'refused%%' AND " ACTION_EPOCH_SQL " >= d.first_epoch"
 #define CHOOSES_NO_LEADER "((" ACTION_IS_RESTART_SQL ") OR " ACTION_ORIGIN_SQL " = 'failback')"
 
-enum { HOLD, BUSY, OTHER_DRILL, MOVES, RESTARTS, REQUEST_COUNT, REQUEST_EPOCH, OUTCOME, FILES_PROBLEM };
+enum { HOLD, BUSY, OTHER_DRILL, MOVES, RESTARTS, REQUEST_COUNT, REQUEST_EPOCH, OUTCOME, SYNC_PROBLEM };
 
 int drill_facts_statement(char *buffer, size_t size, const char *lease, uint64_t id, uint64_t epoch)
 {
@@ -45,7 +45,7 @@ bool drill_facts_decode(const struct table *table, struct drill_facts *ret)
     ret->busy = !table_equals(table, 0, BUSY, "0");
     ret->other_drill = !table_equals(table, 0, OTHER_DRILL, "0");
     utf8_copy(ret->outcome, sizeof ret->outcome, table_text(table, 0, OUTCOME));
-    utf8_copy(ret->files_problem, sizeof ret->files_problem, table_text(table, 0, FILES_PROBLEM));
+    utf8_copy(ret->sync_problem, sizeof ret->sync_problem, table_text(table, 0, SYNC_PROBLEM));
     return table_u64(table, 0, MOVES, &ret->moves) && table_u64(table, 0, RESTARTS, &ret->restarts) &&
            table_u64(table, 0, REQUEST_COUNT, &ret->requests) &&
            table_u64(table, 0, REQUEST_EPOCH, &ret->request_epoch);

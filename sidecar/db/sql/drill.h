@@ -11,14 +11,14 @@
 /* What has happened since a drill began. */
 struct drill_facts {
     bool hold;
-    bool busy;                             /* a request that is not this drill's is open */
-    bool other_drill;                      /* one is running */
-    uint64_t moves;                        /* by an operator, a stop or another drill */
-    uint64_t restarts;                     /* by an operator; also failbacks */
-    uint64_t requests;                     /* of this drill */
-    uint64_t request_epoch;                /* of the last of those; 0: none */
-    char outcome[ROWS_TEXT_MAX + 1];       /* of the same; empty: it is open */
-    char files_problem[ROWS_TEXT_MAX + 1]; /* of the holder; empty: none */
+    bool busy;                            /* a request that is not this drill's is open */
+    bool other_drill;                     /* one is running */
+    uint64_t moves;                       /* by an operator, a stop or another drill */
+    uint64_t restarts;                    /* by an operator; also failbacks */
+    uint64_t requests;                    /* of this drill */
+    uint64_t request_epoch;               /* of the last of those; 0: none */
+    char outcome[ROWS_TEXT_MAX + 1];      /* of the same; empty: it is open */
+    char sync_problem[ROWS_TEXT_MAX + 1]; /* of the holder; empty: none */
 };
 
 /* The columns of drill_failures_statement(): the unplanned stops. A crash comes first: it says more. */

@@ -32,7 +32,7 @@ struct member_start {
 };
 
 /* Its synced files (R24). The texts name the first few files; empty: none. */
-struct member_files {
+struct member_sync {
     char edited[DETAIL_TEXT_SIZE]; /* its next start would replace them. It is read as empty once acknowledged
                                     */
     uint64_t edited_digest;        /* only written */
@@ -72,7 +72,7 @@ struct member_detail {
     uint64_t failover_ms;
     struct member_setting settings[SETTINGS];
     struct member_start start;
-    struct member_files files;
+    struct member_sync files;
     struct member_pending pending;
     struct member_network network;
     char old_program[DETAIL_TEXT_SIZE]; /* it was replaced, and still runs (R25) */

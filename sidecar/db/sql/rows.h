@@ -59,7 +59,7 @@ enum rows_reason {
     ROWS_REASON_BACKOFF,         /* R9, R11 */
     ROWS_REASON_NEVER_LEADS,     /* its configured priority is 0 */
     ROWS_REASON_CANNOT_START,    /* R11 */
-    ROWS_REASON_NO_FILES,        /* R18: it could not apply them */
+    ROWS_REASON_SYNC_BLOCKED,    /* R18: it could not apply them */
     ROWS_REASON_NO_SYNC,         /* R18: it lacks the option */
     ROWS_REASON_UPGRADING,       /* R25: it holds the lease, and waits for a package */
     ROWS_REASON_UPGRADE_OVERDUE, /* ... for longer than start_timeout */

@@ -409,8 +409,8 @@ int statement_insert_event(char *buffer, size_t size, const char *lease, const c
     return statement_end(&s);
 }
 
-int statement_report_files(char *buffer, size_t size, const char *lease, const char *member,
-                           const struct statement_files_report *report)
+int statement_report_sync(char *buffer, size_t size, const char *lease, const char *member,
+                          const struct statement_sync_report *report)
 {
     struct strbuf s;
 

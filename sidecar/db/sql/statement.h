@@ -51,7 +51,7 @@ struct statement_event {
 };
 
 /* What a member has not stored, and why: a row of file_member. */
-struct statement_files_report {
+struct statement_sync_report {
     unsigned preference;
     uint64_t epoch, number;
     bool unstored;
@@ -122,5 +122,5 @@ int statement_prune_events(char *buffer, size_t size, enum server server, const 
  */
 int statement_read_history(char *buffer, size_t size, const char *lease);
 
-int statement_report_files(char *buffer, size_t size, const char *lease, const char *member,
-                           const struct statement_files_report *report);
+int statement_report_sync(char *buffer, size_t size, const char *lease, const char *member,
+                          const struct statement_sync_report *report);

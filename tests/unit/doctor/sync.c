@@ -4,7 +4,7 @@
 #include "report/lease_report.h"
 #include "fixture.h"
 
-static struct files_summary *const files = &facts.database.files;
+static struct sync_summary *const files = &facts.database.files;
 
 static int reset(void **state)
 {
@@ -12,12 +12,12 @@ static int reset(void **state)
     fixture_reset();
     config.sync.count = 1;
     facts.database.row.syncs = true;
-    *files = (struct files_summary){.mode = FILES_ON,
-                                    .snapshot = 7,
-                                    .age_ms = 90 * UINT64_C(86400000),
-                                    .files = 2,
-                                    .bytes = 5,
-                                    .owner = "node1"};
+    *files = (struct sync_summary){.mode = SYNC_MODE_ON,
+                                   .snapshot = 7,
+                                   .age_ms = 90 * UINT64_C(86400000),
+                                   .files = 2,
+                                   .bytes = 5,
+                                   .owner = "node1"};
     return 0;
 }
 
@@ -33,10 +33,10 @@ static void assert_only_finding(enum finding_level level, const char *text)
 
 static void set_unstored(const char *name, uint64_t ms)
 {
-    struct files_member m = {.unstored = true, .unstored_ms = ms};
+    struct sync_member m = {.unstored = true, .unstored_ms = ms};
 
     strcpy(m.name, name);
-    files_summary_set_member(files, &m);
+    sync_summary_set_member(files, &m);
 }
 
 static void test_old_snapshot_is_healthy_and_torn_one_is_a_notice(void **state)
@@ -55,9 +55,9 @@ static void test_only_a_late_push_of_the_holder_or_owner_is_a_warning(void **sta
 {
     (void)state;
     set_unstored("node2", 99000);
-    set_unstored("node1", FILES_SUMMARY_LATE_MS - 1);
+    set_unstored("node1", SYNC_SUMMARY_LATE_MS - 1);
     assert_only_finding(FINDING_OK, "snapshot 7");
-    set_unstored("node1", FILES_SUMMARY_LATE_MS);
+    set_unstored("node1", SYNC_SUMMARY_LATE_MS);
     assert_only_finding(FINDING_WARN, "node1 has not stored its changed files for 10.0s");
     facts.database.row.state = LEASE_ROW_FREE;
     assert_only_finding(FINDING_WARN, "node1 has not stored");
