@@ -144,10 +144,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.event (
     ack_reason VARCHAR(255) NOT NULL DEFAULT '',
     clock_offset_ms BIGINT NOT NULL DEFAULT 0 COMMENT 'plus at: the shared time',
     files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing',
+    login VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it',
     PRIMARY KEY (id),
     UNIQUE KEY event_once (origin, number),
     KEY event_at (lease, at),
-    KEY event_alarm (lease, alarm, acked_at)
+    KEY event_alarm (lease, alarm, acked_at),
+    KEY event_kind (lease, what, epoch)
 ) ENGINE = InnoDB;
 -- only: mariadb
 -- Before the columns of member: sidecars take those as a sign for this one.
@@ -157,8 +159,10 @@ ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
 -- end only
 -- Before the view files: sidecars take its column bytes_per_day as a sign for this one.
 ALTER TABLE galera_lease.event ADD COLUMN IF NOT EXISTS (
-    files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing'
+    files_age_ms BIGINT UNSIGNED NULL COMMENT 'of files-old: the age of the oldest change that is missing',
+    login VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
 );
+CREATE INDEX IF NOT EXISTS event_kind ON galera_lease.event (lease, what, epoch);
 
 CREATE TABLE IF NOT EXISTS galera_lease.member (
     lease       VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
@@ -274,10 +278,12 @@ CREATE TABLE IF NOT EXISTS galera_lease.request (
     drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
     drill_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the drill caused the later epochs up to this one',
     drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then',
+    login       VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it',
     PRIMARY KEY (id),
     KEY request_open (lease, claimed_by, id),
     KEY request_unanswered (lease, outcome(1)),
-    KEY request_age (lease, asked_at)
+    KEY request_age (lease, asked_at),
+    KEY request_epoch (lease, epoch)
 ) ENGINE = InnoDB;
 -- only: mariadb
 ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS
@@ -290,11 +296,13 @@ ALTER TABLE galera_lease.request ADD COLUMN IF NOT EXISTS (
                 COMMENT 'operator, stop, failback or drill; empty: not said',
     drill_id    BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'random: the same for all requests of one drill',
     drill_epoch BIGINT UNSIGNED NOT NULL DEFAULT 0 COMMENT 'the drill caused the later epochs up to this one',
-    drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then'
+    drill_until DATETIME(3) NULL COMMENT 'the drill counts as running until then',
+    login       VARCHAR(255) NOT NULL DEFAULT '' COMMENT 'user@host, as the verb has said it'
 );
 -- Each renewal checks for an open request. The table of the first release lacks these two indexes.
 CREATE INDEX IF NOT EXISTS request_unanswered ON galera_lease.request (lease, outcome(1));
 CREATE INDEX IF NOT EXISTS request_age ON galera_lease.request (lease, asked_at);
+CREATE INDEX IF NOT EXISTS request_epoch ON galera_lease.request (lease, epoch);
 
 -- File sync (R18): the newest snapshot of each lease. Members trust only sealed columns, which are encrypted
 -- and authenticated with a key that the database does not have. The others are for display.

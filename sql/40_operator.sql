@@ -4,7 +4,7 @@
 DELIMITER $$
 
 -- Internal: checks and files a request. USER() is the account with which the caller logged in. CURRENT_USER()
--- would be the owner of this procedure.
+-- would be the owner of this procedure. All verbs share one account, so they also set @galera_lease_login.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost
 PROCEDURE galera_lease.write_request(
         IN action_name TEXT, IN lease_name TEXT, IN to_member TEXT, IN seconds TEXT, IN reason TEXT,
@@ -99,9 +99,10 @@ BEGIN
         SET action_name = 'step_down', lease_epoch = lease_epoch | 1 << 63;
     END IF;
     INSERT INTO galera_lease.request
-            (lease, action, target, hold_ms, epoch, who, why, asked_at, origin, drill_id)
+            (lease, action, target, hold_ms, epoch, who, why, asked_at, origin, drill_id, login)
         VALUES (lease_key, action_name, member_key, COALESCE(seconds, 0) * 1000, lease_epoch,
-                LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3), origin_name, drill);
+                LEFT(USER(), 255), COALESCE(reason, ''), UTC_TIMESTAMP(3), origin_name, drill,
+                LEFT(COALESCE(@galera_lease_login, ''), 255));
     -- No leader can name the member as the next one, so this does. That ends its back-off (R11).
     IF action_name = 'switchover' AND lease_state = 'free' THEN
         UPDATE galera_lease.lease SET target = member_key WHERE name = lease_key AND state = 'free';
@@ -486,7 +487,7 @@ BEGIN
             THEN 'there is no such member; SELECT name FROM galera_lease.controllers lists them'
         WHEN lease_holder = member_key
             THEN CONCAT(member_key, ' holds the lease: while it lives, switch over first; '
-                'if its host is off, galera-lease release frees the lease')
+                'if its host is off, free the lease: galera-lease release --i-stopped-it --reason TEXT')
         WHEN member_epoch > lease_epoch
             THEN CONCAT(member_key, ' remembers epoch ', member_epoch, ' and the lease has ', lease_epoch,
                 ': commits were lost. Forget it after the next leader has started, '
@@ -529,9 +530,10 @@ BEGIN
     IF error_text IS NOT NULL THEN
         CALL galera_lease.fail(CONCAT('galera_lease.forget_member: ', error_text));
     END IF;
-    INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at)
+    INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, login)
         VALUES (lease_key, lease_epoch, member_key, 'forgotten',
-                LEFT(CONCAT_WS(': ', USER(), NULLIF(reason, '')), 255), UTC_TIMESTAMP(3));
+                LEFT(CONCAT_WS(': ', USER(), NULLIF(reason, '')), 255), UTC_TIMESTAMP(3),
+                LEFT(COALESCE(@galera_lease_login, ''), 255));
     SELECT 1 AS forgotten;
 END$$
 

@@ -147,7 +147,7 @@ SELECT id, lease, IF(action = 'step_down' AND epoch >> 63, 'restart', action) AS
        IF(action = 'step_down', epoch << 1 >> 1, epoch) AS epoch, who, why, asked_at, claimed_by,
        IF(action = 'step_down' AND epoch >> 63 AND outcome = 'refused: it was meant for another epoch',
           'refused: the sidecar of this leader is too old for a restart. Nothing was stopped; upgrade it',
-          outcome) AS outcome, finished_at
+          outcome) AS outcome, finished_at, login
 FROM galera_lease.request;
 
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
@@ -158,7 +158,7 @@ SELECT id, asked_at AS at, lease, action, target, hold_ms DIV 1000 AS hold_s, wh
             WHEN outcome <> '' THEN 'refused'
             WHEN claimed_by <> '' THEN 'claimed'
             ELSE 'open' END AS standing,
-       claimed_by AS member, outcome, finished_at
+       claimed_by AS member, outcome, finished_at, login
 FROM galera_lease.decoded_requests
 ORDER BY id;
 
@@ -166,14 +166,15 @@ ORDER BY id;
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.history AS
 SELECT at, lease, epoch, member, IF(alarm, CONCAT('ALARM: ', what), what) AS what, reason,
-       '' AS who, COALESCE(number, 0) AS number
+       '' AS who, COALESCE(number, 0) AS number, login
 FROM galera_lease.event
 UNION ALL
 SELECT asked_at, lease, epoch, target,
-       CONCAT('asked: ', action, IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0
+       CONCAT('asked: ', action, IF(hold_ms > 0, CONCAT(' ', hold_ms DIV 1000, ' s'), '')), why, who, 0,
+       login
 FROM galera_lease.decoded_requests
 UNION ALL
-SELECT finished_at, lease, epoch, claimed_by, CONCAT('answered: ', action), outcome, who, 0
+SELECT finished_at, lease, epoch, claimed_by, CONCAT('answered: ', action), outcome, who, 0, login
 FROM galera_lease.decoded_requests WHERE finished_at IS NOT NULL
 ORDER BY at, number;
 

@@ -91,8 +91,10 @@ BEGIN
     DECLARE lease_epoch BIGINT UNSIGNED;
 
     SELECT epoch INTO lease_epoch FROM galera_lease.lease WHERE name = lease_key;
-    INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at) VALUES (lease_key, lease_epoch,
-        COALESCE(member_name, ''), happened, LEFT(CONCAT_WS(': ', USER(), detail), 255), UTC_TIMESTAMP(3));
+    INSERT INTO galera_lease.event (lease, epoch, member, what, reason, at, login)
+        VALUES (lease_key, lease_epoch, COALESCE(member_name, ''), happened,
+                LEFT(CONCAT_WS(': ', USER(), detail), 255), UTC_TIMESTAMP(3),
+                LEFT(COALESCE(@galera_lease_login, ''), 255));
 END$$
 
 -- The controller has stopped once the view leader shows no leader. A second stop keeps the user and reason.

@@ -25,6 +25,7 @@ GRANT SELECT ON galera_lease.outages TO galera_lease_reader;
 GRANT SELECT ON galera_lease.leader TO galera_lease_reader;
 GRANT SELECT ON galera_lease.requests TO galera_lease_reader;
 GRANT SELECT ON galera_lease.history TO galera_lease_reader;
+GRANT SELECT ON galera_lease.handovers TO galera_lease_reader;
 GRANT SELECT ON galera_lease.alarms TO galera_lease_reader;
 GRANT SELECT ON galera_lease.stops TO galera_lease_reader;
 GRANT SELECT ON galera_lease.damaged_leases TO galera_lease_reader;
@@ -35,6 +36,10 @@ GRANT SELECT ON galera_lease.file_member TO galera_lease_reader;
 GRANT SELECT ON galera_lease.selftest TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.file_drift TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.schema_objects TO galera_lease_reader;
+-- For the view handovers: MariaDB checks a function in a join against the reader of the view.
+GRANT EXECUTE ON FUNCTION galera_lease.first_event TO galera_lease_reader;
+GRANT EXECUTE ON FUNCTION galera_lease.stop_event TO galera_lease_reader;
+GRANT EXECUTE ON FUNCTION galera_lease.previous_leader_event TO galera_lease_reader;
 -- only: pxc
 GRANT EXECUTE ON PROCEDURE galera_lease.show_binary_log TO galera_lease_reader;
 GRANT EXECUTE ON FUNCTION galera_lease.count_replication_filters TO galera_lease_reader;

@@ -74,23 +74,29 @@ def select(text: str, server: str) -> str:
     return "".join(kept) if server == "mariadb" else SIGNATURE.sub(add_character_sets, "".join(kept))
 
 
-def add_column_if_missing(table: str, definition: str) -> list[str]:
-    """MySQL has no ADD COLUMN IF NOT EXISTS."""
-    alter = f"ALTER TABLE galera_lease.{table} ADD COLUMN {definition}".replace("'", "''")
+def run_if_missing(ddl: str, catalog: str, table: str, condition: str) -> list[str]:
+    """MySQL has no IF NOT EXISTS for a column or an index."""
+    quoted = ddl.replace("'", "''")
     return [
-        f"SET @galera_lease_ddl = (SELECT IF(COUNT(*) > 0, 'DO 0',\n    '{alter}')\n"
-        "    FROM information_schema.columns WHERE table_schema = 'galera_lease'\n"
-        f"    AND table_name = '{table}' AND column_name = '{definition.split()[0]}')",
+        f"SET @galera_lease_ddl = (SELECT IF(COUNT(*) > 0, 'DO 0',\n    '{quoted}')\n"
+        f"    FROM information_schema.{catalog} WHERE table_schema = 'galera_lease'\n"
+        f"    AND table_name = '{table}' AND {condition})",
         "PREPARE galera_lease_ddl FROM @galera_lease_ddl",
         "EXECUTE galera_lease_ddl",
     ]
+
+
+def add_column_if_missing(table: str, definition: str) -> list[str]:
+    alter = f"ALTER TABLE galera_lease.{table} ADD COLUMN {definition}"
+    return run_if_missing(alter, "columns", table, f"column_name = '{definition.split()[0]}'")
 
 
 def steps(part: Part, server: str) -> list[str]:
     """The statements that create or replace the part. MySQL can replace only a view in one step."""
     kind, _, name = part.name.partition(" ")
     if server != "mariadb" and part.kind == "INDEX":
-        return [part.sql.replace(" IF NOT EXISTS", "", 1)]
+        create, table = part.sql.replace(" IF NOT EXISTS", "", 1), part.sql.split(".")[1].split()[0]
+        return run_if_missing(create, "statistics", table, f"index_name = '{name}'")
     if server != "mariadb" and part.kind == "COLUMNS":
         return [step for column in columns(part.sql) for step in add_column_if_missing(name, column)]
     if server == "mariadb" or part.kind != "CODE" or kind == "VIEW":
@@ -110,8 +116,6 @@ def script(text: str, server: str) -> str:
         new = ("$$\n" if part.kind == "CODE" else ";\n").join(steps(part, server))
         if part.name in PERMANENT:
             new = steps(part, server)[-1].replace(" galera_lease.", " IF NOT EXISTS galera_lease.", 1)
-        elif part.kind == "INDEX":  # CREATE TABLE has it
-            new = f"-- {new}"
         before, after = re.split("\n+".join(map(re.escape, part.sql.splitlines())), text, maxsplit=1)
         text = before + new + after
     return text

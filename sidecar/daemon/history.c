@@ -1,10 +1,13 @@
 #include "daemon/history.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "daemon/node.h"
 #include "db/link/answer.h"
+#include "util/format.h"
 #include "util/log.h"
+#include "util/macro.h"
 
 #define PRUNE_TICKS 600 /* a leader clears some of the old history this often, in small parts */
 
@@ -15,10 +18,51 @@ void history_add(struct node *n, struct statement_event *event)
         return;
     if (event->alarm)
         lease_facts_expect_alarm(&n->facts);
-    dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);
+    if (!event->member)
+        dashboard_post_event(n->http_child.double_buffer, &n->history.recent, event);
     if (client_send_event(n->client, event) == -ENOBUFS)
         log_warning("history", "The queue to the database is full. This history entry is only in the log",
                     NULL, "lease=%s what=\"%s\"", n->config->name, event->what);
+}
+
+void history_observe_leader(struct node *n)
+{
+    const struct lease *l = &n->lease;
+    struct last_leader *last = &n->history.last_leader;
+    size_t count;
+    const struct rows_member *members = client_members(n->client, &count);
+
+    for (const struct rows_member *m = members; m < members + count; m++) {
+        if (!rows_member_has_role(m, "leader") || m->member.epoch_seen < last->epoch)
+            continue;
+        *last = (struct last_leader){
+            .epoch = m->member.epoch_seen,
+            .read_ns = clocks_boot_ns(),
+            .age_ms = m->seen_ms,
+            .silent = rows_member_silent(m, n->config->timing.ttl_ns / LEASE_NS_PER_MS, &l->row)};
+        strcpy(last->name, m->member.name);
+        if (l->pulse.seen_slow_ns != 0) /* in a write stall, no heartbeat arrives */
+            last->age_ms =
+                min_u64(last->age_ms, sub_u64(l->now.slow_ns, l->pulse.seen_slow_ns) / LEASE_NS_PER_MS);
+    }
+}
+
+/* A lost leader's lease is free if an operator has released it, or its own host after a boot (R7.6). */
+void history_add_lost_leader(struct node *n, enum lease_reason acquired_for)
+{
+    const struct last_leader *last = &n->history.last_leader;
+    uint64_t age_ms = last->age_ms + (clocks_boot_ns() - last->read_ns) / LEASE_NS_PER_MS;
+    bool lost = acquired_for == LEASE_REASON_EXPIRED || (acquired_for == LEASE_REASON_FREE && last->silent);
+    struct statement_event event = {
+        .at_ms = sub_u64(clocks_wall_ms(), age_ms),
+        .epoch = last->epoch,
+        .member = last->name,
+        .what = "last-seen",
+        .reason =
+            FORMAT(ROWS_TEXT_MAX, "its last sign of life as the leader, as seen by %s", n->config->member)};
+
+    if (lost && last->epoch != 0 && last->epoch + 1 == n->lease.own.epoch)
+        history_add(n, &event);
 }
 
 void history_log_if_refused(struct node *n, const struct client_answer *a)

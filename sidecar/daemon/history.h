@@ -7,13 +7,27 @@
 
 struct node;
 
+/* The newest leader that the member table has shown. */
+struct last_leader {
+    char name[LEASE_NAME_MAX + 1];
+    uint64_t epoch;           /* 0: none */
+    uint64_t read_ns, age_ms; /* when its row was read, and the age of its last sign of life then */
+    bool silent;
+};
+
 struct history {
     uint64_t last_number; /* numbered so far */
     unsigned prune_ticks; /* counts while this member leads */
     struct dashboard_events recent;
+    struct last_leader last_leader;
 };
 
 void history_add(struct node *node, struct statement_event *event); /* sets its number */
+
+/* A lost leader cannot record its end. So the member that takes over records when it was last seen. */
+void history_observe_leader(struct node *node); /* after each read of the members */
+void history_add_lost_leader(struct node *node, enum lease_reason acquired_for);
+
 void history_log_if_refused(struct node *node, const struct client_answer *answer);
 void history_prune_if_due(struct node *node); /* once a second */
 void history_continue_pruning(struct node *node, const struct client_answer *answer);

@@ -213,6 +213,7 @@ static void on_members(struct node *n, const struct client_answer *a)
                             .members = {.list = a->members, .count = a->member_count}};
     bool could_overwrite = lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE;
 
+    history_observe_leader(n);
     if (members_accept_list(n, a)) {
         push_and_step(n, &e);
         if (!could_overwrite && lease_heartbeat_mode(&n->lease) == LEASE_HEARTBEAT_OVERWRITE)
@@ -278,6 +279,7 @@ static void on_answer(const struct client_answer *a, void *userdata)
         post_table(n, BUFFER_MEMBERS, a);
         break;
     case CLIENT_HISTORY: post_table(n, BUFFER_HISTORY, a); break;
+    case CLIENT_HANDOVERS: post_table(n, BUFFER_HANDOVERS, a); break;
     case CLIENT_CRASH_LOOP:
     case CLIENT_ALARMS: update_report(n, a); break;
     case CLIENT_REQUESTS:

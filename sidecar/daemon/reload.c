@@ -33,7 +33,7 @@
 static const char why_refused[] = "the checks of enable have refused it";
 static const char why_sandboxed[] = "it does not fit the sandbox: run galera-lease enable first";
 static const char why_syncing[] =
-    "the files still move with the lease: run galera-lease files off, and reload again";
+    "the files still move with the lease: run galera-lease files off --reason TEXT, and reload again";
 
 struct reload {
     struct node *node;

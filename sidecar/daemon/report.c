@@ -29,9 +29,9 @@ static const struct note_text {
     [LEASE_NOTE_REGRESSION] =
         {LOG_LEVEL_ERROR,
          "The database went back to an older epoch. The next start takes an epoch above all known ones",
-         "Find the restore or crash, then run galera-lease alarm ack --lease NAME --reason TEXT"},
+         "Find the restore or crash, then run galera-lease alarm ack --reason TEXT"},
     [LEASE_NOTE_NO_ROW] = {LOG_LEVEL_ERROR, "The row of this lease is gone. No member can lead",
-                           "Find the cause, then run galera-lease init --lease NAME"},
+                           "Find the cause, then run galera-lease init"},
     [LEASE_NOTE_UNSTOPPED] =
         {LOG_LEVEL_ERROR,
          "The stop is not confirmed. The guardian fences the controller before the lease is released",
@@ -189,6 +189,8 @@ void report_note(struct node *n, const struct lease_command *c)
     log_note(n, c);
     counters_count_note(&n->counters, c->note.note, c->note.role, event.alarm);
     format_reason(n, c, reason, sizeof reason);
+    if (c->note.note == LEASE_NOTE_ACQUIRED)
+        history_add_lost_leader(n, c->note.reason);
     history_add(n, &event);
     notifications_queue_note(n, c, &event);
     bool startup = c->note.note == LEASE_NOTE_STARTING || c->note.note == LEASE_NOTE_STARTED;

@@ -17,7 +17,8 @@ void warnings_check_config(const struct config *c)
                     c->address_network);
     if (c->experimental_pxc)
         log_warning("server", "Percona XtraDB Cluster is " DIALECT_PXC_LABEL,
-                    "Run galera-lease hold before each long schema change", "lease=%s", c->name);
+                    "Run galera-lease hold --for 1h --reason TEXT before each long schema change", "lease=%s",
+                    c->name);
     if (c->standalone)
         log_warning(
             "standalone",

@@ -109,6 +109,9 @@ bool dashboard_reply(struct dashboard_reader *d, const struct double_buffer *b, 
         unpack_table(&d->history, &d->data.history);
     if (awaits_history(d, v, now))
         return false;
+    if (double_buffer_read(b, BUFFER_HANDOVERS, &d->versions[BUFFER_HANDOVERS], &d->handovers,
+                           sizeof d->handovers))
+        unpack_table(&d->handovers, &d->data.handovers);
     double_buffer_read(b, BUFFER_EVENTS, &d->versions[BUFFER_EVENTS], &d->data.own_events,
                        sizeof d->data.own_events);
     json_auto_t *json = dashboard_json(&d->data, v, now);

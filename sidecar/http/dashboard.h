@@ -30,7 +30,7 @@ struct dashboard_events {
 };
 
 struct dashboard {
-    struct dashboard_table members, history;
+    struct dashboard_table members, history, handovers;
     struct sightings sightings;
     struct dashboard_events own_events;
 };
@@ -46,7 +46,7 @@ struct dashboard_packed_table {
 /* What the HTTP process has read from the double buffer. It begins as zero. */
 struct dashboard_reader {
     struct dashboard data; /* its tables point into the packed ones */
-    struct dashboard_packed_table members, history;
+    struct dashboard_packed_table members, history, handovers;
     uint64_t versions[BUFFER_PARTS];
     uint64_t history_requested_ns;
 };

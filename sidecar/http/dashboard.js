@@ -54,6 +54,12 @@ const clock = (at) => at.slice(11, 19);
 // Omits the date if it is today.
 const when = (at, now) => (at.slice(0, 10) === now.slice(0, 10) ? clock(at) : at.slice(0, 19)) + " UTC";
 
+// On a host with several leases, a command must name one.
+const BARE_COMMAND = new RegExp("galera-lease (alarm ack|files(?: (?:seed|push|off|diff|restore))?|init|" +
+  "enable|list|check|status|history|start|stop|unhold|switchover|forget|release|selftest|restart)" +
+  "\\b(?![^.,:;]*--lease)", "g");
+const withLease = (s, text) => text.replace(BARE_COMMAND, `$& --lease ${s.lease}`);
+
 // ---- the parts
 
 // The followers that could take over in the promised time.
@@ -112,11 +118,12 @@ const ALARMS = {
 function notices(s) {
   const warnings = s.warnings.filter((w) => w.code !== "alarms"); // they are listed below
   const list = warnings.map((w) => ["p", { class: w.level === "FAIL" ? "notice bad" : "notice warn" },
-    ["strong", {}, w.text], w.action ? ["span", { class: "action" }, `do: ${w.action}`] : null]);
+    ["strong", {}, w.text],
+    w.action ? ["span", { class: "action" }, withLease(s, `do: ${w.action}`)] : null]);
   for (const a of s.alarms) {
     const reason = a.reason === a.what || a.reason === "none" ? "" : `: ${a.reason}`;
     list.push(["p", { class: "notice bad" }, ["strong", {}, `Alarm: ${a.what}`],
-      ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${reason}. ${ALARMS[a.what] || ""}`]]);
+      ["span", {}, ` on ${a.member}, ${when(a.at, s.now)}${reason}. ${withLease(s, ALARMS[a.what] || "")}`]]);
   }
   if (s.history_read_s === null)
     list.push(["p", { class: "notice warn" }, ["strong", {}, "Open alarms are unknown."],
@@ -179,6 +186,21 @@ function reasonText(e) {
   return [reason, e.who && `asked by ${e.who}`].filter(Boolean).join(", ");
 }
 
+function handoverRow(s, h) {
+  const why = h.text.why + (h.text.asked_by && `; asked by ${h.text.asked_by}`);
+  return ["tr", { role: "row" }, cell("short", when(h.at, s.now).replace(" UTC", "")),
+    labelled("from", "short", h.from_member ?? ""), labelled("to", "short", h.to_member),
+    labelled("downtime", "short", h.from_member ? h.text.downtime : ""), cell("comment", why),
+    labelled("files", "comment", h.text.files)];
+}
+
+function showHandovers(s) {
+  patch($("handovers"), (s.handovers ?? []).map((h) => handoverRow(s, h)));
+  patch($("handovers-note"), [!s.handovers
+    ? withLease(s, "They could not be read. galera-lease history --handovers says why.")
+    : s.handovers.length ? "" : "The history has none."]);
+}
+
 function showEvents(s) {
   const rows = [];
   let day = s.now.slice(0, 10);
@@ -223,7 +245,7 @@ const syncText = (f) => f && f.state + (f.problem && `: ${f.problem}`) + (f.reme
 
 function showSidecar(s) {
   const t = s.status, rows = [];
-  const addRow = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, text]);
+  const addRow = (what, text) => text && rows.push(["dt", {}, what], ["dd", {}, withLease(s, text)]);
   if (t) {
     addRow("Role", roleText(s));
     addRow("Why it does not lead", t.why_not_leader);
@@ -267,6 +289,7 @@ function show(s) {
   showHeadline(kind, text, detail);
   patch($("notices"), list);
   showMembers(s);
+  showHandovers(s);
   showEvents(s);
   showSidecar(s);
 }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "report/handover.h"
 #include "report/member_status.h"
 #include "db/report/reason.h"
 #include "http/dashboard.h"
@@ -178,6 +179,20 @@ static json_t *alarms_json(const struct context *s)
     return list;
 }
 
+/* null: they have not been read. */
+static json_t *handovers_json(const struct context *s)
+{
+    const struct table *t = &s->dashboard->handovers.table;
+
+    if (t->columns != HANDOVER_COLUMNS)
+        return json_null();
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < t->rows; i++)
+        json_array_append_new(list, handover_json(t, i));
+    return list;
+}
+
 struct event {
     char at[FORMAT_TIME_SIZE];
     uint64_t number;
@@ -328,6 +343,7 @@ static json_t *dashboard_object(const struct context *s)
         json_object_set_new(root, "sync", view_json_sync(s->files, &s->view->row, s->stall.stale_ms));
     view_json_add_report(root, view_report(s->view, s->now), REPORT_FINDINGS_MAX);
     json_object_set_new(root, "alarms", alarms_json(s));
+    json_object_set_new(root, "handovers", handovers_json(s));
     json_object_set_new(root, "events", events_json(s));
     json_object_set_new(root, "role_explanation", json_string(role_explanation(s->view)));
     json_object_set_new(root, "status", json_pack("o?", view_json_for_request(s->view, s->now)));

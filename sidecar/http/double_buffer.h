@@ -20,6 +20,7 @@ enum double_buffer_part {
     BUFFER_MEMBERS, /* this and the rest: http/dashboard.h */
     BUFFER_SIGHTINGS,
     BUFFER_HISTORY,
+    BUFFER_HANDOVERS,
     BUFFER_EVENTS,
     BUFFER_PARTS
 };

@@ -48,10 +48,12 @@ static void check_pending(const struct lease_facts *f, const struct rows_member 
                    "its last reload did not apply the new value of %s", what);
         break;
     case PENDING_FILES_OFF:
-        report_add(report, REPORT_PENDING, name,
-                   REMEDY("on %s: galera-lease files off --lease %s && systemctl reload galera-lease@%s",
-                          name, f->lease, f->lease),
-                   "it keeps the old value of %s, because the files still move with the lease", what);
+        report_add(
+            report, REPORT_PENDING, name,
+            REMEDY(
+                "on %s: galera-lease files off --lease %s --reason TEXT && systemctl reload galera-lease@%s",
+                name, f->lease, f->lease),
+            "it keeps the old value of %s, because the files still move with the lease", what);
         break;
     case PENDING_SEED:
         report_add(report, REPORT_PENDING, name, enable,

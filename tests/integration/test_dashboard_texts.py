@@ -83,3 +83,15 @@ def test_takeover_is_announced_only_with_a_standby(state, can_take_over):
     members = [{"name": "m2", "state": "f", "can_take_over": can_take_over}]
     detail = "".join(call("verdict", LEADER_STATUS | {"state": state, "members": members})[2])
     assert ("another member may" in detail.lower()) == can_take_over
+
+
+@pytest.mark.parametrize(
+    "text, expected",
+    [
+        ("run galera-lease files seed there", "run galera-lease files seed --lease a there"),
+        ("galera-lease switchover --to m2 --lease a", "galera-lease switchover --to m2 --lease a"),
+        ("systemctl reload galera-lease@a", "systemctl reload galera-lease@a"),
+    ],
+)
+def test_advised_command_names_the_lease(text, expected):
+    assert call("withLease.bind(null, {lease: 'a'})", text) == expected

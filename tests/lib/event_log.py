@@ -76,7 +76,7 @@ def history_events(group):
         return []  # this test has its own server, and no earlier test has used the cluster
     rows = node.causal(
         "SELECT origin, member, what, reason FROM galera_lease.event WHERE lease = %s "
-        "AND origin IS NOT NULL ORDER BY origin, number",
+        "AND origin IS NOT NULL AND what <> 'last-seen' ORDER BY origin, number",  # about another member
         (group.lease,),
     )
     by_run = {}

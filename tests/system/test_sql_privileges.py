@@ -17,6 +17,7 @@ MATRIX = [
             "controllers",
             "leader",
             "history",
+            "handovers",
             "requests",
             "alarms",
             "lease",

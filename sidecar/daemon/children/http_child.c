@@ -91,6 +91,7 @@ static void read_history_if_due(struct node *n)
     if (n->exiting || now - n->http_child.history_read_ns < HISTORY_EVERY_NS)
         return;
     n->http_child.history_read_ns = now;
+    client_read_handovers(n->client);
     client_read_history(n->client); /* a read that is already running is enough */
 }
 

@@ -56,7 +56,7 @@ static void report_note_with_age(struct node *n, enum sync_note note, bool alarm
                                     .files_age_ms = files_age_ms};
 
     log_emit(alarm ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, event.what, note_texts[note],
-             alarm ? "See remedy. Then run galera-lease alarm ack" : NULL,
+             alarm ? "See remedy. Then run galera-lease alarm ack --reason TEXT" : NULL,
              "lease=%s member=%s epoch=%" PRIu64 " what=%s remedy=%s", n->config->name, n->config->member,
              event.epoch, LOG_QUOTE(text->reason), LOG_QUOTE(text->remedy));
     history_add(n, &event);

@@ -171,3 +171,6 @@ struct blocking_successor {
 /* @limit_ns as above. A member leads as soon as its promote hook has ended. */
 int blocking_read_successor(struct blocking *db, uint64_t request, uint64_t limit_ns,
                             struct blocking_successor *ret, struct blocking_error *ret_error);
+
+/* The procedures record @login beside the account, for the rest of this connection. */
+int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error);

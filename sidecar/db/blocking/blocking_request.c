@@ -8,6 +8,18 @@
 #include "util/cleanup.h"
 #include "util/utf8.h"
 
+int blocking_set_login(struct blocking *db, const char *login, struct blocking_error *ret_error)
+{
+    _cleanup_(table_freep) struct table *table = NULL;
+    struct strbuf s;
+    char sql[1024];
+
+    strbuf_init(&s, sql, sizeof sql);
+    strbuf_add(&s, "SELECT @galera_lease_login := ");
+    statement_add_quoted(&s, login, ROWS_TEXT_MAX);
+    return statement_end(&s) < 0 ? statement_end(&s) : blocking_query(db, false, sql, &table, ret_error);
+}
+
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error)
 {

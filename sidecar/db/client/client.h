@@ -74,6 +74,7 @@ enum client_kind {
     CLIENT_EVENT,
     CLIENT_PRUNE,
     CLIENT_HISTORY,
+    CLIENT_HANDOVERS,
     CLIENT_CRASH_LOOP,
     CLIENT_ALARMS,
     CLIENT_FAILBACK_FACTS,
@@ -215,6 +216,7 @@ int client_abandon_requests(struct client *client, const uint64_t *requests, siz
                             const char *outcome);
 int client_send_event(struct client *client, const struct statement_event *event);
 int client_prune_events(struct client *client, uint32_t days); /* deletes some older events; leaders only */
+int client_read_handovers(struct client *client);              /* for display: see db/sql/handover_sql.h */
 int client_read_history(struct client *client);                /* for display: see statement_read_history() */
 int client_read_crash_loop(struct client *client, struct crash_loop_window window);
 int client_read_alarms(struct client *client);         /* for open_alarms_decode() */

@@ -4,6 +4,7 @@
 
 #include "db/client/client_internal.h"
 #include "db/sql/failback.h"
+#include "db/sql/handover_sql.h"
 #include "db/sql/statement.h"
 #include "util/build_version.h"
 #include "util/clocks.h"
@@ -117,7 +118,8 @@ int client_send_event(struct client *client, const struct statement_event *event
     uint64_t shared_ms = shared_now_ms(client);
 
     stamped.clock_offset_ms = shared_ms == 0 ? 0 : (int64_t)shared_ms - (int64_t)clocks_wall_ms();
-    int r = statement_insert_event(sql, sizeof(sql), client->config.lease, client->config.member,
+    int r = statement_insert_event(sql, sizeof(sql), client->config.lease,
+                                   event->member ? event->member : client->config.member,
                                    &client->config.incarnation, &stamped);
     return r < 0 ? r : enqueue(client, CLIENT_EVENT, 0, false, sql);
 }
@@ -134,6 +136,17 @@ int client_read_history(struct client *client)
     char sql[WORKER_SQL_MAX];
     int r = statement_read_history(sql, sizeof(sql), client->config.lease);
     return r < 0 ? r : enqueue(client, CLIENT_HISTORY, 0, false, sql);
+}
+
+int client_read_handovers(struct client *client)
+{
+    char sql[WORKER_SQL_MAX];
+
+    if (!client->background.has_details) /* that table came with the view, in 0.4.0 */
+        return -ENOTSUP;
+    int r =
+        statement_format(sql, sizeof(sql), HANDOVERS_SQL, client->config.lease, "", STATEMENT_HANDOVERS_MAX);
+    return r < 0 ? r : enqueue(client, CLIENT_HANDOVERS, 0, false, sql);
 }
 
 int client_read_crash_loop(struct client *client, struct crash_loop_window window)

@@ -15,8 +15,9 @@
 #include "db/sql/dialect.h"
 #include "util/strbuf.h"
 
-#define STATEMENT_HISTORY_MAX 40
-#define STATEMENT_ALARMS_MAX  20
+#define STATEMENT_HANDOVERS_MAX 5
+#define STATEMENT_HISTORY_MAX   40
+#define STATEMENT_ALARMS_MAX    20
 
 struct statement_heartbeat {
     uint64_t heartbeat; /* +1 each time */
@@ -44,7 +45,8 @@ struct statement_event {
     uint64_t at_ms;          /* wall time of the event; after an outage it is written much later */
     int64_t clock_offset_ms; /* set by the client (db/sql/shared_time.h) */
     uint64_t epoch;
-    const char *what; /* short word: "acquired", "released", "fenced" ... */
+    const char *member; /* NULL: the event is about this member */
+    const char *what;   /* short word: "acquired", "released", "fenced" ... */
     const char *reason;
     bool alarm;            /* stays open until an operator acknowledges it */
     uint64_t files_age_ms; /* 0: none. Needs revision 13 */

@@ -20,9 +20,9 @@
 
 #define HISTORY_FROM_SQL " AND at >= '%s'"
 
-/* The second %s is empty, or HISTORY_FROM_SQL. */
+/* The second %s is empty, or HISTORY_FROM_SQL. A schema before 0.4.0 lacks the last column. */
 #define HISTORY_SQL                                                                                          \
-    "SELECT at, member, epoch, what, reason, who FROM (SELECT * FROM galera_lease.history WHERE lease = "    \
+    "SELECT * FROM (SELECT * FROM galera_lease.history WHERE lease = "                                       \
     "'%s' AND at >= UTC_TIMESTAMP(3) - INTERVAL %" PRIu64                                                    \
     " SECOND%s ORDER BY at DESC, number DESC LIMIT %d) AS newest ORDER BY at, number"
 

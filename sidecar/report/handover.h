@@ -1,0 +1,25 @@
+#pragma once
+/* A row of the view handovers in words, for `history --handovers` and the dashboard. Pure. */
+#include <jansson.h>
+
+#include "db/sql/handover_sql.h"
+#include "db/sql/rows.h"
+#include "db/sql/table.h"
+
+#define HANDOVER_TEXT_SIZE 2048
+
+/* All texts are sanitised. An estimate begins with "about". */
+struct handover_text {
+    char at[sizeof "2026-01-31 12:00:00"];
+    char from[LEASE_NAME_MAX + 1], to[LEASE_NAME_MAX + 1]; /* from is "-" for the first leader */
+    char downtime[48];
+    char why[HANDOVER_TEXT_SIZE];
+    char asked_by[HANDOVER_TEXT_SIZE]; /* empty: there was no request */
+    char files[HANDOVER_TEXT_SIZE];    /* empty: none were synced */
+};
+
+/* @table is an answer to HANDOVERS_SQL. */
+void handover_describe(const struct table *table, size_t row, struct handover_text *ret);
+
+/* The columns and the texts. Returns a new reference. */
+json_t *handover_json(const struct table *table, size_t row);
