@@ -72,7 +72,8 @@ groups:
       summary: "The database has lost commits: the epoch of {{ $labels.lease }} went back"
       action: >-
         Find the crash, the restore or the bootstrap from an old node, and what the controller has lost with
-        it: docs/troubleshooting.md, Alarms. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
+        it: docs/troubleshooting.md, Alarms. Then run
+        "galera-lease alarm ack --lease {{ $labels.lease }} --reason TEXT".
   - alert: GaleraLeaseAlarm
     expr: >-
       max by (lease, alarm) (galera_lease_open_alarms{alarm!="regression"})
@@ -85,7 +86,8 @@ groups:
       summary: "Alarm {{ $labels.alarm }} of {{ $labels.lease }}"
       action: >-
         Run "galera-lease history --lease {{ $labels.lease }}". galera-lease-sql(7), EVENTS AND ALARMS, says
-        what to do about {{ $labels.alarm }}. Then run "galera-lease alarm ack --lease {{ $labels.lease }}".
+        what to do about {{ $labels.alarm }}. Then run
+        "galera-lease alarm ack --lease {{ $labels.lease }} --reason TEXT".
   - alert: GaleraLeaseFenced
     expr: increase(galera_lease_guardian_fences_total[15m]) > 0
     labels: {severity: warning}

@@ -1,14 +1,18 @@
 #include "cli/all_leases.h"
 
+#include <libsmartcols/libsmartcols.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
+#include "cli/listing.h"
 #include "cli/service.h"
+#include "cli/terminal.h"
 #include "db/link/worker.h"
 #include "util/cleanup.h"
 #include "util/fsio.h"
+#include "util/macro.h"
 #include "util/utf8.h"
 
 #define SUFFIX ".conf"
@@ -40,6 +44,9 @@ static void start_run(const struct cli_verb *v, struct cli_options *o, const cha
     dup2(run->out_fd, STDOUT_FILENO);
     dup2(run->error_fd, STDERR_FILENO);
     snprintf(o->config_path, sizeof o->config_path, "%s", path);
+    if (o->json)
+        terminal_pass_stdout();
+    terminal_set_config(path);
     int code = v->run(o);
 
     session_warn_of_unreadable_files();
@@ -67,15 +74,6 @@ static int worse_code(const struct cli_verb *v, int a, int b)
     return a > b ? a : b;
 }
 
-static void copy_output(int fd, FILE *to)
-{
-    char buf[BUFSIZ];
-
-    fflush(NULL);
-    for (ssize_t size; (size = read(fd, buf, sizeof buf)) > 0;)
-        fwrite(buf, 1, (size_t)size, to);
-}
-
 /* A monitoring system shows only the first line. */
 static void print_summary(const struct run *runs, size_t count, int code)
 {
@@ -90,8 +88,8 @@ static void print_text(const struct cli_verb *v, const struct run *runs, size_t 
         print_summary(runs, count, code);
     for (size_t i = 0; i < count; i++) {
         printf("%sLease: %s\n", i > 0 ? "\n" : "", runs[i].lease);
-        copy_output(runs[i].out_fd, stdout);
-        copy_output(runs[i].error_fd, stderr);
+        terminal_copy(runs[i].out_fd, STDOUT_FILENO);
+        terminal_copy(runs[i].error_fd, STDERR_FILENO);
     }
 }
 
@@ -106,9 +104,70 @@ static int print_json(const struct run *runs, size_t count)
             one = json_pack("{s:s}", "lease", runs[i].lease);
         json_object_set_new(one, "exit", json_integer(runs[i].code));
         json_array_append_new(all, one);
-        copy_output(runs[i].error_fd, stderr);
+        terminal_copy(runs[i].error_fd, STDERR_FILENO);
     }
     return output_json(stdout, all);
+}
+
+/* ---- list on a terminal: one row for each lease, made from the JSON of the children ---- */
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key)) ?: "";
+}
+
+/* A stopped lease has no leader, but only a warning. */
+static const char *overview_level(const struct run *run, const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (strcmp(text_of(json_array_get(warnings, i), "level"), "FAIL") == 0)
+            return "FAIL";
+    if (run->code != CLI_OK && run->code != CLI_NO_LEADER)
+        return "FAIL";
+    return run->code == CLI_OK && json_array_size(warnings) == 0 ? "OK" : "WARN";
+}
+
+static bool add_overview_row(struct libscols_table *table, const struct run *run, const json_t *list)
+{
+    const json_t *warnings = json_object_get(list, "warnings");
+    const char *addresses = text_of(list, "floating_ip");
+    const char *leader = run->code == CLI_OK          ? text_of(list, "holder")
+                         : run->code == CLI_NO_LEADER ? "-"
+                                                      : "?";
+    char comment[1024];
+    const char *cells[] = {overview_level(run, warnings), run->lease, leader, comment};
+    struct libscols_line *line = scols_table_new_line(table, NULL);
+    bool ok = line != NULL;
+
+    snprintf(comment, sizeof comment, "%s%s%s", text_of(list, "controller"), addresses[0] ? " at " : "",
+             addresses);
+    for (size_t c = 0; ok && c < ARRAY_SIZE(cells); c++)
+        ok = scols_line_set_data(line, c, cells[c]) == 0;
+    return ok;
+}
+
+static int print_overview(const struct run *runs, size_t count)
+{
+    static const char *const titles[] = {"STATE", "LEASE", "LEADER", "SERVICE"};
+    struct libscols_table *table = listing_new_table(stdout);
+    const char *unwell = NULL;
+    bool ok = table != NULL;
+
+    for (size_t c = 0; ok && c < ARRAY_SIZE(titles); c++)
+        ok = scols_table_new_column(table, titles[c], 0, 0) != NULL;
+    for (const struct run *run = runs; ok && run < runs + count; run++) {
+        json_auto_t *list = json_loadfd(run->out_fd, 0, NULL);
+
+        ok = add_overview_row(table, run, list);
+        if (!unwell && strcmp(overview_level(run, json_object_get(list, "warnings")), "OK") != 0)
+            unwell = run->lease;
+        terminal_copy(run->error_fd, STDERR_FILENO);
+    }
+    ok = ok && scols_print_table(table) == 0;
+    scols_unref_table(table);
+    if (unwell)
+        printf("For the problems of a lease: galera-lease list --lease %s\n", unwell);
+    return ok ? CLI_OK : CLI_FAILED;
 }
 
 int all_leases_run(const struct cli_verb *v, struct cli_options *o)
@@ -126,6 +185,9 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
 
     if (!runs)
         return output_fail(failed, "out of memory");
+    bool overview = !is_check(v) && !o->json && !o->long_list && terminal_is_stdout();
+
+    o->json = o->json || overview;
     signal(SIGCHLD, SIG_DFL); /* with SIG_IGN the exit codes are lost */
     for (size_t i = 0; i < found.gl_pathc; i++)
         start_run(v, o, found.gl_pathv[i], &runs[i]);
@@ -133,6 +195,8 @@ int all_leases_run(const struct cli_verb *v, struct cli_options *o)
         await_run(v, &runs[i]);
         code = worse_code(v, code, runs[i].code);
     }
+    if (overview)
+        return print_overview(runs, found.gl_pathc) == CLI_OK ? code : failed;
     if (o->json)
         return print_json(runs, found.gl_pathc) == CLI_OK ? code : failed;
     print_text(v, runs, found.gl_pathc, code);

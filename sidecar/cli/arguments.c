@@ -46,7 +46,7 @@ enum store_kind {
     STORE_LEASE
 };
 
-/* In the order of the help. */
+/* In the order of the help, within each group. */
 static const struct flag {
     enum cli_flag id;
     const char *name, *argument;
@@ -63,6 +63,8 @@ static const struct flag {
     {FLAG_TIMEOUT, "timeout", "TIME", STORE_TIME, FIELD(timeout_ns), "give up after this long, like 10s",
      &timeout_range},
     {FLAG_JSON, "json", NULL, STORE_TRUE, FIELD(json), "print JSON, for programs"},
+    {FLAG_HANDOVERS, "handovers", NULL, STORE_TRUE, FIELD(handovers),
+     "only the changes of leader, with cause and downtime; the last 20 without --since"},
     {FLAG_SINCE, "since", "TIME", STORE_TIME, FIELD(since_ns), "how far back, like 12h (24h if not given)",
      &since_range},
     {FLAG_I_STOPPED_IT, "i-stopped-it", NULL, STORE_TRUE, FIELD(stopped_it),
@@ -124,7 +126,7 @@ static const struct flag {
      "this cluster replaces the one that the leases belong to; stop the old nodes first"},
     {FLAG_RESTORED, "restored", NULL, STORE_TRUE, FIELD(restored),
      "the database was restored: raise the epoch above all that can have been used since the backup"},
-    {FLAG_LONG, "long", NULL, STORE_TRUE, FIELD(long_list), "with the time since each member was seen"},
+    {FLAG_LONG, "long", NULL, STORE_TRUE, FIELD(long_list), "show all details"},
     {FLAG_WATCH, "watch", NULL, STORE_TRUE, FIELD(watch),
      "repeat until Ctrl-C; --timeout applies to each refresh"},
     {FLAG_INTERVAL, "interval", "TIME", STORE_TIME, FIELD(interval_ns),
@@ -148,26 +150,54 @@ static const struct flag {
     {FLAG_NO_WAIT, "no-wait", NULL, STORE_FALSE, FIELD(wait), "do not wait for the outcome"},
 };
 
-void arguments_print_help(const struct cli_verb *v)
+/* In the order of the help. The group without flags has all that no other group names. */
+static const struct {
+    const char *title;
+    uint64_t flags;
+} flag_groups[] = {
+    {"The controller", FLAG_UNIT | FLAG_COMMAND | FLAG_EXCLUDE_UNIT | FLAG_TRACK_UNIT | FLAG_EXTRA_HOOKS},
+    {"Its files and its address", FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_NEIGHBOUR},
+    {"Options", 0},
+    {"The database", FLAG_SOCKET | FLAG_USER | FLAG_PASSWORD_FILE | FLAG_ACCOUNT_HOST | FLAG_ENDPOINT |
+                         FLAG_TLS_CA | FLAG_NO_TLS | FLAG_TLS_FINGERPRINT | FLAG_CHANGE_PASSWORD},
+    {"At your own risk", FLAG_I_STOPPED_IT | FLAG_FORCE | FLAG_ACCEPT_RISK | FLAG_ACCEPT_CLUSTER |
+                             FLAG_EXPERIMENTAL_PXC | FLAG_NO_SELFTEST},
+    {"Common options", FLAG_CONFIG | FLAG_LEASE | FLAG_TIMEOUT | FLAG_JSON | FLAG_WAIT | FLAG_NO_WAIT},
+};
+
+static void print_flags(const struct cli_verb *v, const char *title, uint64_t wanted)
 {
     char synopsis[64];
 
-    printf("usage: galera-lease %s OPTION...%s%s\n\n%s\n\n", v->name,
+    if (wanted != 0)
+        printf("\n%s:\n", title);
+    for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++) {
+        if (!(wanted & f->id))
+            continue;
+        snprintf(synopsis, sizeof synopsis, "--%s %s", f->name, f->argument ? f->argument : "");
+        printf("  %-22s  %s", synopsis, f->id == FLAG_TIMEOUT && v->timeout_help ? v->timeout_help : f->help);
+        if (f->id == FLAG_TIMEOUT && !v->timeout_help)
+            printf(" (%us if not given%s)", v->timeout_s, v->stops_controller ? ", and stop_timeout" : "");
+        putchar('\n');
+    }
+}
+
+void arguments_print_help(const struct cli_verb *v)
+{
+    uint64_t ungrouped = v->flags;
+
+    printf("usage: galera-lease %s OPTION...%s%s\n\n%s\n", v->name,
            v->actions_help ? " [ACTION]"
            : v->argument   ? " "
                            : "",
            v->argument ? v->argument : "", v->help);
     if (v->actions_help)
-        printf("%s\n", v->actions_help);
-    for (const struct flag *f = flags; f < flags + ARRAY_SIZE(flags); f++) {
-        if (!(v->flags & f->id))
-            continue;
-        snprintf(synopsis, sizeof synopsis, "--%s %s", f->name, f->argument ? f->argument : "");
-        printf("  %-22s %s", synopsis, f->id == FLAG_TIMEOUT && v->timeout_help ? v->timeout_help : f->help);
-        if (f->id == FLAG_TIMEOUT && !v->timeout_help)
-            printf(" (%us if not given%s)", v->timeout_s, v->stops_controller ? ", and stop_timeout" : "");
-        putchar('\n');
-    }
+        printf("\nActions:\n%s", v->actions_help);
+    for (size_t i = 0; i < ARRAY_SIZE(flag_groups); i++)
+        ungrouped &= ~flag_groups[i].flags;
+    for (size_t i = 0; i < ARRAY_SIZE(flag_groups); i++)
+        print_flags(v, flag_groups[i].title,
+                    flag_groups[i].flags ? flag_groups[i].flags & v->flags : ungrouped);
 }
 
 /* @f NULL: the message names no flag. */

@@ -54,6 +54,7 @@ enum cli_flag {
     FLAG_TRACK_UNIT = 1ULL << 48,
     FLAG_NEIGHBOUR = 1ULL << 49,
     FLAG_RELOAD = 1ULL << 50,
+    FLAG_HANDOVERS = 1ULL << 51,
 };
 
 struct cli_verb {
@@ -68,6 +69,8 @@ struct cli_verb {
     bool stops_controller;       /* stops the controller: stop_timeout is added to timeout_s */
     const char *actions_help;    /* its arguments name an action; NULL: it has none */
     const char *timeout_help;    /* NULL: --timeout limits the whole verb */
+    const char *group;           /* the heading that begins with this verb in the help; mostly NULL */
+    const char *example;         /* of its arguments */
     enum action action;          /* for verb_request() */
 };
 

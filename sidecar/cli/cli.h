@@ -39,7 +39,7 @@ struct cli_options {
     uint64_t hold_ns;               /* 0: not given */
     uint64_t since_ns, interval_ns; /* 0: not given */
     bool json, print_sql, check_config, print_config, wait, long_list, stopped_it, scenario, run_check_hook,
-        watch;
+        watch, handovers;
     bool change_password, accept_cluster, restored, accept_risk, dry_run, no_tls, force, all, yes;
     bool experimental_pxc, no_selftest, reload; /* of enable */
     const char *dialect;                        /* of init --print-sql */
@@ -67,8 +67,17 @@ int verb_history(const struct cli_options *options);
 int verb_files(const struct cli_options *options);
 int verb_replay(const struct cli_options *options);
 
-/* Without --config and --lease: uses the configuration in /etc/galera-lease, if there is exactly one. */
-void session_find_config(struct cli_options *options);
+/* The configuration without --config and --lease: the only one in /etc/galera-lease. Otherwise empty. */
+const char *session_default_config(void);
+
+/* Does /etc/galera-lease have another configuration, or is that unknown? */
+bool session_has_other_config(const char *path);
+
+/* Says why there is no default configuration, and what to do. */
+const char *session_explain_no_config(void);
+
+/* False: --lease cannot name this file. */
+bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX]);
 
 /*
  * Loads the configuration and prints every error on stderr. Returns CLI_OK or CLI_USAGE.

@@ -6,7 +6,6 @@
 #include <libsmartcols/libsmartcols.h>
 #include <locale.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/output.h"
 #include "config/config.h"
@@ -86,7 +85,7 @@ static const struct {
     {" PORT", SCOLS_FL_RIGHT},
     {"EPOCH", SCOLS_FL_RIGHT},
     {"SEEN", SCOLS_FL_RIGHT},
-    {"COMMENT", SCOLS_FL_TRUNC},
+    {"COMMENT", 0},
 };
 
 static int add_line(struct libscols_table *t, const struct listing *l, const struct rows_member *m,
@@ -127,9 +126,8 @@ struct libscols_table *listing_new_table(FILE *f)
     /* The library counts widths as the locale says, and in "C" it prints \xc3\xbc for an u-umlaut. */
     setlocale(LC_CTYPE, "C.UTF-8");
     scols_table_set_stream(t, f);
-    /* Only a terminal has a width; a pipe gets everything. */
-    if (!isatty(fileno(f)))
-        scols_table_set_termforce(t, SCOLS_TERMFORCE_NEVER);
+    /* The library would cut cells, or break them inside a word. cli/terminal.h wraps the last column. */
+    scols_table_set_termforce(t, SCOLS_TERMFORCE_NEVER);
     return t;
 }
 
@@ -196,6 +194,43 @@ int listing_print_table(const struct listing *l, bool long_list, FILE *f)
     if (r == 0 && long_list && ranks_differ(l))
         print_ranks(l, f);
     return r;
+}
+
+/* As the last holder has published it, or else any member. NULL: not known. */
+static const char *find_setting(const struct listing *l, enum setting setting)
+{
+    const char *text = NULL;
+
+    for (const struct rows_member *m = l->members; m < l->members + l->count; m++)
+        if (m->detail.known && m->detail.settings[setting].known && (!text || m->held_last))
+            text = m->detail.settings[setting].text;
+    return text;
+}
+
+static void print_sidecar_versions(const struct listing *l, FILE *f)
+{
+    bool differ = false;
+
+    for (size_t i = 1; i < l->count; i++)
+        differ = differ || strcmp(l->members[i].sidecar, l->members[0].sidecar) != 0;
+    fprintf(f, "Sidecars:     %s", differ ? "" : l->count > 0 ? l->members[0].sidecar : "none");
+    for (size_t i = 0; differ && i < l->count; i++)
+        fprintf(f, "%s%s on %s", i > 0 ? ", " : "", l->members[i].sidecar, l->members[i].member.name);
+    fputc('\n', f);
+}
+
+void listing_print_heading(const struct listing *l, FILE *f)
+{
+    const char *controller = find_setting(l, SETTING_CONTROLLER),
+               *addresses = find_setting(l, SETTING_ADDRESSES);
+
+    fprintf(f, "Lease:        %s\n", l->lease);
+    if (controller)
+        fprintf(f, "Service:      %s\n", controller);
+    if (addresses && addresses[0])
+        fprintf(f, "Floating IP:  %s\n", addresses);
+    print_sidecar_versions(l, f);
+    fputc('\n', f);
 }
 
 #define NOTICE_COLUMNS 5
@@ -267,7 +302,7 @@ void listing_print_notices(const struct listing *l, bool long_list, FILE *f)
     if (l->alarms->rows > 0)
         fprintf(f,
                 "Each alarm is explained in man galera-lease-sql, under EVENTS AND ALARMS\n"
-                "After you have investigated: galera-lease alarm ack --lease %s --reason ...\n",
+                "After you have investigated: galera-lease alarm ack --lease %s --reason TEXT\n",
                 l->lease);
 }
 
@@ -347,6 +382,8 @@ int listing_print_json(const struct listing *l, FILE *f)
         crash_loop_json(l), "write_stall", view_json_write_stall(&l->freshness, l->row), "blocked_by_mark",
         report_has(l->report, REPORT_BLOCKED_BY_MARK));
 
+    json_object_set_new(root, "controller", json_pack("s?", find_setting(l, SETTING_CONTROLLER)));
+    json_object_set_new(root, "floating_ip", json_pack("s?", find_setting(l, SETTING_ADDRESSES)));
     json_object_set_new(root, "stopped", stopped_json(l));
     json_object_set_new(root, "retired", retired_json(l));
     if (facts->files && facts->files->mode != SYNC_MODE_UNKNOWN)

@@ -50,6 +50,9 @@ void listing_format_comment(const struct listing *listing, const struct rows_mem
 /* The epoch that the member acts under, or the highest epoch that it has seen. */
 uint64_t listing_member_epoch(const struct listing *listing, const struct rows_member *member);
 
+/* For a terminal: the lease, its controller and addresses, and the versions of the sidecars. */
+void listing_print_heading(const struct listing *listing, FILE *file);
+
 /* What the table does not show: the stored files, the findings of the report, and open alarms. */
 void listing_print_notices(const struct listing *listing, bool long_list, FILE *file);
 

@@ -82,12 +82,14 @@ static void progress_show(struct progress *p, const struct outcome_wait *w, cons
     fprintf(stderr, "\rstopping the controller on %s: %llu s of at most %llu s\033[K", member,
             (unsigned long long)((now - p->started_ns) / LEASE_NS_PER_S),
             (unsigned long long)(session_stop_time_ns(w->config) / LEASE_NS_PER_S));
+    fflush(stderr);
 }
 
 static void progress_clear(struct progress *p)
 {
     if (p->next_ns != 0)
         fputs("\r\033[K", stderr);
+    fflush(stderr);
     p->next_ns = 0;
 }
 

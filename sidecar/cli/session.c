@@ -3,26 +3,82 @@
 #include <errno.h>
 #include <glob.h>
 #include <mysqld_error.h>
+#include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/service.h"
 #include "db/link/remedy.h"
 #include "db/report/freshness.h"
 #include "db/blocking/report_read.h"
 #include "hook/hook.h"
+#include "util/cleanup.h"
+#include "util/format.h"
 #include "util/fsio.h"
+#include "util/macro.h"
+#include "util/parse.h"
+#include "util/strbuf.h"
 #include "util/unreadable.h"
+#include "util/utf8.h"
 
-void session_find_config(struct cli_options *o)
+const char *session_default_config(void)
 {
-    glob_t found = {0};
+    static char path[CONFIG_PATH_MAX];
+    _cleanup_(globfree) glob_t found = {0};
 
-    if (fsio_glob("/etc/galera-lease/", "*.conf", 0, &found) == 0 && found.gl_pathc == 1 &&
-        strlen(found.gl_pathv[0]) < sizeof o->config_path)
-        strcpy(o->config_path, found.gl_pathv[0]);
-    globfree(&found);
+    if (fsio_glob(SERVICE_CONFIG_DIR, "*.conf", 0, &found) != 0 || found.gl_pathc != 1 ||
+        strlen(found.gl_pathv[0]) >= sizeof path)
+        return "";
+    return strcpy(path, found.gl_pathv[0]);
+}
+
+/* Like glob(), but a missing directory is an empty one. */
+static int find_configs(glob_t *ret)
+{
+    int r = glob(SERVICE_CONFIG_DIR "*.conf", GLOB_ERR, NULL, ret);
+
+    return r == GLOB_ABORTED && errno == ENOENT ? GLOB_NOMATCH : r;
+}
+
+bool session_has_other_config(const char *path)
+{
+    _cleanup_(globfree) glob_t found = {0};
+    int r = find_configs(&found);
+
+    return r == 0 ? found.gl_pathc > 1 || strcmp(found.gl_pathv[0], path) != 0 : r != GLOB_NOMATCH;
+}
+
+bool session_lease_of_config(const char *path, char ret[CONFIG_PATH_MAX])
+{
+    const char *suffix = strrchr(path, '.');
+
+    if (!starts_with(path, SERVICE_CONFIG_DIR) || !suffix || strcmp(suffix, ".conf") != 0)
+        return false;
+    path += strlen(SERVICE_CONFIG_DIR);
+    snprintf(ret, CONFIG_PATH_MAX, "%.*s", (int)(suffix - path), path);
+    return parse_name_valid(ret);
+}
+
+const char *session_explain_no_config(void)
+{
+    static char text[1024];
+    _cleanup_(globfree) glob_t found = {0};
+    char names[768] = "", name[CONFIG_PATH_MAX];
+    int r = find_configs(&found);
+
+    if (r == GLOB_NOMATCH)
+        return "no lease is set up in " SERVICE_CONFIG_DIR
+               "\n      do: give --config FILE, or see how to set one up: galera-lease enable --help";
+    for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
+        if (session_lease_of_config(found.gl_pathv[i], name))
+            strbuf_append_item(names, sizeof names, name);
+    return format_text(text, sizeof text, "which lease? give --config FILE or --lease NAME. %s%s",
+                       r == 0 ? "This host has: " : SERVICE_CONFIG_DIR " cannot be read", names);
 }
 
 int session_load_config_with_errors(const struct cli_options *o, bool verify_hooks, struct config *ret,
@@ -30,7 +86,7 @@ int session_load_config_with_errors(const struct cli_options *o, bool verify_hoo
 {
     if (o->config_path[0] == '\0') {
         errors->timing_invalid = true;
-        return output_fail(CLI_USAGE, "which lease? give --config FILE or --lease NAME");
+        return output_fail(CLI_USAGE, "%s", session_explain_no_config());
     }
     int r = config_load(o->config_path, verify_hooks ? hook_verify : NULL, ret, errors);
 
@@ -121,9 +177,35 @@ static int open_database(const struct cli_options *o, const struct config *c, bo
     return CLI_UNREACHABLE;
 }
 
+/* The person behind sudo or su. */
+static const char *login_name(void)
+{
+    const char *name = getenv("SUDO_USER") ?: getlogin();
+
+    if (name && name[0])
+        return name;
+    const struct passwd *user = getpwuid(getuid());
+
+    return user ? user->pw_name : "unknown";
+}
+
 int session_open(const struct cli_options *o, const struct config *c, bool writes, struct blocking **ret)
 {
-    return open_database(o, c, writes, NULL, ret);
+    struct blocking_error error = {0};
+    struct utsname host = {0};
+    char login[ROWS_TEXT_MAX + 1];
+    int r = open_database(o, c, writes, NULL, ret);
+
+    if (r != CLI_OK || !writes)
+        return r;
+    uname(&host);
+    snprintf(login, sizeof login, "%.128s@%s", login_name(), host.nodename);
+    utf8_sanitise(login);
+    r = blocking_set_login(*ret, login, &error);
+    if (r == BLOCKING_OK)
+        return CLI_OK;
+    *ret = blocking_close(*ret);
+    return session_report_connect_error(r, &error);
 }
 
 /* Moves the used endpoint to the end. If it is silent, trying it first would waste time again. */

@@ -12,6 +12,7 @@
 #include "cli/hook_conf.h"
 #include "cli/sandbox.h"
 #include "cli/service.h"
+#include "cli/terminal.h"
 #include "doctor/check.h"
 #include "doctor/collect.h"
 #include "doctor/local_status.h"
@@ -35,17 +36,30 @@ static int exit_code(const struct findings *f, bool unreadable_password)
 /* ---- output ---- */
 
 /* Programs may compare the JSON's summary, so it keeps its first wording. */
-static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
+static void format_counts(const struct findings *f, bool json, char *buf, size_t size)
 {
-    const struct finding *worst = findings_first_worst(f);
-
     snprintf(buf, size, "%zu failed, %zu warning(s), %zu %s, %zu %s", f->level_counts[FINDING_FAIL],
              f->level_counts[FINDING_WARN] + f->level_counts[FINDING_WARN_EXIT_0],
              f->level_counts[FINDING_OK] + f->level_counts[FINDING_NOTE], json ? "well" : "passed",
              f->level_counts[FINDING_SKIP], json ? "not looked at" : "skipped");
+}
+
+static void format_summary(const struct findings *f, bool json, char *buf, size_t size)
+{
+    const struct finding *worst = findings_first_worst(f);
+
+    format_counts(f, json, buf, size);
     if (worst)
         strbuf_append_or_cut(buf, size, ": %s%s%s: %s", worst->topic, worst->where[0] ? " " : "",
                              worst->where, worst->text);
+}
+
+static void print_finding(const struct finding *finding)
+{
+    printf("%-4s  %s%s%s: %s\n", finding_level_name(finding->level), finding->topic,
+           finding->where[0] ? " " : "", finding->where, finding->text);
+    if (finding->remedy[0])
+        printf("      do: %s\n", finding->remedy);
 }
 
 static void print_text(const char *lease, const struct findings *f, int code)
@@ -57,14 +71,48 @@ static void print_text(const char *lease, const struct findings *f, int code)
     for (char *bar = text; (bar = strchr(bar, '|'));)
         *bar = '/';
     printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, text);
-    for (size_t i = 0; i < f->count; i++) {
-        const struct finding *finding = &f->list[i];
+    for (size_t i = 0; i < f->count; i++)
+        print_finding(&f->list[i]);
+}
 
-        printf("%-4s  %s%s%s: %s\n", finding_level_name(finding->level), finding->topic,
-               finding->where[0] ? " " : "", finding->where, finding->text);
-        if (finding->remedy[0])
-            printf("      do: %s\n", finding->remedy);
-    }
+/* Is this the first finding of a topic that has only passed? */
+static bool begins_passed_topic(const struct findings *f, size_t index)
+{
+    for (size_t i = 0; i < f->count; i++)
+        if (strcmp(f->list[i].topic, f->list[index].topic) == 0 &&
+            (i < index || f->list[i].level != FINDING_OK))
+            return false;
+    return true;
+}
+
+static void print_passed_topics(const struct findings *f)
+{
+    char topics[FINDINGS_TEXT_MAX] = "";
+
+    for (size_t i = 0; i < f->count; i++)
+        if (begins_passed_topic(f, i))
+            strbuf_append_item(topics, sizeof topics, f->list[i].topic);
+    if (topics[0])
+        printf("OK    %s\n", topics);
+    if (f->level_counts[FINDING_OK] > 0)
+        printf("To see all that passed: galera-lease check --long\n");
+}
+
+/* The worst findings come first. */
+static void print_for_terminal(const char *lease, const struct findings *f, int code, bool with_passed)
+{
+    char counts[128];
+
+    format_counts(f, false, counts, sizeof counts);
+    printf("LEASE %s - %s: %s\n", check_exit_name(code), lease, counts);
+    for (int level = FINDING_FAIL; level >= (with_passed ? FINDING_OK : FINDING_SKIP); level--)
+        for (size_t i = 0; i < f->count; i++)
+            if ((int)f->list[i].level == level)
+                print_finding(&f->list[i]);
+    if (!with_passed)
+        print_passed_topics(f);
+    if (f->count == FINDINGS_MAX)
+        printf("Only the worst %d findings were kept\n", FINDINGS_MAX);
 }
 
 /* Programs know only four levels. A note is the one "OK" that has a remedy. */
@@ -94,7 +142,9 @@ static int print_result(const struct cli_options *o, const char *lease, const st
 {
     int code = exit_code(f, unreadable_password);
 
-    if (!o->json)
+    if (!o->json && terminal_is_stdout())
+        print_for_terminal(lease, f, code, o->long_list);
+    else if (!o->json)
         print_text(lease, f, code);
     else if (print_json(lease, f, code) != CLI_OK)
         return CHECK_UNKNOWN;
@@ -215,9 +265,9 @@ int verb_check(const struct cli_options *o)
     static char password[ENDPOINT_PASSWORD_MAX + 1];
 
     if (o->config_path[0] == '\0' || access(o->config_path, R_OK) < 0)
-        return output_verb_fail(
-            CHECK_UNKNOWN, "check", "%s%s%s", o->config_path, o->config_path[0] ? ": " : "",
-            o->config_path[0] ? strerror(errno) : "which lease? give --config FILE or --lease NAME");
+        return output_verb_fail(CHECK_UNKNOWN, "check", "%s%s%s", o->config_path,
+                                o->config_path[0] ? ": " : "",
+                                o->config_path[0] ? strerror(errno) : session_explain_no_config());
     if (!read_config(o, &config, &f))
         return print_result(o, config.name[0] ? config.name : o->config_path, &f, false);
     bool unreadable_password = config.password_file[0] && geteuid() != 0 &&

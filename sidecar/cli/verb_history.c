@@ -3,13 +3,17 @@
 #include <jansson.h>
 #include <libsmartcols/libsmartcols.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/cli.h"
+#include "cli/handovers.h"
 #include "cli/lease_rows.h"
+#include "cli/terminal.h"
 #include "db/report/reason.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/clocks.h"
+#include "util/macro.h"
 #include "util/strbuf.h"
 #include "util/utf8.h"
 
@@ -17,17 +21,17 @@
 #define CELL_MAX         (4 * ROWS_TEXT_MAX + 1) /* a character has up to four bytes */
 #define SHOWN_ROWS_MAX   500                     /* the newest rows; fits easily in one answer */
 
-enum { AT, MEMBER, EPOCH, WHAT, REASON, WHO, COLUMNS };
+/* The columns of the view. */
+enum { AT, LEASE, EPOCH, MEMBER, WHAT, REASON, WHO, NUMBER, LOGIN };
 
 static const struct {
+    size_t index;
     const char *title, *key;
     int flags;
-} columns[COLUMNS] = {{"AT", "at", 0},
-                      {"MEMBER", "member", 0},
-                      {"EPOCH", "epoch", SCOLS_FL_RIGHT},
-                      {"WHAT", "what", 0},
-                      {"REASON", "reason", SCOLS_FL_TRUNC},
-                      {"WHO", "who", 0}};
+} columns[] = {
+    {AT, "AT", "at", 0},       {MEMBER, "MEMBER", "member", 0}, {EPOCH, "EPOCH", "epoch", SCOLS_FL_RIGHT},
+    {WHAT, "WHAT", "what", 0}, {REASON, "REASON", "reason", 0}, {WHO, "WHO", "who", 0},
+};
 
 /* Reads one extra row, to learn whether older events exist. */
 static int read_history(struct blocking *db, const char *lease, uint64_t since_ns, struct table **ret)
@@ -52,6 +56,8 @@ static const char *copy_cell(const struct table *t, size_t row, size_t column, c
     return buf;
 }
 
+#define CELL(t, row, column) copy_cell(t, row, column, (char[CELL_MAX]){""}, CELL_MAX)
+
 static const char *explain_row(const struct table *t, size_t row)
 {
     return reason_explain_row(table_text(t, row, REASON), table_text(t, row, WHO));
@@ -68,15 +74,15 @@ static int print_table(const struct table *t)
     char text[CELL_MAX];
     int r = out ? 0 : -1;
 
-    for (size_t c = 0; r == 0 && c < COLUMNS; c++)
+    for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++)
         r = scols_table_new_column(out, columns[c].title, 0, columns[c].flags) ? 0 : -1;
     for (size_t i = first_shown_row(t); r == 0 && i < t->rows; i++) {
         struct libscols_line *line = scols_table_new_line(out, NULL);
 
         r = line ? 0 : -1;
-        for (size_t c = 0; r == 0 && c < COLUMNS; c++) {
-            copy_cell(t, i, c, text, sizeof text);
-            if (c == REASON && explain_row(t, i)[0])
+        for (size_t c = 0; r == 0 && c < ARRAY_SIZE(columns); c++) {
+            copy_cell(t, i, columns[c].index, text, sizeof text);
+            if (columns[c].index == REASON && explain_row(t, i)[0])
                 strbuf_append_or_cut(text, sizeof text, " (%s)", explain_row(t, i));
             r = scols_line_set_data(line, c, text);
         }
@@ -87,6 +93,71 @@ static int print_table(const struct table *t)
     return r;
 }
 
+/* ---- on a terminal ---- */
+
+static bool cell_is(const struct table *t, size_t row, size_t column, const char *text)
+{
+    return strcmp(table_text(t, row, column), text) == 0;
+}
+
+static bool is_launch(const struct table *t, size_t row)
+{
+    return cell_is(t, row, WHAT, "stopped") && cell_is(t, row, REASON, "start");
+}
+
+/* The steps of one start or stop share a line, if they are in the same second. */
+static bool continues_line(const struct table *t, size_t row)
+{
+    static const size_t shared[] = {MEMBER, EPOCH, REASON, WHO, LOGIN};
+
+    if (row >= t->rows || is_launch(t, row))
+        return false;
+    for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
+        if (!cell_is(t, row, shared[i], table_text(t, row - 1, shared[i])))
+            return false;
+    return strncmp(table_text(t, row, AT), table_text(t, row - 1, AT), strlen("2026-01-31 12:00:00")) == 0;
+}
+
+static void print_reason(const struct table *t, size_t row)
+{
+    const char *reason = CELL(t, row, REASON), *who = CELL(t, row, WHO), *login = CELL(t, row, LOGIN);
+
+    if (is_launch(t, row))
+        return;
+    if (reason[0] && strcmp(reason, "none") != 0)
+        printf(": %s", reason);
+    if (explain_row(t, row)[0] && !strchr(reason, ' '))
+        printf(" (%s)", explain_row(t, row));
+    if ((who[0] || login[0]) && !starts_with(table_text(t, row, WHAT), "answered"))
+        printf(" (by %s%s%s)", login, login[0] && who[0] ? " as " : "", who);
+}
+
+/* Six columns leave no room for the reason. So the date is a heading, and the last three make one text. */
+static void print_for_terminal(const struct table *t)
+{
+    char day[sizeof "2026-01-31"] = "";
+    size_t width = strlen("MEMBER");
+
+    for (size_t i = first_shown_row(t); i < t->rows; i++)
+        width = max_u64(width, strlen(table_text(t, i, MEMBER)));
+    printf("AT (UTC)  %-*s  EPOCH  WHAT\n", (int)width, "MEMBER");
+    for (size_t i = first_shown_row(t); i < t->rows; i++) {
+        const char *at = CELL(t, i, AT);
+
+        if (!day[0] || !starts_with(at, day))
+            printf("%s\n", copy_cell(t, i, AT, day, sizeof day));
+        printf("%.8s  %-*s  %5s  %s", at + sizeof day, (int)width, CELL(t, i, MEMBER), CELL(t, i, EPOCH),
+               is_launch(t, i) ? "its sidecar started" : CELL(t, i, WHAT));
+        for (; continues_line(t, i + 1); i++)
+            printf(", %s", CELL(t, i + 1, WHAT));
+        print_reason(t, i);
+        putchar('\n');
+    }
+    printf("\nFor the changes of leader: galera-lease history --handovers\n");
+}
+
+/* ---- JSON, and the verb ---- */
+
 static int print_json(const struct table *t)
 {
     json_t *list = json_array();
@@ -95,14 +166,16 @@ static int print_json(const struct table *t)
     for (size_t i = first_shown_row(t); i < t->rows; i++) {
         json_t *event = json_object();
 
-        for (size_t c = 0; c < COLUMNS; c++) {
+        for (size_t c = 0; c < ARRAY_SIZE(columns); c++) {
             uint64_t epoch = 0;
-            bool is_number = c == EPOCH && table_u64(t, i, c, &epoch);
+            bool is_number = columns[c].index == EPOCH && table_u64(t, i, columns[c].index, &epoch);
 
             json_object_set_new(event, columns[c].key,
-                                is_number ? json_integer((json_int_t)epoch)
-                                          : json_string(copy_cell(t, i, c, text, sizeof text)));
+                                is_number
+                                    ? json_integer((json_int_t)epoch)
+                                    : json_string(copy_cell(t, i, columns[c].index, text, sizeof text)));
         }
+        json_object_set_new(event, "login", json_string(CELL(t, i, LOGIN)));
         json_object_set_new(event, "explanation", json_string(explain_row(t, i)));
         json_array_append_new(list, event);
     }
@@ -110,7 +183,7 @@ static int print_json(const struct table *t)
 }
 
 /* Prefers a node that has applied all earlier commits, but does not wait for the end of a stall. */
-static int read_current_snapshot(const struct cli_options *o, const struct config *c, struct lease_rows *s)
+static int read_current_rows(const struct cli_options *o, const struct config *c, struct lease_rows *s)
 {
     uint64_t end_ns = clocks_boot_ns() + o->timeout_ns;
     struct cli_options options = *o;
@@ -132,29 +205,40 @@ static int read_current_snapshot(const struct cli_options *o, const struct confi
     return lease_rows_read(&options, c, s);
 }
 
-int verb_history(const struct cli_options *o)
+static int print_events(const struct cli_options *o, struct blocking *db, const char *lease)
 {
-    static struct config config;
-    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
-    _cleanup_(table_freep) struct table *table = NULL;
-    char text[FRESHNESS_TEXT_SIZE];
-    int r = session_load_config(o, false, &config);
+    _cleanup_(table_freep) struct table *t = NULL;
+    int r = read_history(db, lease, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &t);
 
-    if (r == CLI_OK)
-        r = read_current_snapshot(o, &config, &rows);
-    if (r == CLI_OK)
-        r = read_history(rows.db, config.name, o->since_ns ? o->since_ns : SINCE_DEFAULT_NS, &table);
-    if (r != CLI_OK || !table)
+    if (r != CLI_OK || !t)
         return r != CLI_OK ? r : CLI_FAILED;
-    if ((o->json ? print_json(table) : print_table(table)) != 0)
+    if (!o->json && terminal_is_stdout())
+        print_for_terminal(t);
+    else if ((o->json ? print_json(t) : print_table(t)) != 0)
         return CLI_FAILED;
     fflush(stdout);
-    if (rows.freshness.stale_ms > 0)
-        output_error("%s. Newer events appear when writes arrive again",
-                     freshness_describe(&rows.freshness, &rows.row, text, sizeof text));
-    if (first_shown_row(table) > 0)
+    if (first_shown_row(t) > 0)
         output_error("these are the newest %d; give a shorter --since, or ask for older ones in SQL: "
                      "galera-lease-sql(7)",
                      SHOWN_ROWS_MAX);
     return CLI_OK;
+}
+
+int verb_history(const struct cli_options *o)
+{
+    static struct config config;
+    _cleanup_(lease_rows_deinit) struct lease_rows rows = {0};
+    char text[FRESHNESS_TEXT_SIZE];
+    int r = session_load_config(o, false, &config);
+
+    if (!terminal_is_stdout())
+        terminal_pass_stdout(); /* a reason may have a command, and a column follows it */
+    if (r == CLI_OK)
+        r = read_current_rows(o, &config, &rows);
+    if (r == CLI_OK)
+        r = o->handovers ? handovers_print(o, rows.db, config.name) : print_events(o, rows.db, config.name);
+    if (r == CLI_OK && rows.freshness.stale_ms > 0)
+        output_error("%s. Newer events appear when writes arrive again",
+                     freshness_describe(&rows.freshness, &rows.row, text, sizeof text));
+    return r;
 }

@@ -2,10 +2,10 @@
 #include <poll.h>
 #include <stdio.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "cli/cli.h"
 #include "cli/lease_rows.h"
+#include "cli/terminal.h"
 #include "db/sql/verb_sql.h"
 #include "util/cleanup.h"
 #include "util/format.h"
@@ -34,6 +34,8 @@ static int print_list(const struct cli_options *o, const struct config *config)
     listing.facts = &report.facts;
     listing.report = &report.report;
     listing.alarms = alarms;
+    if (!o->json && terminal_is_stdout())
+        listing_print_heading(&listing, stdout);
     r = o->json ? listing_print_json(&listing, stdout) : listing_print_table(&listing, o->long_list, stdout);
     if (r == 0 && !o->json)
         listing_print_notices(&listing, o->long_list, stdout);
@@ -46,7 +48,7 @@ static void print_header(const struct config *config)
     char text[FORMAT_TIME_SIZE];
 
     format_utc(time(NULL), "%F %T", text);
-    printf("%s%s at %s (UTC)\n", isatty(STDOUT_FILENO) ? "\033[H\033[J" : "", config->name, text);
+    printf("%s%s at %s (UTC)\n", terminal_is_stdout() ? "\033[H\033[J" : "", config->name, text);
     fflush(stdout);
 }
 
@@ -59,7 +61,7 @@ static int watch_list(const struct cli_options *o, const struct config *config)
         if (!o->json)
             print_header(config);
         print_list(o, config);
-        if (!o->json && !isatty(STDOUT_FILENO))
+        if (!o->json && !terminal_is_stdout())
             putchar('\n');
         if (fflush(stdout) != 0)
             return CLI_FAILED;

@@ -4,9 +4,11 @@
 
 #include "cli/all_leases.h"
 #include "cli/arguments.h"
+#include "cli/terminal.h"
 #include "core/lease.h"
 #include "selftest/selftest.h"
 #include "util/build_version.h"
+#include "util/format.h"
 #include "util/macro.h"
 #include "util/unreadable.h"
 
@@ -26,18 +28,31 @@ static int verb_version(const struct cli_options *o)
 }
 
 static const struct cli_verb verbs[] = {
-    {"list", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_WATCH | FLAG_INTERVAL, 10, verb_list,
-     "the members of the lease, and who leads"},
-    {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead"},
-    {"check", QUERY_FLAGS | FLAG_ALL | FLAG_HOOKS, 10, verb_check,
-     "find current and future problems, and show how to fix them",
-     .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
-     .usage_exit_code = CHECK_UNKNOWN},
+    {"enable",
+     CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
+         FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
+         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_EXPERIMENTAL_PXC |
+         FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR | FLAG_RELOAD | FLAG_JSON,
+     30, verb_enable, "put a service under the lease, or add this host to it", .group = "Set up",
+     .example = "--unit app --sync /var/lib/app --floating-ip 10.0.0.100/24"},
+    {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
+     "undo enable: the controller moves to another member", .example = "--dry-run"},
+    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL | FLAG_DIALECT, 60, verb_init,
+     "create schema, lease row and account; safe to repeat", .example = "--print-sql"},
     {"selftest", QUERY_FLAGS, SELFTEST_LIMIT_S, verb_selftest,
      "prove on scratch rows that this cluster behaves as leases need",
-     .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive"},
-    {"history", QUERY_FLAGS | FLAG_SINCE, 10, verb_history,
-     "what happened to the lease, who asked for it and why"},
+     .exit_codes_help = "0 passed, 1 failed, 2 usage or configuration, 3 inconclusive",
+     .example = "--timeout 5m"},
+    {"list", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_WATCH | FLAG_INTERVAL, 10, verb_list,
+     "the members of the lease, and who leads", .group = "See what happens", .example = "--watch"},
+    {"check", QUERY_FLAGS | FLAG_ALL | FLAG_LONG | FLAG_HOOKS, 10, verb_check,
+     "find current and future problems, and show how to fix them",
+     .exit_codes_help = "0 no problems, 1 warnings, 2 failures, 3 the check could not run",
+     .usage_exit_code = CHECK_UNKNOWN, .example = "--all"},
+    {"history", QUERY_FLAGS | FLAG_SINCE | FLAG_HANDOVERS, 10, verb_history,
+     "what happened to the lease, who asked for it and why", .example = "--handovers"},
+    {"status", QUERY_FLAGS, 10, verb_status, "this host's sidecar: role, time left, why it does not lead",
+     .example = "--json"},
     {"files", QUERY_FLAGS | FLAG_REASON | FLAG_PATH, 30, verb_files,
      "show, compare and restore the files that move with the lease",
      .actions_help = "  show                   the snapshots, and what is not stored (the default)\n"
@@ -49,48 +64,48 @@ static const struct cli_verb verbs[] = {
                      "  restore N              restart the controller with the files of snapshot N\n"
                      "  restore N --path PATH  the same for that path only; the other files stay\n"
                      "  seed                   store this host's files, whatever is stored\n"
-                     "  off                    each member leads with its own files; needs --reason\n"},
-    {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_FORCE, 30, verb_request,
-     "ask the leader to stop its controller and let another lead", .stops_controller = true,
-     .action = ACTION_STEP_DOWN},
+                     "  off                    each member leads with its own files; needs --reason\n",
+     .example = "restore 12 --path /etc/app/app.conf"},
     {"switchover", QUERY_FLAGS | WAIT_FLAGS | FLAG_TO | FLAG_REASON | FLAG_FORCE, 30, verb_request,
      "ask the leader to hand the lease to the member named by --to", .stops_controller = true,
-     .action = ACTION_SWITCHOVER},
+     .action = ACTION_SWITCHOVER, .group = "Move, restart or stop the controller",
+     .example = "--to node2 --reason 'new kernel'"},
+    {"step-down", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON | FLAG_FORCE, 30, verb_request,
+     "ask the leader to stop its controller and let another lead", .stops_controller = true,
+     .action = ACTION_STEP_DOWN, .example = "--reason 'new kernel'"},
     {"drill", QUERY_FLAGS | FLAG_YES, 0, verb_drill,
      "prove the standbys: move the controller to each one, and back",
      .timeout_help = "for each start (the configured limits if not given)",
      .exit_codes_help = "0 all hosts passed, 1 a host failed, or refused or interrupted,\n"
-                        "      2 usage or configuration, 3 no leader, 4 no database, 5 no answer in time"},
+                        "      2 usage or configuration, 3 no leader, 4 no database, 5 no answer in time",
+     .example = "--yes"},
     {"restart", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_request,
      "ask the leader to restart its controller on the same host", .stops_controller = true,
-     .action = ACTION_RESTART},
+     .action = ACTION_RESTART, .example = "--reason 'new certificate'"},
     {"stop", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 30, verb_stop,
-     "stop the controller, and keep it stopped on all hosts", .stops_controller = true},
-    {"start", QUERY_FLAGS | WAIT_FLAGS, 30, verb_start, "end a stop: a member starts the controller again"},
+     "stop the controller, and keep it stopped on all hosts", .stops_controller = true,
+     .example = "--reason 'data migration'"},
+    {"start", QUERY_FLAGS | WAIT_FLAGS, 30, verb_start, "end a stop: a member starts the controller again",
+     .example = "--timeout 5m"},
     {"hold", QUERY_FLAGS | WAIT_FLAGS | FLAG_FOR | FLAG_REASON, 10, verb_request,
-     "extend the lease, so that the database may be down for a time", .action = ACTION_HOLD},
-    {"unhold", QUERY_FLAGS | WAIT_FLAGS, 10, verb_request, "end a hold early", .action = ACTION_UNHOLD},
+     "extend the lease, so that the database may be down for a time", .action = ACTION_HOLD,
+     .group = "Maintain and repair", .example = "--for 30m --reason 'database upgrade'"},
+    {"unhold", QUERY_FLAGS | WAIT_FLAGS, 10, verb_request, "end a hold early", .action = ACTION_UNHOLD,
+     .example = "--no-wait"},
     {"alarm ack", QUERY_FLAGS | WAIT_FLAGS | FLAG_REASON, 10, verb_request,
-     "acknowledge the open alarms of the lease", .action = ACTION_ACK},
+     "acknowledge the open alarms of the lease", .action = ACTION_ACK,
+     .example = "--reason 'the files are copied back'"},
     {"release", QUERY_FLAGS | WAIT_FLAGS | FLAG_I_STOPPED_IT | FLAG_REASON, 10, verb_request,
-     "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE},
+     "free the lease of a controller that you stopped yourself", .action = ACTION_RELEASE,
+     .example = "--i-stopped-it --reason 'node1 is off'"},
     {"forget", QUERY_FLAGS | FLAG_MEMBER | FLAG_REASON, 40, verb_forget,
-     "remove a member that will not come back from the list"},
-    {"init", QUERY_FLAGS | INIT_FLAGS | FLAG_RESTORED | FLAG_PRINT_SQL | FLAG_DIALECT, 60, verb_init,
-     "create schema, lease row and account; safe to repeat"},
-    {"enable",
-     CONFIG_FLAGS | INIT_FLAGS | FLAG_UNIT | FLAG_EXCLUDE_UNIT | FLAG_ACCEPT_RISK | FLAG_COMMAND |
-         FLAG_TIMEOUT | FLAG_ENDPOINT | FLAG_TLS_CA | FLAG_NO_TLS | FLAG_I_STOPPED_IT | FLAG_DRY_RUN |
-         FLAG_SYNC | FLAG_SYNC_EXCLUDE | FLAG_FLOATING_IP | FLAG_EXTRA_HOOKS | FLAG_EXPERIMENTAL_PXC |
-         FLAG_TLS_FINGERPRINT | FLAG_NO_SELFTEST | FLAG_TRACK_UNIT | FLAG_NEIGHBOUR | FLAG_RELOAD | FLAG_JSON,
-     30, verb_enable, "run the sidecar of this host as a service, also after a boot"},
-    {"disable", CONFIG_FLAGS | ADMIN_FLAGS | FLAG_DRY_RUN | FLAG_JSON, 10, verb_disable,
-     "undo enable: the controller moves to another member"},
+     "remove a member that will not come back from the list", .example = "--member node3"},
     {"run", CONFIG_FLAGS | FLAG_TRACE | FLAG_CHECK_CONFIG | FLAG_PRINT_CONFIG | FLAG_JSON, 0, verb_run,
-     "run the sidecar until SIGTERM; --check-config: check its files"},
+     "run the sidecar until SIGTERM; --check-config: check its files", .group = "Other verbs",
+     .example = "--check-config"},
     {"replay", FLAG_SCENARIO | FLAG_JSON, 0, verb_replay,
-     "replay a trace through the core, and compare the results", "FILE"},
-    {"version", FLAG_JSON, 0, verb_version, "the version of this program"},
+     "replay a trace through the core, and compare the results", "FILE", .example = "/var/tmp/app.trace"},
+    {"version", FLAG_JSON, 0, verb_version, "the version of this program", .example = "--json"},
 };
 
 /* The names that other programs use for our verbs. */
@@ -122,17 +137,25 @@ static const char common_exit_codes_help[] =
     "exit: 0 done, 1 failed, 2 usage or configuration, 3 no leader or nothing found,\n"
     "      4 no database or no quorum, 5 time limit passed, 6 the name is in use\n";
 
-/* The help must fit on a terminal with 24 lines of 80 columns. */
+/* The examples come last, because a short window shows only the end. */
 static void print_help(FILE *f)
 {
     fprintf(f, "usage: galera-lease VERB [--lease NAME | --config FILE] ...  (VERB --help: more)\n");
-    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++)
+    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+        if (verbs[i].group)
+            fprintf(f, "\n%s:\n", verbs[i].group);
         fprintf(f, "  %-10s %s\n", verbs[i].name, verbs[i].help);
+    }
+    fprintf(f, "\nExamples:\n"
+               "    galera-lease enable --unit nginx --sync /etc/nginx\n"
+               "    galera-lease list\n"
+               "    galera-lease history --handovers\n");
 }
 
 static int print_verb_help(const struct cli_verb *v)
 {
     arguments_print_help(v);
+    printf("\nExample:\n    galera-lease %s %s\n", v->name, v->example);
     if (v->exit_codes_help)
         printf("\nexit: %s\n", v->exit_codes_help);
     else
@@ -229,11 +252,41 @@ static int flush_output(int r)
     return r == CLI_OK ? CLI_FAILED : r;
 }
 
+/* See terminal_init(). An action belongs to its verb. */
+static size_t lease_verb_length(const char *text)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz-";
+
+    for (const struct cli_verb *v = verbs; v < verbs + ARRAY_SIZE(verbs); v++) {
+        size_t length = strlen(v->name);
+
+        if (!(v->flags & FLAG_LEASE) || !starts_with(text, v->name) || strspn(text + length, letters) > 0)
+            continue;
+        size_t next = v->actions_help && text[length] == ' ' ? strspn(text + length + 1, letters) : 0;
+        bool is_action =
+            next > 0 && strstr(v->actions_help, FORMAT(64, "\n  %.*s ", (int)next, text + length + 1));
+
+        return is_action ? length + 1 + next : length;
+    }
+    return 0;
+}
+
+static void choose_config(const struct cli_verb *v, struct cli_options *o)
+{
+    bool names_controller = o->units[0] || o->command || o->tracked_units[0];
+
+    if (!o->all && !o->config_path[0] && (v->flags & FLAG_CONFIG) && !names_controller)
+        strcpy(o->config_path, session_default_config());
+    else if (o->config_path[0])
+        terminal_set_config(o->config_path);
+}
+
 int cli_main(int argc, char *argv[])
 {
     static char alarm_ack[] = "alarm ack";
     const char *word = argc < 2 ? "" : argv[1];
 
+    terminal_init(lease_verb_length);
     if (argc < 2) {
         print_help(stderr);
         return CLI_USAGE;
@@ -266,9 +319,11 @@ int cli_main(int argc, char *argv[])
         return v->usage_exit_code ? v->usage_exit_code : r;
     if (v->run != verb_run || o.check_config)
         unreadable_keep_notes();
-    if (!o.all && o.config_path[0] == '\0' && (v->flags & FLAG_CONFIG) && !o.units[0] && !o.command &&
-        !o.tracked_units[0])
-        session_find_config(&o);
+    else
+        terminal_end();
+    if (o.json || o.print_sql || v->run == verb_replay)
+        terminal_pass_stdout();
+    choose_config(v, &o);
     r = flush_output(o.all ? all_leases_run(v, &o) : v->run(&o));
     session_warn_of_unreadable_files();
     return r;

@@ -1,11 +1,13 @@
 /* Do the endpoints belong to one cluster, and to one component of it? */
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "doctor/check.h"
 #include "doctor/provider.h"
 #include "util/macro.h"
 #include "util/parse.h"
+#include "util/strbuf.h"
 
 static bool same_cluster_uuid(const struct doctor_node *a, const struct doctor_node *b)
 {
@@ -155,6 +157,27 @@ static void check_weights(const struct doctor_facts *facts, const struct doctor_
                      unseen_weight, total);
 }
 
+/* Galera counts only the nodes that are up. An endpoint that is down shows that there are more. */
+static void check_size(const struct doctor_facts *facts, const struct doctor_node *first, struct findings *f)
+{
+    bool one = doctor_node_value_is(first, "wsrep_cluster_size", "1");
+    char absent[DOCTOR_TEXT_MAX] = "", remedy[FINDINGS_TEXT_MAX];
+
+    if (!one && !doctor_node_value_is(first, "wsrep_cluster_size", "2"))
+        return;
+    for (const struct doctor_node *n = facts->nodes; n < facts->nodes + facts->node_count; n++)
+        if (!n->reached || !n->server.primary)
+            strbuf_append_item(absent, sizeof absent, n->endpoint);
+    if (absent[0] && facts->node_count >= 3)
+        snprintf(remedy, sizeof remedy, "bring back what is missing: %s", absent);
+    else
+        snprintf(remedy, sizeof remedy, "if a node is down, start it. Otherwise %s",
+                 one ? "use three nodes" : "add a third node, or an arbitrator (garbd)");
+    findings_add(f, FINDING_WARN, "cluster", NULL, remedy, "%s",
+                 one ? "the cluster has one node: when it is down, nobody leads"
+                     : "the cluster has two nodes: the loss of either can leave the other without a quorum");
+}
+
 static void check_same_cluster(const struct doctor_facts *facts, struct findings *f)
 {
     const struct doctor_node *first = NULL;
@@ -188,12 +211,8 @@ static void check_same_cluster(const struct doctor_facts *facts, struct findings
         findings_add(f, FINDING_OK, "cluster", NULL, NULL,
                      "all endpoints that answer belong to one cluster of %s node(s)",
                      doctor_node_value(first, "wsrep_cluster_size"));
-    if (first && doctor_node_value_is(first, "wsrep_cluster_size", "1"))
-        findings_add(f, FINDING_WARN, "cluster", NULL, "use three nodes",
-                     "the cluster has one node: when it is down, nobody leads");
-    if (first && doctor_node_value_is(first, "wsrep_cluster_size", "2"))
-        findings_add(f, FINDING_WARN, "cluster", NULL, "add a third node, or an arbitrator (garbd)",
-                     "the cluster has two nodes: the loss of either can leave the other without a quorum");
+    if (first)
+        check_size(facts, first, f);
     if (first)
         check_weights(facts, first, f);
 }

@@ -70,10 +70,9 @@ static void check_sidecar(const struct doctor_facts *facts, struct findings *f)
         return;
     }
     if (h->regression)
-        findings_add(
-            f, FINDING_WARN, "sidecar", NULL,
-            "find out which commits were lost, then run galera-lease alarm ack --lease NAME --reason TEXT",
-            "the epoch in the database went back: commits were lost");
+        findings_add(f, FINDING_WARN, "sidecar", NULL,
+                     "find out which commits were lost, then run galera-lease alarm ack --reason TEXT",
+                     "the epoch in the database went back: commits were lost");
     if (h->old_build)
         findings_add(f, FINDING_WARN, "sidecar", NULL, RESTART_REMEDY,
                      "another build is installed: this sidecar runs the old one until it is restarted");

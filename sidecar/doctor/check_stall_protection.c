@@ -19,7 +19,7 @@ static size_t report_at(enum finding_level level, struct findings *f, const char
 {
     const char *full_remedy = FORMAT(
         FINDINGS_TEXT_MAX,
-        "%s. Until then, before each long schema change: galera-lease hold --for TIME --reason TEXT", remedy);
+        "%s. Until then, before each long schema change: galera-lease hold --for 1h --reason TEXT", remedy);
 
     findings_add(f, level, "stall", where, full_remedy, "a long write stall stops the controller: %s", cause);
     return 1;
@@ -128,7 +128,7 @@ size_t doctor_check_stall_setup(const struct doctor_facts *facts, struct finding
         return 0;
     if (!dialect_of(d->server.server)->has_pulses) {
         findings_add(f, FINDING_NOTE, "stall", NULL,
-                     "before each long schema change: galera-lease hold --for TIME --reason TEXT",
+                     "before each long schema change: galera-lease hold --for 1h --reason TEXT",
                      "a long write stall stops the controller: pulses are off on Percona XtraDB Cluster");
         return 1;
     }
@@ -151,7 +151,8 @@ void doctor_check_stall_protection(const struct doctor_facts *facts, struct find
 
     if (!facts->config->standalone && facts->config->stall_timeout_ns == 0)
         findings_add(f, FINDING_SKIP, "stall", NULL, NULL,
-                     "stall_timeout is 0: run galera-lease hold before each long schema change");
+                     "stall_timeout is 0: run galera-lease hold --for 1h --reason TEXT before each long "
+                     "schema change");
     if (!protection_enabled(facts) || doctor_check_stall_setup(facts, f) > 0 ||
         d->freshness.evidence != EVIDENCE_RENEWAL)
         return;

@@ -69,7 +69,7 @@ static void check_autostart(const struct doctor_facts *facts, const struct docto
         findings_add(f, FINDING_WARN, "unit", u->name, "set controller_unit to the controller's unit",
                      "there is no such unit on this host (%s)", u->file_state);
     else if (needs_gate(facts))
-        findings_add(f, FINDING_FAIL, "unit", u->name, "galera-lease enable --lease NAME",
+        findings_add(f, FINDING_FAIL, "unit", u->name, "galera-lease enable",
                      "its drop-in is missing: systemd may start the controller's unit on a member that does "
                      "not lead, and this member cannot start it");
     else if (wordlist_has("enabled enabled-runtime alias generated", u->file_state))

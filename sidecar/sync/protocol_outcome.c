@@ -168,7 +168,7 @@ static void note_regression(struct sync_protocol *p)
     static const struct problem lost = {
         "The database has lost files that this host stored, by a restore, lost commits or an edit. This host "
         "keeps its files, and ranks first",
-        "To go back to older files: galera-lease files restore"};
+        "To go back to older files: galera-lease files restore N"};
     bool regression = current_plan(p) == SYNC_PLAN_RESEED;
 
     if (regression && !p->regression_noted)

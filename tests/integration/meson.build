@@ -41,6 +41,7 @@ need_new_tools = ['dashboard_texts', 'mutant_refresh']
 slowest = ['command_line', 'config_files', 'hook_conf', 'start']
 
 foreach name : need_new_tools + slowest + [
+  'advice',
   'ansible_filters',
   'bench_table',
   'boot',
@@ -62,6 +63,7 @@ foreach name : need_new_tools + slowest + [
   'replay',
   'runner',
   'secret_formats',
+  'terminal',
   'version',
 ]
   test(name, find_program('/usr/bin/python3'),

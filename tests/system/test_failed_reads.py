@@ -323,6 +323,7 @@ CASES = [
     (alarm_in_hold, "status", 0, "leader", IN_CI),
     (outage, "status", 3, "no sidecar", FULL),
     (alone, "history", 0, "leading", FULL),
+    (alone, "history --handovers", 0, "the lease was free", FULL),
     (all_nodes, "selftest --timeout 150s", 0, "passed", LONG),
     (with_files, "files", 0, "All files of this host are stored", FULL),
     (with_files, "files show 1", 0, "a.cnf", FULL),
@@ -393,7 +394,7 @@ def test_each_verb_has_a_case():
     def described(*words):
         return subprocess.check_output([BINARY, *words, "--help"], text=True)
 
-    verbs = {line[:13].strip() for line in described().splitlines() if line.startswith("  ")}
+    verbs = {line[:13].strip() for line in described().splitlines() if re.match(r"  \S", line)}
     commands = [f"{row[1]} " for row in CASES]
     assert {v for v in verbs if not any(c.startswith(f"{v} ") for c in commands)} == {"version"}
 

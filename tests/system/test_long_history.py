@@ -87,6 +87,24 @@ def test_queries_read_few_rows_of_long_history(initialized_cluster, group):
 
 
 @pytest.mark.deep
+def test_handovers_read_few_rows_of_long_history(initialized_cluster, group):
+    server, member = initialized_cluster
+    changes = 600
+    server.query(
+        "INSERT INTO event (lease, epoch, member, what, reason, at) SELECT %s, seq, CONCAT('m', seq %% 2), "
+        f"what, reason, UTC_TIMESTAMP(3) FROM seq_1_to_{changes} "
+        "JOIN (SELECT 'leading' AS what, 'free' AS reason UNION SELECT 'demoting', 'switchover') steps",
+        (group.lease,),
+        database="galera_lease",
+    )
+    before = rows_read(server)
+    assert run_ok(member, "history --handovers").count("why: switchover") == 20
+    assert rows_read(server) - before < MAX_ROWS_READ
+    assert len(server.query("SELECT * FROM galera_lease.handovers")) == changes
+    assert rows_read(server) - before < 200 * changes
+
+
+@pytest.mark.deep
 def test_old_history_is_pruned_in_batches(initialized_cluster, group):
     """Old history is deleted in several small batches."""
     server, member = initialized_cluster

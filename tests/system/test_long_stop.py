@@ -1,35 +1,15 @@
 """A planned stop waits for a slow controller. The next controller starts right afterwards."""
 
 import datetime
-import os
-import pty
 import re
-import subprocess
 
 import pytest
 from observer import spans, wait_watched
 from sidecars import BINARY, boottime_ns, wait_for
+from terminal import run_on_terminal
 
 STOP_S = 10.0  # seconds that the controller needs to end: twice its demote_budget
 POLL = 4.0  # the poll interval of members that expect no release
-
-
-def run_on_terminal(*command):
-    """Returns the exit code, and all output to the terminal."""
-    reader, terminal = pty.openpty()
-    process = subprocess.Popen(list(map(str, command)), stdin=terminal, stdout=terminal, stderr=terminal)
-    os.close(terminal)
-    output = b""
-    while True:
-        try:
-            chunk = os.read(reader, 4096)
-        except OSError:  # the last process that had the terminal open has ended
-            break
-        if not chunk:
-            break
-        output += chunk
-    os.close(reader)
-    return process.wait(), output.decode()
 
 
 def last_log_time(text, event):

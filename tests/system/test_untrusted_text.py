@@ -80,7 +80,7 @@ def test_every_output_escapes_database_text(group):
         wait_for("the next start", lambda: len(m.starts()) == 2, 15)
         fill_text_columns(group, m.node, "lease", "name = %s")
         wait_for("the crash loop", lambda: "forged" in fetch(m, "/metrics").body, 30)
-        for verb in ("list", "status", "history", "check"):
+        for verb in ("list", "status", "history", "history --handovers", "check"):
             for flags in ([], ["--json"]):
                 done = m.cli(verb, *flags)
                 assert_escaped(verb, done.stdout + done.stderr)

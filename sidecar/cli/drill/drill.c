@@ -191,7 +191,8 @@ static int plan_standby(struct drill *d, const struct drill_view *v, const struc
     enum rows_reason reason = rows_member_reason(m);
 
     if (!h)
-        return refuse(d, CLI_FAILED, "there are too many members. Remove old ones with galera-lease forget");
+        return refuse(d, CLI_FAILED,
+                      "there are too many members. Remove old ones with galera-lease forget --member NAME");
     if (reason == ROWS_REASON_NEVER_LEADS) {
         h->result = DRILL_SKIPPED;
         utf8_copy(h->reason, sizeof h->reason, m->why_not);

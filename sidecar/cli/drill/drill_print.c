@@ -125,7 +125,7 @@ static void print_summary(const struct drill *d, const char *lease)
 int drill_print_table(const struct drill *d, const char *lease)
 {
     static const char *const titles[] = {"HOST", "RESULT", "DOWNTIME", "COMMENT"};
-    static const int flags[] = {0, 0, SCOLS_FL_RIGHT, SCOLS_FL_WRAP};
+    static const int flags[] = {0, 0, SCOLS_FL_RIGHT, 0};
     struct libscols_table *table = listing_new_table(stdout);
     bool ok = table != NULL;
 

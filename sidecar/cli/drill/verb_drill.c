@@ -142,6 +142,7 @@ static int confirm(struct job *j)
         return output_verb_fail(CLI_USAGE, "drill",
                                 "there is no terminal to ask: give --yes. " NOTHING_MOVED);
     fputs("Begin the drill? [y/N] ", stderr);
+    fflush(stderr);
     if (!fgets(answer, sizeof answer, stdin) ||
         (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0))
         return output_verb_fail(CLI_FAILED, "drill", "not confirmed. " NOTHING_MOVED);

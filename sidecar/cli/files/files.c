@@ -216,7 +216,7 @@ int files_require_whole(const struct files *f)
         "the synced files on this host are half-applied: a start was interrupted while it wrote "
         "them. " UNCHANGED "\n"
         "      do: let the lease start the controller here: that completes them. Or repair them "
-        "with galera-lease files export, and remove %s/record while no sidecar runs here",
+        "with galera-lease files export N DIR, and remove %s/record while no sidecar runs here",
         f->settings.directory);
 }
 

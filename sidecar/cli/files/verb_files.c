@@ -1,5 +1,6 @@
 /* files: shows and repairs the synced files (R18). Only a start of the controller ever writes them. */
 #include "cli/files/verb_files.h"
+#include "cli/terminal.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -193,8 +194,8 @@ static int check_seed(struct files *f, struct membership *ret_lease, bool sideca
         return output_fail(
             CLI_FAILED,
             "%s holds the lease, so its files count, and not this host's. " UNCHANGED "\n"
-            "      do: run this on %s. To use this host's files: galera-lease stop, then files "
-            "seed here, then start",
+            "      do: run this on %s. To use this host's files: galera-lease stop --reason TEXT && "
+            "galera-lease files seed && galera-lease start",
             ret_lease->holder, ret_lease->holder);
     if (!f->has_key && !(files_key_is_missing(f) && f->store.stored.state == SYNC_HEAD_NONE)) {
         files_require_key(f);
@@ -392,6 +393,8 @@ int verb_files(const struct cli_options *o)
         r = session_load_config(o, false, &config);
     if (r != CLI_OK)
         return r;
+    if (action->run == files_diff)
+        terminal_pass_stdout();
     files_init(&job.files, o, &config);
     r = files_paths_parse(&job) ?: action->run(&job);
     files_deinit(&job.files);

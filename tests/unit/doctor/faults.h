@@ -118,6 +118,8 @@ FAULT(other_galera, set_value(&facts.nodes[1], "wsrep_provider_version", "26.4.1
 FAULT(other_cluster, set_value(&facts.nodes[2], "wsrep_cluster_state_uuid", "bbbb"))
 FAULT(same_node, facts.nodes[2].server.instance = facts.nodes[1].server.instance)
 FAULT(two_nodes, set_value(&facts.nodes[0], "wsrep_cluster_size", "2"))
+FAULT(one_of_three_is_off, set_value(&facts.nodes[0], "wsrep_cluster_size", "2");
+      facts.nodes[2].reached = false)
 FAULT(bootstrapped_twice, set_view(0, 6, 1))
 FAULT(bootstrapped_twice_with_equal_views, set_view(0, 5, 2); set_view(1, 5, 2); set_view(2, 5, 2))
 FAULT(bootstrapped_twice_and_a_donor, facts.nodes[0].view.steady = false; set_view(1, 6, 1))

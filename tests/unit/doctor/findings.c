@@ -50,6 +50,7 @@ static const struct {
      "remove the endpoints"},
     {CASE(same_node), FINDING_NOTE, "cluster", "the same server as 10.0.0.2:3306", "once"},
     {CASE(two_nodes), FINDING_WARN, "cluster", "has two nodes", "garbd"},
+    {CASE(one_of_three_is_off), FINDING_WARN, "cluster", "has two nodes", "is missing: 10.0.0.3:3306"},
     {CASE(heavy_node), FINDING_WARN, "quorum", "this node alone carries the quorum (pc.weight 2 of 4)",
      "pc.weight"},
     {CASE(heavy_node_unseen), FINDING_WARN, "quorum", "(pc.weight 3 or more of 5)", "pc.weight"},

@@ -1,0 +1,109 @@
+"""The view handovers: one row for each change of leader, with its cause, its downtime and its files."""
+
+import json
+import socket
+
+import pytest
+
+from member_http import HTTP_PORT, read_dashboard
+from observer import spans, wait_watched
+from sidecars import wait_for, wait_value
+from synced import add_member, start_synced, switch_to, wait_ready, write
+
+pytestmark = pytest.mark.any_server
+
+
+def handovers(member):
+    done = member.cli("history", "--handovers", "--json")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+def test_switchover_and_failover_are_explained(group, monkeypatch):
+    monkeypatch.setenv("SUDO_USER", "o'ps")
+    first, second = add_member(group, 1), add_member(group, 2)
+    first.options["http_listen"] = f"{first.node.address}:{HTTP_PORT}"
+    write(first, "etc/state", "1\n")
+    start_synced(first, second)
+    switch_to(second)
+    wait_ready(first)
+    wait_watched(group)
+    second.kill()
+    group.wait_leader(30, other_than=second)
+    began, planned, lost = wait_value("three rows", lambda: handovers(first), lambda rows: len(rows) == 3, 10)
+
+    def has(row, **expected):
+        return {key: row[key] for key in expected} == expected
+
+    assert has(began, from_member=None, to_member="m1", downtime_ms=None, files=None), began
+    assert has(planned, from_member="m1", to_member="m2", cause="switchover", reason="test"), planned
+    assert has(planned, login=f"o'ps@{socket.gethostname()}", downtime_estimated=False, files="complete")
+    assert has(lost, from_member="m2", cause="expired", who="", downtime_estimated=True, files="recent"), lost
+    # The controllers' own ticks show the real gap. The last heartbeat came up to 1.2 s before the kill.
+    _, old, new = wait_value("three runs", lambda: spans(group), lambda runs: len(runs) == 3, 10)
+    assert abs(lost["downtime_ms"] - (new.start_ns - old.end_ns) / 1e6) < 2500
+    text = first.cli("history", "--handovers").stdout.splitlines()[-1]
+    assert "  about " in text and "m2 was lost" in text and "on m2 may be missing" in text
+    wait_for("the dashboard", lambda: read_dashboard(first)["handovers"] == [lost, planned, began], 10)
+
+    for words in ("stop", "--reason", "migration"), ("start",):
+        assert first.cli(*words).returncode == 0
+    stopped = wait_value("a fourth row", lambda: handovers(first), lambda rows: len(rows) == 4, 10)[-1]
+    assert has(stopped, cause="stop", reason="migration", login=planned["login"], files="complete"), stopped
+
+
+# Events are "SECOND MEMBER EPOCH WHAT REASON", and host b's clock is an hour ahead. The result is the last
+# row: "FROM TO CAUSE DOWNTIME FILES AGE", where ~ marks an estimate.
+LEADS = "0 a 1 leading free; "
+STEPS_DOWN = LEADS + "10 a 1 demoting shutdown; 11 a 1 released shutdown; "
+IS_LOST = LEADS + "10 a 1 last-seen x; 20 b 2 leading expired; "
+HISTORIES = {
+    "planned": (STEPS_DOWN + "12 b 2 leading free", "a b shutdown 2 complete 0"),
+    "lost": (IS_LOST, "a b expired ~10 recent ~13"),
+    "taken over by an older sidecar": (LEADS + "20 b 2 leading expired", "a b expired - recent ~-"),
+    "frozen": (IS_LOST + "90 a 1 fenced deadline", "a b expired ~10 recent ~13"),
+    "cut off": (IS_LOST + "15 a 1 demoting deadline", "a b deadline 5 recent ~8"),
+    "rebooted": (IS_LOST + "15 a 1 demoting start", "a b expired ~10 recent ~13"),
+    "lost in its stop": (IS_LOST + "11 a 1 demoting shutdown", "a b shutdown 9 recent ~12"),
+    "crash": (LEADS + "10 a 1 demoting unhealthy; 11 b 2 leading free", "a b unhealthy ~1 recent ~4"),
+    "same host": (LEADS + "10 a 1 demoting deadline; 70 a 2 leading expired", "a a deadline 60 complete 0"),
+    "restart": (LEADS + "10 a 1 demoting restart; 11 a 2 leading restart", "- a free - - -"),
+    "resume and adoption": (IS_LOST + "30 b 2 leading resume; 40 b 2 leading adopt", "a b expired ~10 recent ~13"),
+    "failed start between": (STEPS_DOWN + "13 c 2 demoting promote-failed; 15 b 3 leading free", "a b shutdown 5 complete 0"),
+    "slow start": (STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free; 50 b 2 started free", "a b shutdown 40 complete 0"),
+    "still starting": (STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free", "a b shutdown - complete 0"),
+    "pruned start": (STEPS_DOWN.replace(LEADS, "") + "12 b 2 leading free", "a b shutdown 2 complete 0"),
+    "pruned start, lost": (IS_LOST.replace(LEADS, ""), "a b expired ~10 recent ~13"),
+    "old files": (IS_LOST + "19 b 2 files-old x", "a b expired ~10 old 45"),
+    "torn files": (IS_LOST + "19 b 2 files-torn x", "a b expired ~10 torn -"),
+    "failed push": (STEPS_DOWN + "11 a 1 files-unstored x; 12 b 2 leading free", "a b shutdown 2 old -"),
+    "mended push": (STEPS_DOWN + "5 a 1 files-unstored x; 12 b 2 leading free", "a b shutdown 2 complete 0"),
+    "before the seed": (IS_LOST + "30 b 2 files-seeded x", "a b expired ~10 - -"),
+}
+INSERT = (
+    "INSERT INTO galera_lease.event (lease, at, member, epoch, what, reason, clock_offset_ms, files_age_ms) "
+    "VALUES (%s, '2026-01-01' + INTERVAL %s SECOND, %s, %s, %s, %s, %s, 45000)"
+)
+
+
+def summary(row):
+    def seconds(name):
+        ms = row[f"{name}_ms"]
+        return "~" * row[f"{name}_estimated"] + ("-" if ms is None else f"{ms / 1000:g}")
+
+    words = row["from_member"], row["to_member"], row["cause"], seconds("downtime"), row["files"]
+    return " ".join(word or "-" for word in (*words, seconds("files_age")))
+
+
+def test_histories(group):
+    member = group.add(1)
+    group.init()
+    member.node.causal("UPDATE galera_lease.lease SET sync = 1 WHERE name = %s", (group.lease,))
+    found = {}
+    for name, (events, _) in HISTORIES.items():
+        member.node.query("DELETE FROM galera_lease.event WHERE lease = %s", (group.lease,))
+        for second, host, *rest in map(str.split, events.rstrip("; ").split(";")):
+            ahead_s = 3600 * (host == "b")
+            member.node.query(INSERT, (group.lease, int(second) + ahead_s, host, *rest, -1000 * ahead_s))
+        found[name] = summary(handovers(member)[-1])
+    assert found == {name: expected for name, (_, expected) in HISTORIES.items()}
