@@ -145,7 +145,7 @@ def test_move_the_controller(site):
     "use-sql.md: Use SQL, or work without root",
     "use-sql.md: From any SQL client",
     "use-sql.md: From the command line",
-    "galera-lease-sql.7: REQUESTS",
+    "galera-lease-sql.7.md: REQUESTS",
 )
 def test_operator_moves_the_controller(site):
     leader, second, third = site.start()
@@ -169,7 +169,7 @@ def test_operator_moves_the_controller(site):
     site.cut_leader_off()
 
 
-@drill("upgrade-the-controller.md: All hosts at once", "galera-lease-sql.7: STOPPING AND RETIRING")
+@drill("upgrade-the-controller.md: All hosts at once", "galera-lease-sql.7.md: STOPPING AND RETIRING")
 def test_stop_and_start(site):
     leader, second, _ = site.start()
     site.run(second, "stop", "--reason", "upgrade to 2.4")
@@ -368,7 +368,7 @@ def test_stop_the_cluster_in_a_hold(site):
     site.cut_leader_off()
 
 
-@drill("galera-lease-sql.7: PROTECTED TABLES")
+@drill("galera-lease-sql.7.md: PROTECTED TABLES")
 def test_protect_a_table(site):
     site.members[2].options["priority"] = 0  # it has no account
     leader, *_ = site.start()
@@ -479,7 +479,7 @@ def test_restore_into_a_new_cluster(site):
     site.cut_leader_off()
 
 
-@drill("galera-lease-sql.7: EVENTS AND ALARMS", "troubleshooting.md: After a restore", in_ci="local")
+@drill("galera-lease-sql.7.md: EVENTS AND ALARMS", "troubleshooting.md: After a restore", in_ci="local")
 def test_restore_without_init(site):
     """An epoch is used twice. The leader restarts once the member that knows it has returned."""
     _, _, second, third = lose_an_epoch(site, "galera_lease", "lease", "epoch", "member")

@@ -447,7 +447,7 @@ def test_history_records_events_and_caller(group):
 def man_page_examples():
     """The statements in the examples of the man page."""
     inside, found = False, []
-    text = (ROOT / "packaging/man/galera-lease-sql.7.scd").read_text()
+    text = (ROOT / "docs/man/galera-lease-sql.7.md").read_text()
     for line in text.replace("\n    WHERE ", " WHERE ").splitlines():
         if line == "```":
             inside = not inside
