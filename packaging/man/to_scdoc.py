@@ -28,11 +28,15 @@ def escape(text: str) -> str:
 
 
 def convert_link(label: str, file: str) -> str:
-    """A reader of man cannot follow a link, so one that leaves the manuals names its file."""
-    if "/" not in file:
+    """A reader of man cannot follow a link, so one that leaves the page names its target."""
+    if not file:
         return f"*{escape(label)}*"
-    path = posixpath.normpath(posixpath.join("docs/man", file))
-    return escape(path if label == path else f"{label} ({path})")
+    if "/" in file:
+        path = posixpath.normpath(posixpath.join("docs/man", file))
+        return escape(path if label == path else f"{label} ({path})")
+    name, section, _ = file.rsplit(".", 2)
+    manual = f"*{name}*({section})"
+    return manual if label.startswith(name) else f"{escape(label)} [{manual}]"
 
 
 def convert_span(span: "re.Match[str]") -> str:
