@@ -14,7 +14,9 @@ def run_on_terminal(*command, columns=80, **environment):
     reader, terminal = pty.openpty()
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
     env = {**os.environ, "TERM": "xterm", "NO_COLOR": "1", **environment}
-    process = subprocess.Popen(list(map(str, command)), stdin=terminal, stdout=terminal, stderr=terminal, env=env)
+    process = subprocess.Popen(
+        list(map(str, command)), stdin=terminal, stdout=terminal, stderr=terminal, env=env
+    )
     os.close(terminal)
     output = b""
     with contextlib.suppress(OSError):  # the last process that had the terminal open has ended

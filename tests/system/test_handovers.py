@@ -68,9 +68,18 @@ HISTORIES = {
     "crash": (LEADS + "10 a 1 demoting unhealthy; 11 b 2 leading free", "a b unhealthy ~1 recent ~4"),
     "same host": (LEADS + "10 a 1 demoting deadline; 70 a 2 leading expired", "a a deadline 60 complete 0"),
     "restart": (LEADS + "10 a 1 demoting restart; 11 a 2 leading restart", "- a free - - -"),
-    "resume and adoption": (IS_LOST + "30 b 2 leading resume; 40 b 2 leading adopt", "a b expired ~10 recent ~13"),
-    "failed start between": (STEPS_DOWN + "13 c 2 demoting promote-failed; 15 b 3 leading free", "a b shutdown 5 complete 0"),
-    "slow start": (STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free; 50 b 2 started free", "a b shutdown 40 complete 0"),
+    "resume and adoption": (
+        IS_LOST + "30 b 2 leading resume; 40 b 2 leading adopt",
+        "a b expired ~10 recent ~13",
+    ),
+    "failed start between": (
+        STEPS_DOWN + "13 c 2 demoting promote-failed; 15 b 3 leading free",
+        "a b shutdown 5 complete 0",
+    ),
+    "slow start": (
+        STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free; 50 b 2 started free",
+        "a b shutdown 40 complete 0",
+    ),
     "still starting": (STEPS_DOWN + "12 b 2 leading free; 13 b 2 starting free", "a b shutdown - complete 0"),
     "pruned start": (STEPS_DOWN.replace(LEADS, "") + "12 b 2 leading free", "a b shutdown 2 complete 0"),
     "pruned start, lost": (IS_LOST.replace(LEADS, ""), "a b expired ~10 recent ~13"),

@@ -48,7 +48,9 @@ def test_output_fits_and_its_advice_runs_as_printed(group):
     piped = subprocess.check_output([*shell, f"{BINARY} list --lease {group.lease}"], text=True)
     assert piped.startswith("S VERSION") and f"galera-lease unhold --lease {group.lease}\n" in piped
     typed(advice(listed, "unhold"))
-    wait_for("the end of the hold", lambda: json.loads(second.cli("list", "--json").stdout)["hold"] is None, 10)
+    wait_for(
+        "the end of the hold", lambda: json.loads(second.cli("list", "--json").stdout)["hold"] is None, 10
+    )
 
     first.terminate()
     verb("status")
