@@ -62,7 +62,10 @@ class Release:
 
     def tree(self):
         """Its installed files: a directory that contains usr/local."""
-        command = 'meson setup -Dtests=false build src; meson install -C build --destdir "$PWD/root"'
+        command = (
+            "meson setup -Dtests=false -Ddebug=false build src; "
+            'meson install -C build --destdir "$PWD/root"'
+        )
         return self.build("tree", command) / "root"
 
     def package(self):
