@@ -76,9 +76,11 @@ static const char *put_command(FILE *f, const char *command)
     if (next)
         length = (size_t)(next - command);
     const char *lease = memmem(command, length, LEASE_FLAG, strlen(LEASE_FLAG));
+    /* These two work on /etc/galera-lease, and may name another lease. */
+    bool is_setup = starts_with(command, PROGRAM "enable") || starts_with(command, PROGRAM "disable");
     bool complete = verb == 0 || memmem(command, length, " --config ", strlen(" --config ")) ||
                     starts_with(rest, " --help") || starts_with(rest, " --all") ||
-                    (lease && starts_with(advice.flag, LEASE_FLAG));
+                    (starts_with(advice.flag, LEASE_FLAG) ? lease != NULL : is_setup);
 
     if (complete || !lease) {
         fprintf(f, "%.*s%s", (int)(rest - command), command, complete ? "" : advice.flag);
