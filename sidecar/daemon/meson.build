@@ -15,7 +15,7 @@ daemon_deps = [
   dep_jansson,
 ]
 libdaemon = static_library('daemon',
-  'cgroups.c', 'children/http_child.c', 'children/http_main.c', 'children/spawn.c', 'children/sync_child.c',
+  'cgroups.c', 'children/http_child.c', 'children/http_main.c', 'children/process.c', 'children/sync_child.c',
   'children/sync_main.c', 'children/sync_pause.c', 'confinement.c', 'controller_watch.c', 'crash_cleanup.c',
   'crashes.c', 'daemon.c', 'detail.c', 'directories.c', 'endpoints.c', 'errors.c', 'event_queue.c',
   'execute.c', 'failback.c', 'fitness.c', 'floating_ips.c', 'guardian.c', 'history.c', 'hooks.c',

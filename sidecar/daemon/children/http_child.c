@@ -2,23 +2,16 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "daemon/children/http_protocol.h"
 #include "daemon/node.h"
-#include "daemon/children/spawn.h"
 #include "http/keypair.h"
 #include "http/server.h"
 #include "proc/confine.h"
-#include "proc/pidref.h"
-#include "proc/reap.h"
-#include "util/cleanup.h"
 #include "util/fsio.h"
 #include "util/log.h"
 #include "util/parse.h"
@@ -29,7 +22,6 @@
 /* After this uptime, a restart has no pause. */
 #define STABLE_UPTIME_NS (HTTP_START_RETRY_S * LEASE_NS_PER_S)
 #define HISTORY_EVERY_NS LEASE_NS_PER_S
-#define EXIT_WAIT_MS     200
 
 /* ---------------------------------------------------------------- reports */
 
@@ -114,14 +106,6 @@ static bool handle_report(struct node *n, const struct http_report *r)
     return true;
 }
 
-static void close_watched(struct node *n, int *fd)
-{
-    if (*fd < 0)
-        return;
-    loop_unwatch(n->loop, *fd);
-    close(steal_fd(fd));
-}
-
 static void on_reports(void *userdata)
 {
     struct node *n = userdata;
@@ -130,29 +114,26 @@ static void on_reports(void *userdata)
     ssize_t size;
 
     do
-        size = recv(h->report_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
+        size = recv(h->process.socket_fd, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
     while (size == sizeof r && handle_report(n, &r));
     if (size < 0 && errno == EAGAIN)
         return;
-    kill(h->pid, SIGKILL); /* it is ending, or it misbehaves */
-    close_watched(n, &h->report_fd);
+    child_process_kill(&h->process); /* it is ending, or it misbehaves */
+    child_process_close_socket(&h->process);
 }
 
 /* ---------------------------------------------------------------- start and restart */
 
-/* Forgets the process, and sets the time of the next start. */
+/* The process is gone. Sets the time of the next start. */
 static void schedule_restart(struct node *n)
 {
     struct http_child *h = &n->http_child;
     uint64_t now = clocks_boot_ns();
 
-    close_watched(n, &h->report_fd);
-    close_watched(n, &h->pidfd);
     if (now - h->started_ns >= STABLE_UPTIME_NS)
         h->pause_s = 0;
     h->restart_ns = now + h->pause_s * LEASE_NS_PER_S;
     h->pause_s += h->pause_s + 1 < HTTP_START_RETRY_S; /* the next tick comes up to a second later */
-    h->pid = 0;
     h->serves = false;
 }
 
@@ -177,11 +158,11 @@ static void on_end(void *userdata)
     struct node *n = userdata;
     struct http_child *h = &n->http_child;
     char number[16];
-    int status = 0;
 
-    if (h->report_fd >= 0)
+    if (h->process.socket_fd >= 0)
         on_reports(n);
-    waitpid(h->pid, &status, WNOHANG);
+    int status = child_process_reap(&h->process);
+
     snprintf(number, sizeof number, "%d", WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
     /* Else a reload has ended it, or it has reported why. */
     if (h->started_ns != 0 && (h->serves || h->outcome == 0 || !WIFEXITED(status)))
@@ -190,42 +171,22 @@ static void on_end(void *userdata)
     start_if_due(n);
 }
 
-static int start_process(struct node *n)
-{
-    struct http_child *h = &n->http_child;
-    int ends[2];
-
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return -errno;
-    pid_t pid = spawn_self(HTTP_PROGRAM, (const int[]){h->buffer_fd, h->page_fd, ends[1]},
-                           HTTP_FD_END - HTTP_BUFFER_FD);
-
-    close(ends[1]);
-    h->report_fd = ends[0];
-    if (pid < 0)
-        return pid;
-    h->pid = pid;
-    h->pidfd = pidref_open_pid(pid);
-    int r = h->pidfd < 0 ? -errno : loop_watch(n->loop, h->pidfd, on_end, n);
-
-    return r < 0 ? r : loop_watch(n->loop, h->report_fd, on_reports, n);
-}
-
 static void start_if_due(struct node *n)
 {
     struct http_child *h = &n->http_child;
 
-    if (!h->double_buffer || h->pid != 0 || clocks_boot_ns() < h->restart_ns)
+    if (!h->double_buffer || h->process.pid != 0 || clocks_boot_ns() < h->restart_ns)
         return;
     h->started_ns = clocks_boot_ns();
-    int r = start_process(n);
+    const struct child_program program = {.name = HTTP_PROGRAM,
+                                          .fds = {h->buffer_fd, h->page_fd},
+                                          .on_readable = on_reports,
+                                          .on_end = on_end,
+                                          .userdata = n};
+    int r = child_process_start(&h->process, n->loop, &program);
 
     if (r >= 0)
         return;
-    if (h->pid > 0) {
-        kill(h->pid, SIGKILL);
-        reap_later(h->pid);
-    }
     log_end(n, "start:", strerror(-r));
     schedule_restart(n);
 }
@@ -264,13 +225,13 @@ void http_child_reload(struct node *n)
     h->started_ns = h->restart_ns = 0; /* no pause, and no error */
     h->outcome = 0;
     h->serves = false;
-    if (h->pid > 0)
-        kill(h->pid, SIGKILL);
+    child_process_kill(&h->process);
 }
 
 void http_child_init(struct node *n)
 {
-    n->http_child.pidfd = n->http_child.report_fd = n->http_child.page_fd = -1;
+    n->http_child.process = CHILD_PROCESS_NONE;
+    n->http_child.page_fd = -1;
     http_child_reload(n);
 }
 
@@ -287,11 +248,11 @@ void http_child_end(struct node *n)
 
     h->keypair = keypair_reader_free(h->keypair);
     h->double_buffer = NULL; /* it stays mapped: the reader's thread may still post */
-    if (h->pid == 0)
+    if (h->process.pid == 0)
         return;
-    kill(h->pid, SIGKILL);
-    poll(&(struct pollfd){.fd = h->pidfd, .events = POLLIN}, 1, EXIT_WAIT_MS);
-    waitpid(h->pid, NULL, WNOHANG);
+    child_process_kill(&h->process);
+    child_process_await_end(&h->process);
+    child_process_reap(&h->process);
     schedule_restart(n);
 }
 

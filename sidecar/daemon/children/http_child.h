@@ -6,8 +6,8 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
+#include "daemon/children/process.h"
 #include "http/double_buffer.h"
 
 struct keypair_reader;
@@ -19,8 +19,7 @@ struct http_child {
     int buffer_fd, page_fd;              /* read-only */
     struct keypair_reader *keypair;
 
-    pid_t pid; /* 0: none runs */
-    int pidfd, report_fd;
+    struct child_process process;
     bool serves;
     uint64_t started_ns, restart_ns;
     unsigned pause_s;                     /* before the next start */

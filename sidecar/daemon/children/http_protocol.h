@@ -12,7 +12,6 @@ enum {
     HTTP_BUFFER_FD = 3, /* read-only */
     HTTP_PAGE_FD,       /* the guardian's page, read-only */
     HTTP_REPORT_FD,     /* a socket */
-    HTTP_FD_END
 };
 
 enum http_report_kind {

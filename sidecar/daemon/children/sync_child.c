@@ -2,16 +2,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <signal.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
 #include "daemon/node.h"
-#include "daemon/children/spawn.h"
-#include "proc/pidref.h"
-#include "proc/reap.h"
 #include "sync/local.h"
 #include "sync/store.h"
 #include "util/cleanup.h"
@@ -25,7 +20,6 @@
 #define PUBLISH_NS       (4 * NS_PER_S)  /* the worker does it after 3 s */
 #define DEATHS_MAX       3
 #define REPORTS_MAX      8 /* in one callback */
-#define EXIT_WAIT_MS     200
 
 static const struct problem silence = {"The worker for files does not answer",
                                        "Check whether a disk of this host hangs"};
@@ -168,25 +162,18 @@ static void accept_report(struct node *n, const struct sync_report *r)
     event_queue_push(&n->events, &e);
 }
 
-static void close_watched(struct node *n, int *fd)
-{
-    if (*fd >= 0)
-        loop_unwatch(n->loop, *fd);
-    closep(fd);
-}
-
 static void on_reports(void *userdata)
 {
     struct node *n = userdata;
     struct sync_report report;
 
-    for (unsigned i = 0; i < REPORTS_MAX && n->sync.socket_fd >= 0; i++) {
-        ssize_t size = recv(n->sync.socket_fd, &report, sizeof report, MSG_DONTWAIT);
+    for (unsigned i = 0; i < REPORTS_MAX && n->sync.process.socket_fd >= 0; i++) {
+        ssize_t size = recv(n->sync.process.socket_fd, &report, sizeof report, MSG_DONTWAIT);
 
         if (size == sizeof report)
             accept_report(n, &report);
         else if (size >= 0 || errno != EAGAIN)
-            close_watched(n, &n->sync.socket_fd);
+            child_process_close_socket(&n->sync.process);
         else
             break;
     }
@@ -197,8 +184,9 @@ static void on_reports(void *userdata)
 
 static void send_order(struct sync_child *c)
 {
-    if (c->order_due && c->socket_fd >= 0)
-        c->order_due = send(c->socket_fd, &c->order, sizeof c->order, MSG_DONTWAIT | MSG_NOSIGNAL) < 0;
+    if (c->order_due && c->process.socket_fd >= 0)
+        c->order_due =
+            send(c->process.socket_fd, &c->order, sizeof c->order, MSG_DONTWAIT | MSG_NOSIGNAL) < 0;
 }
 
 static void log_end(struct node *n, const char *how)
@@ -236,26 +224,21 @@ static void on_end(void *userdata)
                                               "Check the log, and the limit on the sidecar's memory"};
     struct node *n = userdata;
     struct sync_child *c = &n->sync;
-    int status = 0;
 
     on_reports(n);
-    waitpid(c->pid, &status, WNOHANG);
+    int status = child_process_reap(&c->process);
+
     if (status != 0 && c->started_ns != 0) {
         log_end(n, WIFEXITED(status) ? "exit" : FORMAT(32, "signal %d", WTERMSIG(status)));
         if (++c->deaths == DEATHS_MAX)
             report_outage(n, &crash_loop);
     }
-    close_watched(n, &c->socket_fd);
-    close_watched(n, &c->pidfd);
-    c->pid = 0;
     start_if_due(n);
 }
 
 static int start_process(struct node *n)
 {
-    struct sync_child *c = &n->sync;
     _cleanup_(closep) int config_fd = memfd_create("config", MFD_CLOEXEC);
-    int ends[2];
     int r = config_fd < 0 ? -errno : fsio_write_all(config_fd, (const char *)n->config, sizeof *n->config);
 
     if (r < 0)
@@ -264,19 +247,13 @@ static int start_process(struct node *n)
 
     if (pause_fd < 0)
         return pause_fd;
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return -errno;
-    pid_t pid =
-        spawn_self(SYNC_PROGRAM, (const int[]){config_fd, ends[1], pause_fd}, SYNC_FD_END - SYNC_CONFIG_FD);
+    const struct child_program program = {.name = SYNC_PROGRAM,
+                                          .fds = {config_fd, pause_fd},
+                                          .on_readable = on_reports,
+                                          .on_end = on_end,
+                                          .userdata = n};
 
-    close(ends[1]);
-    c->socket_fd = ends[0];
-    if (pid < 0)
-        return pid;
-    c->pid = pid;
-    c->pidfd = pidref_open_pid(pid);
-    r = c->pidfd < 0 ? -errno : loop_watch(n->loop, c->pidfd, on_end, n);
-    return r < 0 ? r : loop_watch(n->loop, c->socket_fd, on_reports, n);
+    return child_process_start(&n->sync.process, n->loop, &program);
 }
 
 static void start_if_due(struct node *n)
@@ -284,7 +261,7 @@ static void start_if_due(struct node *n)
     struct sync_child *c = &n->sync;
     uint64_t now_ns = clocks_boot_ns();
 
-    if (n->config->sync.count == 0 || c->pid != 0 ||
+    if (n->config->sync.count == 0 || c->process.pid != 0 ||
         (c->started_ns != 0 && now_ns - c->started_ns < RESTART_PAUSE_NS))
         return;
     if (c->report.status.state == SYNC_STATE_NONE) {
@@ -300,19 +277,13 @@ static void start_if_due(struct node *n)
         send_order(c);
         return;
     }
-    if (c->pid > 0) {
-        kill(c->pid, SIGKILL);
-        reap_later(c->pid);
-    }
-    close_watched(n, &c->socket_fd);
-    close_watched(n, &c->pidfd);
-    c->pid = 0;
     log_end(n, strerror(-r));
 }
 
 void sync_child_init(struct node *n)
 {
-    n->sync.pidfd = n->sync.socket_fd = n->pauses.socket_fd = -1;
+    n->sync.process = CHILD_PROCESS_NONE;
+    n->pauses.socket_fd = -1;
     start_if_due(n);
 }
 
@@ -361,7 +332,7 @@ void sync_child_supervise(struct node *n)
         return;
     start_if_due(n);
     send_order(c);
-    if (c->pid != 0 && clocks_boot_ns() - c->started_ns >= STEADY_NS)
+    if (c->process.pid != 0 && clocks_boot_ns() - c->started_ns >= STEADY_NS)
         c->deaths = 0;
     if (!c->silent && clocks_boot_ns() - c->heard_ns >= SILENCE_NS) {
         c->silent = true;
@@ -375,12 +346,11 @@ void sync_child_reload(struct node *n)
     struct sync_child *c = &n->sync;
 
     if (n->config->sync.count == 0) {
-        close_watched(n, &c->socket_fd); /* its last reports no longer count */
+        child_process_close_socket(&c->process); /* its last reports no longer count */
         accept_report(n, &(struct sync_report){0});
     }
     c->started_ns = 0; /* no pause, and no error */
-    if (c->pid > 0)
-        kill(c->pid, SIGKILL);
+    child_process_kill(&c->process);
     start_if_due(n);
 }
 
@@ -390,10 +360,10 @@ void sync_child_end(struct node *n)
     struct sync_child *c = &n->sync;
 
     pauses_disconnect(n);
-    if (c->pid == 0)
+    if (c->process.pid == 0)
         return;
-    close_watched(n, &c->socket_fd);
-    poll(&(struct pollfd){.fd = c->pidfd, .events = POLLIN}, 1, EXIT_WAIT_MS);
-    kill(c->pid, SIGKILL);
-    waitpid(c->pid, NULL, WNOHANG);
+    child_process_close_socket(&c->process);
+    child_process_await_end(&c->process);
+    child_process_kill(&c->process);
+    child_process_reap(&c->process);
 }

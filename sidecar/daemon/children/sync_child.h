@@ -3,15 +3,13 @@
  * Starts and watches the worker that syncs files (sync_messages.h). Passes the core's orders to it, and its
  * answers, notes and status back. The loop never waits for it.
  */
-#include <sys/types.h>
-
+#include "daemon/children/process.h"
 #include "daemon/children/sync_messages.h"
 
 struct node;
 
 struct sync_child {
-    pid_t pid; /* 0: none runs */
-    int pidfd, socket_fd;
+    struct child_process process;
     uint64_t started_ns, heard_ns;
     uint64_t published_ns;         /* when the sidecar last reported unstored files for its worker */
     struct lease_sync_order order; /* the last one of the core */

@@ -13,9 +13,8 @@
 /* Its descriptors. */
 enum {
     SYNC_CONFIG_FD = 3, /* a struct config */
-    SYNC_SOCKET_FD,
     SYNC_PAUSE_FD,
-    SYNC_FD_END
+    SYNC_SOCKET_FD,
 };
 
 /* The worker sends one of these bytes to SYNC_PAUSE_FD. The sidecar answers with a struct sync_pause. */
