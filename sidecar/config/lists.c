@@ -5,6 +5,7 @@
 
 #include "config/reader.h"
 #include "systemd/unit_info.h"
+#include "util/line_matcher.h"
 #include "util/macro.h"
 #include "util/parse.h"
 #include "util/strbuf.h"
@@ -175,7 +176,7 @@ static void add_text(struct config_reader *r, const struct entry *e)
     if (problem)
         reject(r, e, "\"%.200s\" %s", e->text, problem);
     else if (e->option->type == OPTION_PATTERNS && !(e->option->flags & OPTION_SYNC) &&
-             drift_check_ignore_pattern(e->text, reason, sizeof reason) != 0)
+             line_matcher_check_pattern(e->text, reason, sizeof reason) != 0)
         reject(r, e, "\"%.200s\" is not a regular expression: %s", e->text, reason);
     else
         strcpy(list->text[list->count++], e->text);
@@ -194,8 +195,8 @@ static bool are_two_entries(const struct option_row *o, const char *first, const
     if (o->type == OPTION_PATHS)
         return first[0] == '/' && second[0] == '/' && access(whole, F_OK) < 0;
     if (o->type == OPTION_PATTERNS && !(o->flags & OPTION_SYNC))
-        return second[0] == '^' && drift_check_ignore_pattern(first, reason, sizeof reason) == 0 &&
-               drift_check_ignore_pattern(second, reason, sizeof reason) == 0;
+        return second[0] == '^' && line_matcher_check_pattern(first, reason, sizeof reason) == 0 &&
+               line_matcher_check_pattern(second, reason, sizeof reason) == 0;
     return true;
 }
 

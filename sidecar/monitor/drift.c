@@ -5,7 +5,6 @@
 #include <glob.h>
 #include <limits.h>
 #include <openssl/evp.h>
-#include <regex.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 
 #include "util/format.h"
 #include "util/fsio.h"
+#include "util/line_matcher.h"
 
 #define HASH_BYTES    6
 #define DEPTH_MAX     8  /* of nested directories */
@@ -23,23 +23,10 @@
 struct drift {
     char *paths[DRIFT_FILES_MAX];
     size_t path_count;
-    regex_t patterns[DRIFT_IGNORE_PATTERNS_MAX];
-    size_t pattern_count;
+    struct line_matcher ignore_lines;
     char **synced;
     size_t synced_count;
 };
-
-int drift_check_ignore_pattern(const char *pattern, char *ret_reason, size_t size)
-{
-    regex_t compiled;
-    int r = regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB);
-
-    if (r == 0)
-        regfree(&compiled);
-    else
-        regerror(r, &compiled, ret_reason, size);
-    return r != 0;
-}
 
 static int compare_strings(const void *a, const void *b)
 {
@@ -60,10 +47,8 @@ int drift_new(const char *const *paths, size_t path_count, const char *const *pa
         d->paths[d->path_count++] = strdup(paths[i]);
         r = d->paths[i] ? 0 : -ENOMEM;
     }
-    for (size_t i = 0; r == 0 && i < pattern_count; i++) {
-        r = regcomp(&d->patterns[i], patterns[i], REG_EXTENDED | REG_NOSUB) == 0 ? 0 : -EINVAL;
-        d->pattern_count += r == 0;
-    }
+    if (r == 0)
+        r = line_matcher_init(&d->ignore_lines, patterns, pattern_count);
     if (r < 0) {
         drift_free(d);
         return r;
@@ -79,8 +64,7 @@ struct drift *drift_free(struct drift *d)
         return NULL;
     for (size_t i = 0; i < d->path_count; i++)
         free(d->paths[i]);
-    for (size_t i = 0; i < d->pattern_count; i++)
-        regfree(&d->patterns[i]);
+    line_matcher_deinit(&d->ignore_lines);
     for (size_t i = 0; i < d->synced_count; i++)
         free(d->synced[i]);
     free(d->synced);
@@ -137,31 +121,14 @@ static bool holds_synced(const struct drift *d, const char *path)
 
 /* ---------------------------------------------------------------- one file */
 
-static bool is_ignored(const struct drift *d, const char *line, size_t length)
-{
-    for (size_t i = 0; i < d->pattern_count; i++) {
-        regmatch_t all = {.rm_so = 0, .rm_eo = (regoff_t)length};
-
-        if (regexec(&d->patterns[i], line, 1, &all, REG_STARTEND) == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool add_lines_to_hash(const struct drift *d, const char *text, size_t size, EVP_MD_CTX *hash)
 {
-    const char *end = text + size;
+    struct text_line line;
     bool ok = true;
 
-    while (ok && text < end) {
-        const char *line_end = memchr(text, '\n', (size_t)(end - text));
-        size_t length = (size_t)((line_end ? line_end : end) - text);
-        size_t content_length = length > 0 && text[length - 1] == '\r' ? length - 1 : length;
-
-        if (!is_ignored(d, text, content_length))
-            ok = EVP_DigestUpdate(hash, text, content_length) == 1 && EVP_DigestUpdate(hash, "\n", 1) == 1;
-        text += line_end ? length + 1 : length;
-    }
+    for (size_t at = 0; ok && line_matcher_next(&d->ignore_lines, text, size, &at, &line);)
+        if (line.pattern == LINE_NO_PATTERN)
+            ok = EVP_DigestUpdate(hash, line.text, line.length) == 1 && EVP_DigestUpdate(hash, "\n", 1) == 1;
     return ok;
 }
 

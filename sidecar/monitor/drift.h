@@ -44,6 +44,3 @@ void drift_compute_digest(const struct drift *drift, char ret_digest[DRIFT_DIGES
 
 /* True if @path has wildcards and no file has exactly that name. */
 bool drift_is_glob(const char *path);
-
-/* Returns 0 for a valid POSIX extended regular expression. Otherwise 1, with a reason. */
-int drift_check_ignore_pattern(const char *pattern, char *ret_reason, size_t size);

@@ -14,6 +14,7 @@
 
 #include "monitor/drift.h"
 #include "util/fsio.h"
+#include "util/line_matcher.h"
 
 static char directory[] = "/tmp/test_drift.XXXXXX";
 static char path[64];
@@ -248,8 +249,8 @@ static void test_invalid_pattern_is_rejected(void **state)
     struct drift *d = NULL;
 
     (void)state;
-    assert_int_equal(drift_check_ignore_pattern("^(a|b)+$", reason, sizeof reason), 0);
-    assert_int_equal(drift_check_ignore_pattern("a(", reason, sizeof reason), 1);
+    assert_int_equal(line_matcher_check_pattern("^(a|b)+$", reason, sizeof reason), 0);
+    assert_int_equal(line_matcher_check_pattern("a(", reason, sizeof reason), 1);
     assert_true(reason[0] != '\0');
     assert_true(drift_new(NULL, 0, bad, 1, &d) < 0);
 }

@@ -52,8 +52,8 @@ static int add_file(struct aside *a, const struct manifest_entry *want, const st
     _cleanup_(chunks_deinit) struct chunks contents = {0};
     _cleanup_(blob_deinit) struct blob blob = {0};
     _cleanup_(freep) struct sync_id *ids = NULL;
-    bool may_match =
-        st->stx_size == want->size || (a->disk->pattern_count > 0 && st->stx_size <= LINES_FILE_SIZE_MAX);
+    bool may_match = st->stx_size == want->size ||
+                     (a->disk->ignore_lines.count > 0 && st->stx_size <= LINES_FILE_SIZE_MAX);
     struct statx now;
 
     file.mtime_s = st->stx_mtime.tv_sec;

@@ -265,7 +265,7 @@ static bool seems_here(const struct checker *c, const struct manifest_entry *ent
     /* The host's own lines may change the size, but not the time. */
     return entry->kind != MANIFEST_FILE ||
            (st.stx_mtime.tv_sec == entry->mtime_s && st.stx_mtime.tv_nsec == entry->mtime_ns &&
-            (st.stx_size == entry->size || c->disk->pattern_count > 0));
+            (st.stx_size == entry->size || c->disk->ignore_lines.count > 0));
 }
 
 /* What the entries on @device take, without those that seem to be here. */

@@ -151,16 +151,14 @@ enum sync_result disk_new(const struct disk_settings *settings, struct disk **re
         return sync_no_memory(ret_problem);
     disk->settings = *settings;
     disk->watches.fd = -1;
-    disk->patterns = sync_array(settings->ignore_lines.count, sizeof *disk->patterns);
-    if (!disk->patterns)
+    int error =
+        line_matcher_init(&disk->ignore_lines, settings->ignore_lines.items, settings->ignore_lines.count);
+
+    if (error == -EINVAL)
+        r = sync_fail(ret_problem, "correct ignore_lines", "%s is not a valid regular expression",
+                      settings->ignore_lines.items[disk->ignore_lines.count]);
+    else if (error < 0)
         r = sync_no_memory(ret_problem);
-    for (size_t i = 0; r == SYNC_OK && i < settings->ignore_lines.count; i++) {
-        if (regcomp(&disk->patterns[i], settings->ignore_lines.items[i], REG_EXTENDED | REG_NOSUB) == 0)
-            disk->pattern_count++;
-        else
-            r = sync_fail(ret_problem, "correct ignore_lines", "%s is not a valid regular expression",
-                          settings->ignore_lines.items[i]);
-    }
     *ret = r == SYNC_OK ? disk : disk_free(disk);
     return r;
 }
@@ -173,9 +171,7 @@ struct disk *disk_free(struct disk *disk)
     disk_stop_watching(disk);
     cache_deinit(&disk->cache);
     owners_deinit(&disk->owners);
-    for (size_t i = 0; i < disk->pattern_count; i++)
-        regfree(&disk->patterns[i]);
-    free(disk->patterns);
+    line_matcher_deinit(&disk->ignore_lines);
     free(disk->without_acl);
     free(disk);
     return NULL;

@@ -78,7 +78,7 @@ static uint64_t hash_whole(const struct manifest_entry *e)
 
 static bool may_have_own_lines(const struct search *s, const struct manifest_entry *e)
 {
-    return e && s->disk->pattern_count > 0 && e->kind == MANIFEST_FILE && e->size <= LINES_FILE_SIZE_MAX;
+    return e && s->disk->ignore_lines.count > 0 && e->kind == MANIFEST_FILE && e->size <= LINES_FILE_SIZE_MAX;
 }
 
 static uint64_t hash_shared(const struct search *s, const struct manifest_entry *e,

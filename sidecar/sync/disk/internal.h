@@ -2,13 +2,13 @@
 /* What the files behind disk.h share. A function that returns an int gives a negative errno on failure. */
 
 #include <fcntl.h>
-#include <regex.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 
 #include "sync/disk/disk.h"
 #include "sync/manifest_internal.h"
 #include "sync/problem.h"
+#include "util/line_matcher.h"
 
 #define DISK_TEMPORARY_PREFIX  ".galera-lease-tmp."
 #define DISK_ASIDE_PREFIX      ".galera-lease-kept."
@@ -67,8 +67,7 @@ struct owners {
 
 struct disk {
     struct disk_settings settings;
-    regex_t *patterns; /* of ignore_lines */
-    size_t pattern_count;
+    struct line_matcher ignore_lines;
     struct mount_mark scanned[SYNC_PATHS_MAX]; /* where the last scan found each configured path */
     struct stat_cache cache;
     struct owners owners; /* of the last scan: a paused controller may be the one that knows the names */

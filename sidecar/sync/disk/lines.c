@@ -5,15 +5,6 @@
 #include "util/cleanup.h"
 #include "util/hash.h"
 
-#define NO_PATTERN SIZE_MAX
-
-struct line {
-    const char *text;
-    size_t length, end_length; /* without the line end; of the line end */
-    size_t pattern;            /* the first that matches */
-    bool used;
-};
-
 /* The lines of one pattern that other files can give. Two files are enough to have one that is another. */
 struct spare_line {
     struct spare {
@@ -27,50 +18,33 @@ bool lines_is_text(const struct blob *blob)
     return blob->size <= LINES_FILE_SIZE_MAX && (blob->size == 0 || !memchr(blob->data, '\0', blob->size));
 }
 
-/* Reads the line at *@at, and moves on. False: the end. */
-static bool next_line(const struct disk *disk, const struct blob *blob, size_t *at, struct line *ret)
+static bool next_line(const struct disk *disk, const struct blob *blob, size_t *at, struct text_line *ret)
 {
-    if (*at >= blob->size)
-        return false;
-
-    const char *text = (const char *)blob->data + *at;
-    const char *newline = memchr(text, '\n', blob->size - *at);
-    size_t whole = newline ? (size_t)(newline - text) + 1 : blob->size - *at;
-    size_t length = whole - (newline != NULL);
-
-    length -= length > 0 && text[length - 1] == '\r';
-    *ret = (struct line){.text = text, .length = length, .end_length = whole - length, .pattern = NO_PATTERN};
-    *at += whole;
-    for (size_t i = 0; i < disk->pattern_count && ret->pattern == NO_PATTERN; i++) {
-        regmatch_t all = {.rm_so = 0, .rm_eo = (regoff_t)length};
-
-        if (regexec(&disk->patterns[i], text, 1, &all, REG_STARTEND) == 0)
-            ret->pattern = i;
-    }
-    return true;
+    return line_matcher_next(&disk->ignore_lines, blob->data, blob->size, at, ret);
 }
 
 bool lines_has_own(const struct disk *disk, const struct blob *blob)
 {
-    struct line line;
+    struct text_line line;
 
     for (size_t at = 0; next_line(disk, blob, &at, &line);)
-        if (line.pattern != NO_PATTERN)
+        if (line.pattern != LINE_NO_PATTERN)
             return true;
     return false;
 }
 
-static bool next_shared_line(const struct disk *disk, const struct blob *blob, size_t *at, struct line *ret)
+static bool next_shared_line(const struct disk *disk, const struct blob *blob, size_t *at,
+                             struct text_line *ret)
 {
     while (next_line(disk, blob, at, ret))
-        if (ret->pattern == NO_PATTERN)
+        if (ret->pattern == LINE_NO_PATTERN)
             return true;
     return false;
 }
 
 uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uint64_t hash)
 {
-    struct line line;
+    struct text_line line;
 
     for (size_t at = 0; next_shared_line(disk, blob, &at, &line);)
         hash = hash_bytes(hash_bytes(hash, line.text, line.length), "\n", 1);
@@ -79,7 +53,7 @@ uint64_t lines_hash_shared(const struct disk *disk, const struct blob *blob, uin
 
 bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const struct blob *b)
 {
-    struct line x, y;
+    struct text_line x, y;
 
     for (size_t at_a = 0, at_b = 0;;) {
         bool more_a = next_shared_line(disk, a, &at_a, &x), more_b = next_shared_line(disk, b, &at_b, &y);
@@ -97,7 +71,7 @@ bool lines_same_otherwise(const struct disk *disk, const struct blob *a, const s
 
 void lines_deinit(struct lines *lines)
 {
-    for (size_t i = 0; lines->spares && i < lines->disk->pattern_count; i++)
+    for (size_t i = 0; lines->spares && i < lines->disk->ignore_lines.count; i++)
         for (size_t k = 0; k < 2; k++) {
             free(lines->spares[i].any[k].text);
             free(lines->spares[i].public[k].text);
@@ -105,7 +79,7 @@ void lines_deinit(struct lines *lines)
     free(steal_ptr(lines->spares));
 }
 
-static bool offer(struct spare spares[2], const struct line *line, const char *path)
+static bool offer(struct spare spares[2], const struct text_line *line, const char *path)
 {
     struct spare *spare = &spares[spares[0].text ? 1 : 0];
 
@@ -127,7 +101,7 @@ static int collect_spares_of(struct lines *lines, const char *path)
     const struct folder *folder;
     const char *name;
     struct statx st = {0};
-    struct line line;
+    struct text_line line;
     int r = disk_tree_enter(lines->tree, path, &folder, &name);
 
     if (r == 0 && !folder_trusted(folder))
@@ -137,7 +111,7 @@ static int collect_spares_of(struct lines *lines, const char *path)
     if (r < 0 || !only_root_can_write(folder, &st) || !lines_is_text(&blob))
         return r;
     for (size_t at = 0; next_line(lines->disk, &blob, &at, &line);) {
-        if (line.pattern == NO_PATTERN)
+        if (line.pattern == LINE_NO_PATTERN)
             continue;
 
         struct spare_line *spares = &lines->spares[line.pattern];
@@ -153,7 +127,7 @@ static int collect_spares(struct lines *lines)
 {
     int r = 0;
 
-    lines->spares = calloc(lines->disk->pattern_count, sizeof *lines->spares);
+    lines->spares = calloc(lines->disk->ignore_lines.count, sizeof *lines->spares);
     if (!lines->spares)
         return -ENOMEM;
     for (size_t i = 0; r == 0 && i < lines->local->entry_count; i++) {
@@ -182,7 +156,10 @@ static int find_spare(struct lines *lines, size_t pattern, const char *path, boo
 /* ------------------------------------------------------------------ merging */
 
 struct merge {
-    struct line *own; /* those that match a pattern */
+    struct own_line {
+        struct text_line line;
+        bool used;
+    } * own; /* those that match a pattern */
     size_t own_count;
     size_t *next; /* for each pattern: where its search in @own goes on */
     FILE *out;
@@ -199,18 +176,18 @@ static void merge_deinit(struct merge *m)
     free(m->text);
 }
 
-static const struct line *take_own(struct merge *m, size_t pattern)
+static const struct text_line *take_own(struct merge *m, size_t pattern)
 {
     for (size_t *at = &m->next[pattern]; *at < m->own_count; ++*at)
-        if (m->own[*at].pattern == pattern) {
+        if (m->own[*at].line.pattern == pattern) {
             m->own[*at].used = true;
-            return &m->own[(*at)++];
+            return &m->own[(*at)++].line;
         }
     return NULL;
 }
 
 /* Writes @text, with the line end of @place. */
-static void put_line(struct merge *m, const char *text, size_t length, const struct line *place)
+static void put_line(struct merge *m, const char *text, size_t length, const struct text_line *place)
 {
     if (m->open_line)
         fputc('\n', m->out);
@@ -219,10 +196,10 @@ static void put_line(struct merge *m, const char *text, size_t length, const str
     m->open_line = place->end_length == 0 || place->text[place->length + place->end_length - 1] != '\n';
 }
 
-static int merge_line(struct lines *lines, struct merge *m, const struct line *line, const char *path,
+static int merge_line(struct lines *lines, struct merge *m, const struct text_line *line, const char *path,
                       bool for_root)
 {
-    const struct line *own = line->pattern == NO_PATTERN ? line : take_own(m, line->pattern);
+    const struct text_line *own = line->pattern == LINE_NO_PATTERN ? line : take_own(m, line->pattern);
     const char *spare = NULL;
     int r = own ? 0 : find_spare(lines, line->pattern, path, for_root, &spare);
 
@@ -237,19 +214,20 @@ static int merge_line(struct lines *lines, struct merge *m, const struct line *l
 int lines_merge(struct lines *lines, const struct blob *incoming, const struct blob *own, const char *path,
                 bool for_root, struct blob *ret)
 {
-    _cleanup_(merge_deinit) struct merge m = {.next = calloc(lines->disk->pattern_count, sizeof *m.next)};
-    struct line line;
+    _cleanup_(merge_deinit) struct merge m = {.next =
+                                                  calloc(lines->disk->ignore_lines.count, sizeof *m.next)};
+    struct text_line line;
     int r = 0;
 
     m.out = open_memstream(&m.text, &m.size);
     if (!m.next || !m.out)
         return -ENOMEM;
     for (size_t at = 0; next_line(lines->disk, own, &at, &line);) {
-        if (line.pattern == NO_PATTERN)
+        if (line.pattern == LINE_NO_PATTERN)
             continue;
-        if (!sync_grow(&m.own, m.own_count, sizeof line))
+        if (!sync_grow(&m.own, m.own_count, sizeof *m.own))
             return -ENOMEM;
-        m.own[m.own_count++] = line;
+        m.own[m.own_count++] = (struct own_line){.line = line};
     }
     for (size_t at = 0; r == 0 && next_line(lines->disk, incoming, &at, &line);)
         r = merge_line(lines, &m, &line, path, for_root);
@@ -257,7 +235,7 @@ int lines_merge(struct lines *lines, const struct blob *incoming, const struct b
         return r;
     for (size_t i = 0; i < m.own_count; i++)
         if (!m.own[i].used)
-            put_line(&m, m.own[i].text, m.own[i].length, &m.own[i]);
+            put_line(&m, m.own[i].line.text, m.own[i].line.length, &m.own[i].line);
 
     bool failed = ferror(m.out);
 

@@ -336,7 +336,7 @@ static enum sync_result merge_lines(struct stage *s)
     _cleanup_(lines_deinit) struct lines lines = {
         .disk = s->disk, .tree = &s->tree, .local = &s->local.manifest};
 
-    for (size_t i = 0; s->disk->pattern_count > 0 && i < s->plan.count; i++) {
+    for (size_t i = 0; s->disk->ignore_lines.count > 0 && i < s->plan.count; i++) {
         struct step *step = &s->plan.steps[i];
 
         if (!writes_file(step) || step->want.size > LINES_FILE_SIZE_MAX ||
