@@ -127,6 +127,20 @@ uint32_t config_priority(const struct config *c)
     return listed != 0 && c->priority != 0 ? listed : (uint32_t)c->priority;
 }
 
+struct lease_settings config_lease_settings(const struct config *c)
+{
+    return (struct lease_settings){.priority = config_priority(c),
+                                   .max_restarts = (uint32_t)c->max_restarts,
+                                   .max_check_failures = (uint32_t)c->max_check_failures,
+                                   .restart_window_ns = c->restart_window_ns,
+                                   .start_timeout_ns = c->start_timeout_ns,
+                                   .stop_timeout_ns = c->stop_timeout_ns,
+                                   .stall_timeout_ns = c->stall_timeout_ns,
+                                   .syncs = c->sync.count > 0,
+                                   .has_health_url = c->health_url[0] != '\0',
+                                   .require_match = c->require_match};
+}
+
 const char *config_libexec_dir(const struct config *c)
 {
     return c->libexec_dir[0] ? c->libexec_dir : GALERA_LEASE_LIBEXECDIR;

@@ -148,6 +148,9 @@ uint32_t config_listed_priority(const struct config_list *prefer, const char *me
 /* This member's priority, by both options. */
 uint32_t config_priority(const struct config *config);
 
+/* What the core gets at the start, and after each reload. */
+struct lease_settings config_lease_settings(const struct config *config);
+
 /* Parses the entries of floating_ip. */
 struct floating_ip_list config_floating_ips(const struct config_list *floating_ip);
 struct neighbour_list config_neighbours(const struct config *config);

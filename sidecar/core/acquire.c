@@ -5,7 +5,7 @@
 static void promote(struct lease *l, struct lease_commands *out)
 {
     l->epoch_started = l->own.epoch;
-    l->sync.used = l->config.syncs;
+    l->sync.used = l->config.settings.syncs;
     if (l->adoption.state == LEASE_ADOPTION_CLAIMING) {
         adoption_begin_leading(l, out);
         return;
@@ -119,8 +119,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         leave_fence(l, out, LEASE_REASON_LOST); /* R4: our claim in the row may hide a lost takeover */
         return;
     }
-    if (watch_barred(l)) {                    /* R16: the bar came after our claim, so start nothing */
-        l->handover.forced = l->config.syncs; /* R18: a failed flush must not bring us back here */
+    if (watch_barred(l)) { /* R16: the bar came after our claim, so start nothing */
+        l->handover.forced = l->config.settings.syncs; /* R18: a failed flush must not bring us back here */
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }

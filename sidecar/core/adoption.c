@@ -53,7 +53,7 @@ static enum lease_adoption_state find_refusal(const struct lease *l)
         return LEASE_ADOPTION_CONTESTED;
     if (other_member_alive(l) && !watch_only_we_may_claim(l))
         return LEASE_ADOPTION_CONTESTED;
-    if (l->config.priority == 0)
+    if (l->config.settings.priority == 0)
         return LEASE_ADOPTION_UNELECTABLE;
     if (l->now.fast_ns < l->adoption.until_fast_ns)
         return LEASE_ADOPTION_NONE;
@@ -71,7 +71,7 @@ static bool drive_check(struct lease *l, struct lease_commands *out)
             return true;
         }
         if (l->hook.result == LEASE_HOOK_STOPPED ||
-            ++l->controller.check_failures >= l->config.max_check_failures)
+            ++l->controller.check_failures >= l->config.settings.max_check_failures)
             return false;
     }
     if (l->hook.id == 0)

@@ -200,19 +200,10 @@ static void apply_request(struct lease *l, const struct lease_event *e)
 /* New settings apply from the next decision. Failure and restart counts are kept. */
 static void apply_settings(struct lease *l, const struct lease_event *e)
 {
-    l->config.priority = e->settings.priority;
-    l->config.max_restarts = e->settings.max_restarts;
-    l->config.max_check_failures = e->settings.max_check_failures;
-    l->config.restart_window_ns = e->settings.restart_window_ns;
-    l->config.start_timeout_ns = e->settings.start_timeout_ns;
-    l->config.stop_timeout_ns = e->settings.stop_timeout_ns;
-    l->config.stall_timeout_ns = e->settings.stall_timeout_ns;
-    l->config.syncs = e->settings.syncs;
-    l->config.require_match = e->settings.require_match;
-    if (l->config.has_health_url && !e->settings.has_health_url)
+    if (l->config.settings.has_health_url && !e->settings.has_health_url)
         l->controller.health_failures = 0;
-    l->config.has_health_url = e->settings.has_health_url;
-    l->sync.used = l->sync.used || (l->config.syncs && l->holding && !l->controller.stopped);
+    l->config.settings = e->settings;
+    l->sync.used = l->sync.used || (l->config.settings.syncs && l->holding && !l->controller.stopped);
 }
 
 /*
@@ -226,7 +217,7 @@ static void apply_health(struct lease *l, const struct lease_event *e)
     l->controller.health_failures =
         e->health.healthy ? 0 : l->controller.health_failures + !stall_in_grace(l);
     l->startup.health_good = l->startup.active && e->health.healthy;
-    l->sync.health_good = l->sync.health_good || (e->health.healthy && l->config.syncs);
+    l->sync.health_good = l->sync.health_good || (e->health.healthy && l->config.settings.syncs);
 }
 
 /* A running check may have run before the process ended, so schedule another check. */

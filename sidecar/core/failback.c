@@ -26,7 +26,7 @@ bool lease_failback_possible(const struct lease *l, uint32_t listed_priority)
                  l->now.slow_ns >= max_u64(l->watch.instance_ok_slow_ns, l->watch.quorum_ok_slow_ns);
 
     return ready && l->row.state == LEASE_ROW_HELD && renewals_commit(l) && priority != 0 &&
-           priority < l->config.priority;
+           priority < l->config.settings.priority;
 }
 
 uint64_t lease_failback_wait_ns(uint64_t failback_after_ns, uint64_t failures)

@@ -56,7 +56,8 @@ uint64_t lease_backoff_left_ns(const struct lease *l)
 /* For elections only. An unfit leader keeps leading, and a restart on this host is not an election. */
 bool follow_electable(const struct lease *l)
 {
-    return l->config.priority != 0 && l->election.fit && !(l->election.drifted && l->config.require_match);
+    return l->config.settings.priority != 0 && l->election.fit &&
+           !(l->election.drifted && l->config.settings.require_match);
 }
 
 /*
@@ -82,7 +83,7 @@ uint32_t lease_effective_priority(const struct lease *l)
     bool eligible = follow_electable(l) && !watch_demands_sync(l) && l->guardian.up && !l->shutting_down &&
                     lease_backoff_left_ns(l) == 0 && l->name.state == LEASE_NAME_OURS;
 
-    return eligible ? l->config.priority : 0;
+    return eligible ? l->config.settings.priority : 0;
 }
 
 /* Kills a running check. Its result is unknown, so the next check is due at once. */
@@ -140,7 +141,8 @@ static bool is_next_leader(const struct lease *l)
  */
 static uint64_t quick_poll_ns(const struct lease *l)
 {
-    uint64_t window = add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
+    uint64_t window =
+        add_ns(l->config.settings.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing));
     uint64_t elapsed = sub_ns(from_now(l, window), l->election.quick_poll_until_fast_ns);
     bool release_due = elapsed < l->config.timing.poll_ns + 2 * ANNOUNCE_SLACK_NS;
 

@@ -55,7 +55,7 @@ static uint64_t restart_pause_ns(uint32_t used)
 
 static void handle_controller_failure(struct lease *l, struct lease_commands *out)
 {
-    l->restart.wanted = l->restart.used < l->config.max_restarts;
+    l->restart.wanted = l->restart.used < l->config.settings.max_restarts;
     if (l->restart.wanted)
         l->restart.due_fast_ns = from_now(l, restart_pause_ns(l->restart.used++));
     else
@@ -81,14 +81,14 @@ static bool in_start_grace(const struct lease *l)
 {
     return l->startup.active && !l->startup.ended &&
            sub_ns(l->now.fast_ns, l->role_since_fast_ns) <
-               l->config.start_timeout_ns + l->stall.start_pause_ns;
+               l->config.settings.start_timeout_ns + l->stall.start_pause_ns;
 }
 
 static void track_startup(struct lease *l, struct lease_commands *out)
 {
     if (!l->startup.active)
         return;
-    if (l->startup.check_good && (l->startup.health_good || !l->config.has_health_url)) {
+    if (l->startup.check_good && (l->startup.health_good || !l->config.settings.has_health_url)) {
         l->startup.active = false;
         if (l->startup.failure_noted)
             lease_emit_note(l, out, LEASE_NOTE_STARTED, l->reason);
@@ -104,7 +104,7 @@ static bool failure_limit_reached(const struct lease *l)
 {
     uint64_t failures = max_u64(l->controller.check_failures, l->controller.health_failures);
 
-    return failures > 0 && failures >= l->config.max_check_failures;
+    return failures > 0 && failures >= l->config.settings.max_check_failures;
 }
 
 /* True: the controller is stopped. */
@@ -118,9 +118,9 @@ static bool apply_check_result(struct lease *l, struct lease_commands *out)
 
     l->controller.check_failures = good ? 0 : l->controller.check_failures + !stall_in_grace(l);
     l->startup.check_good = l->startup.active && good;
-    l->sync.check_good = l->sync.check_good || (good && l->config.syncs);
+    l->sync.check_good = l->sync.check_good || (good && l->config.settings.syncs);
     if (good && l->controller.health_failures == 0 && !l->startup.active &&
-        sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.restart_window_ns) {
+        sub_ns(l->now.fast_ns, l->role_since_fast_ns) >= l->config.settings.restart_window_ns) {
         l->restart.used = 0;
         l->controller.promote_failures = 0;
     }
@@ -134,7 +134,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     track_startup(l, out);
     /* R15: the stall may have caused the last failure. */
     if (stall_in_grace(l) && failure_limit_reached(l)) {
-        uint32_t tolerated = l->config.max_check_failures - 1;
+        uint32_t tolerated = l->config.settings.max_check_failures - 1;
 
         l->controller.check_failures = (uint32_t)min_u64(l->controller.check_failures, tolerated);
         l->controller.health_failures = (uint32_t)min_u64(l->controller.health_failures, tolerated);
@@ -144,7 +144,7 @@ static bool detect_controller_failure(struct lease *l, struct lease_commands *ou
     if (l->startup.active && !l->startup.ended) {
         lease_emit_note(l, out, LEASE_NOTE_START_TIMEOUT, LEASE_REASON_UNHEALTHY);
         /* A restart on this host would take just as long, so let another member try. */
-        l->restart.used = l->config.max_restarts;
+        l->restart.used = l->config.settings.max_restarts;
     }
     return true;
 }
@@ -195,10 +195,10 @@ void lead_begin(struct lease *l, struct lease_commands *out, enum lease_reason r
     l->controller.check_failures = 0;
     l->controller.health_failures = 0;
     memset(&l->startup, 0, sizeof l->startup);
-    l->startup.active = l->role == LEASE_PROMOTING && l->config.start_timeout_ns != 0;
+    l->startup.active = l->role == LEASE_PROMOTING && l->config.settings.start_timeout_ns != 0;
     l->controller.next_check_fast_ns = from_now(l, l->config.timing.check_interval_ns);
     l->controller.dead = false;
-    l->sync.check_good = l->config.syncs && l->role != LEASE_PROMOTING; /* it was checked just now */
+    l->sync.check_good = l->config.settings.syncs && l->role != LEASE_PROMOTING; /* it was checked just now */
     l->sync.health_good = false;
     l->stall.start_pause_ns = sub_ns(l->stall.grace_until_fast_ns, l->now.fast_ns);
     lease_set_role(l, out, LEASE_LEADER, reason);

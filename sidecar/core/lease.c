@@ -27,7 +27,7 @@ void lease_init(struct lease *l, const struct lease_config *config)
     l->role = LEASE_BOOT;
     l->reason = LEASE_REASON_START;
     l->election.fit = !config->prechecked;
-    l->election.drifted = config->require_match; /* until our member row says that the files match */
+    l->election.drifted = config->settings.require_match; /* until our member row says that the files match */
     l->name.state = nonce_is_zero(&config->incarnation) ? LEASE_NAME_OURS : LEASE_NAME_UNKNOWN;
 }
 

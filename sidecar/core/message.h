@@ -247,6 +247,20 @@ struct lease_member {
     bool reads_pulse; /* its latest sidecar can take a marked row (R15) */
 };
 
+/* The part of struct lease_config that a reload replaces. */
+struct lease_settings {
+    uint32_t priority;     /* 0: is not elected; a leader keeps leading */
+    uint32_t max_restarts; /* on this host, before the lease is released */
+    uint32_t max_check_failures;
+    bool require_match;         /* does not lead while its files differ from the last leader's */
+    bool has_health_url;        /* both the check hook and the URL must answer well */
+    bool syncs;                 /* the controller's files move with the lease (R18) */
+    uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
+    uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
+    uint64_t stop_timeout_ns;   /* the demote hook of a planned stop, while the lease is confirmed (R5) */
+    uint64_t stall_timeout_ns;  /* how long pulses may replace renewals (R15); 0: never */
+};
+
 struct lease_event {
     enum lease_event_type type;
     struct lease_now now;
@@ -305,16 +319,7 @@ struct lease_event {
             bool tracked_down; /* a tracked unit is down, and its grace is over (R26) */
             bool upgrading;    /* a package has stopped the controller, and has not started it yet (R25) */
         } fitness;
-        struct {
-            uint32_t priority; /* 0: not elected again; a leader keeps leading */
-            uint32_t max_restarts;
-            uint32_t max_check_failures;
-            uint64_t restart_window_ns;
-            uint64_t start_timeout_ns;
-            uint64_t stop_timeout_ns;
-            uint64_t stall_timeout_ns;
-            bool syncs, has_health_url, require_match;
-        } settings; /* all of them, as in struct lease_config */
+        struct lease_settings settings;
         struct {
             uint32_t count;   /* as in struct lease_config */
             uint32_t kept;    /* one bit for each old index that is still in the list ... */

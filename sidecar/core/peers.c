@@ -171,8 +171,8 @@ static bool ranks_before_us(const struct lease *l, const struct lease_member *m)
         return sync_rank(l, m->name) < sync_rank(l, l->config.member);
     if ((m->drifted || m->differs) != (l->election.drifted || l->election.differs))
         return l->election.drifted || l->election.differs;
-    if (m->priority != l->config.priority)
-        return m->priority > l->config.priority;
+    if (m->priority != l->config.settings.priority)
+        return m->priority > l->config.settings.priority;
     return strcmp(m->name, l->config.member) < 0;
 }
 

@@ -27,7 +27,7 @@ static void begin_resume(struct lease *l, struct lease_commands *out)
 {
     l->claim.open = true;
     l->claim.resume = true;
-    l->sync.used = l->config.syncs;
+    l->sync.used = l->config.settings.syncs;
     l->claim.expected = l->row.version;
     memcpy(l->claim.nonce.bytes, l->entropy, sizeof l->claim.nonce.bytes);
     l->writes.ttl_ns = (uint64_t)l->row.ttl_ms * LEASE_NS_PER_MS;

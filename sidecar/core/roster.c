@@ -9,7 +9,7 @@ static bool roster_equal(const struct lease_roster *a, const struct lease_roster
 
 static bool pulses_enabled(const struct lease *l)
 {
-    return l->config.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->all_read_pulse;
+    return l->config.settings.stall_timeout_ns != 0 && l->config.endpoint_count != 0 && l->all_read_pulse;
 }
 
 /* Does the next write mark the row? */
@@ -173,7 +173,7 @@ static bool claim_is_near(const struct lease *l)
     if (l->role == LEASE_ACQUIRING)
         return true;
     if (l->role == LEASE_BOOT)
-        return l->watch.row_known && l->row.state == LEASE_ROW_FREE && l->config.priority != 0;
+        return l->watch.row_known && l->row.state == LEASE_ROW_FREE && l->config.settings.priority != 0;
     return follow_may_compete(l) && peers_among_first_candidates(l) &&
            (l->row.state == LEASE_ROW_HANDOVER ||
             add_ns(l->now.slow_ns, l->config.timing.ttl_ns / 5) >= follow_claim_due_slow_ns(l));

@@ -79,7 +79,7 @@ static void fill_wanted_row(struct lease *l, enum lease_write kind, const struct
         w->hold_request = 0;
         break;
     }
-    w->syncs = l->config.syncs;
+    w->syncs = l->config.settings.syncs;
     w->marked = kind != LEASE_WRITE_RELEASE && roster_should_mark(l);
     if (w->marked && w->ttl_ms > l->config.timing.ttl_ns / LEASE_NS_PER_MS)
         w->pulse_ttl_ms = (uint32_t)(l->config.timing.ttl_ns / LEASE_NS_PER_MS);

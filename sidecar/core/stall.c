@@ -12,7 +12,7 @@ static uint64_t renewal_overdue_fast_ns(const struct lease *l)
 
 static bool stall_timed_out(const struct lease *l)
 {
-    return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.stall_timeout_ns);
+    return l->now.fast_ns >= add_ns(l->stall.confirmed_fast_ns, l->config.settings.stall_timeout_ns);
 }
 
 /*

@@ -7,18 +7,9 @@ struct lease_config {
     char member[LEASE_NAME_MAX + 1];
     struct lease_nonce incarnation; /* id of this sidecar start (R10); zero: no name check */
     struct lease_timing timing;
-    uint32_t priority;     /* 0: never leads */
-    uint32_t max_restarts; /* on this host, before the lease is released */
-    uint32_t max_check_failures;
-    bool prechecked;            /* leads only after the shell has reported it fit */
-    bool require_match;         /* does not lead while its files differ from the last leader's */
-    uint64_t restart_window_ns; /* a controller that ran this long resets the restart count */
-    uint64_t start_timeout_ns;  /* time allowed until the first good answer; 0: bad answers count at once */
-    bool has_health_url;        /* both the check hook and the URL must answer well */
-    uint64_t stop_timeout_ns;   /* the demote hook of a planned stop, while the lease is confirmed (R5) */
-    uint64_t stall_timeout_ns;  /* how long pulses may replace renewals (R15); 0: never */
-    bool syncs;                 /* the controller's files move with the lease (R18) */
-    uint32_t endpoint_count;    /* that can be probed; at most LEASE_ENDPOINTS_MAX */
+    struct lease_settings settings;
+    bool prechecked;         /* leads only after the shell has reported it fit */
+    uint32_t endpoint_count; /* that can be probed; at most LEASE_ENDPOINTS_MAX */
 };
 
 struct lease_peer {

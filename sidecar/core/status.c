@@ -15,9 +15,9 @@ static enum lease_status follower_status(const struct lease *l)
         return LEASE_STATUS_DUPLICATE;
     if (l->shutting_down)
         return LEASE_STATUS_SHUTTING_DOWN;
-    if (l->config.priority == 0)
+    if (l->config.settings.priority == 0)
         return LEASE_STATUS_PRIORITY_ZERO;
-    if (l->election.drifted && l->config.require_match)
+    if (l->election.drifted && l->config.settings.require_match)
         return LEASE_STATUS_DRIFTED;
     if (!l->guardian.up)
         return LEASE_STATUS_NO_GUARDIAN;
@@ -98,7 +98,7 @@ bool lease_waits_for_holder(const struct lease *l, uint64_t *ret_unchanged_ns, u
 
 enum lease_stall_cover lease_stall_cover(const struct lease *l)
 {
-    if (l->config.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
+    if (l->config.settings.stall_timeout_ns == 0 || l->config.endpoint_count == 0)
         return LEASE_COVER_OFF;
     if (l->roster.endpoints != 0)
         return LEASE_COVER_READY;

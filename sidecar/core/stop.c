@@ -23,8 +23,10 @@ static uint64_t long_demote_budget_ns(const struct lease *l)
     if (l->stop.phase == LEASE_STOP_CONFIRMED) /* we did not start the controller that runs now (R13) */
         return 0;
     if (stop_is_planned(l))
-        return l->config.stop_timeout_ns;
-    return l->reason == LEASE_REASON_UNHEALTHY ? min_u64(UNHEALTHY_DEMOTE_NS, l->config.stop_timeout_ns) : 0;
+        return l->config.settings.stop_timeout_ns;
+    return l->reason == LEASE_REASON_UNHEALTHY
+               ? min_u64(UNHEALTHY_DEMOTE_NS, l->config.settings.stop_timeout_ns)
+               : 0;
 }
 
 /* R9: a demote first kills what a running promote left. */
@@ -121,7 +123,7 @@ static bool apply_recheck_result(struct lease *l)
     if (l->hook.result == LEASE_HOOK_STOPPED)
         extend_confirmation(l);
     if (l->hook.result == LEASE_HOOK_FAILED)
-        return ++l->controller.check_failures >= l->config.max_check_failures;
+        return ++l->controller.check_failures >= l->config.settings.max_check_failures;
     return l->hook.result == LEASE_HOOK_DONE;
 }
 

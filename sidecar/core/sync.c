@@ -35,7 +35,7 @@ void sync_apply_event(struct lease *l, const struct lease_event *e)
 /* Call once the epoch is visible. True: the promote hook may run. */
 bool sync_drive_prepare(struct lease *l)
 {
-    if (!l->config.syncs)
+    if (!l->config.settings.syncs)
         return true;
     if (l->sync.task != LEASE_SYNC_PREPARE || l->sync.epoch != l->own.epoch)
         begin_task(l, LEASE_SYNC_PREPARE, l->config.timing.promote_budget_ns);
@@ -50,7 +50,7 @@ bool sync_prepare_failed(const struct lease *l)
 /* Call once the stop is confirmed, and a release is to follow. False: the release must wait. */
 bool sync_drive_flush(struct lease *l)
 {
-    if (!l->config.syncs || !l->sync.used)
+    if (!l->config.settings.syncs || !l->sync.used)
         return true;
     if (l->sync.task != LEASE_SYNC_FLUSH && stop_is_planned(l))
         begin_task(l, LEASE_SYNC_FLUSH, LEASE_FLUSH_NS);
@@ -65,7 +65,7 @@ bool sync_drive_flush(struct lease *l)
  */
 bool sync_drive_restart(struct lease *l)
 {
-    if (!l->config.syncs || !l->sync.used || l->reason != LEASE_REASON_RESTART)
+    if (!l->config.settings.syncs || !l->sync.used || l->reason != LEASE_REASON_RESTART)
         return true;
     if (l->sync.task == LEASE_SYNC_NONE)
         begin_task(l, LEASE_SYNC_CATCH_UP, RESTART_FLUSH_NS);
@@ -90,7 +90,7 @@ bool sync_flush_pending(const struct lease *l)
 void sync_pause_flush(struct lease *l, uint64_t pause_ns)
 {
     if (sync_flush_pending(l) && !l->shutting_down &&
-        l->now.fast_ns - l->role_since_fast_ns < l->config.stall_timeout_ns)
+        l->now.fast_ns - l->role_since_fast_ns < l->config.settings.stall_timeout_ns)
         l->sync.until_fast_ns = add_ns(l->sync.until_fast_ns, pause_ns);
 }
 
@@ -117,7 +117,7 @@ unsigned sync_rank(const struct lease *l, const char *member)
 static bool controller_healthy(const struct lease *l)
 {
     return l->role == LEASE_LEADER && l->sync.check_good &&
-           (l->sync.health_good || !l->config.has_health_url) && l->controller.check_failures == 0 &&
+           (l->sync.health_good || !l->config.settings.has_health_url) && l->controller.check_failures == 0 &&
            l->controller.health_failures == 0;
 }
 

@@ -16,7 +16,7 @@ static bool we_are_reviving(const struct lease *l, const struct lease_row *row)
  */
 static bool row_bars_us(const struct lease *l, const struct lease_row *row)
 {
-    if (row->syncs && !l->config.syncs)
+    if (row->syncs && !l->config.settings.syncs)
         return true;
     return row->stopped || (row->retired && !we_are_reviving(l, row));
 }
@@ -24,7 +24,7 @@ static bool row_bars_us(const struct lease *l, const struct lease_row *row)
 /* R18: the trigger would reject our claim. */
 bool watch_demands_sync(const struct lease *l)
 {
-    return l->watch.row_known && l->row.syncs && !l->config.syncs;
+    return l->watch.row_known && l->row.syncs && !l->config.settings.syncs;
 }
 
 bool watch_barred(const struct lease *l)
@@ -141,8 +141,8 @@ static void update_election(struct lease *l, const struct lease_row *row)
                    row->state != l->row.state;
 
     if (changed && row->state != LEASE_ROW_HELD) {
-        l->election.quick_poll_until_fast_ns =
-            from_now(l, add_ns(l->config.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
+        l->election.quick_poll_until_fast_ns = from_now(
+            l, add_ns(l->config.settings.stop_timeout_ns, lease_timing_demote_lead_ns(&l->config.timing)));
         /* The handover may end before the next planned read. */
         l->election.next_poll_fast_ns = min_u64(l->election.next_poll_fast_ns, from_now(l, QUICK_POLL_NS));
     }

@@ -115,18 +115,9 @@ static bool find_and_pin_helpers(struct node *n)
 static void fill_lease_config(const struct config *c, struct lease_config *ret)
 {
     *ret = (struct lease_config){.timing = c->timing,
-                                 .priority = config_priority(c),
-                                 .max_restarts = (uint32_t)c->max_restarts,
-                                 .max_check_failures = (uint32_t)c->max_check_failures,
-                                 .restart_window_ns = c->restart_window_ns,
-                                 .start_timeout_ns = c->start_timeout_ns,
-                                 .has_health_url = c->health_url[0] != '\0',
-                                 .stop_timeout_ns = c->stop_timeout_ns,
-                                 .stall_timeout_ns = c->stall_timeout_ns,
+                                 .settings = config_lease_settings(c),
                                  .endpoint_count = c->standalone ? 0 : (uint32_t)c->endpoint_count,
-                                 .syncs = c->sync.count > 0,
-                                 .prechecked = true,
-                                 .require_match = c->require_match};
+                                 .prechecked = true};
     memcpy(ret->member, c->member, sizeof ret->member);
 }
 

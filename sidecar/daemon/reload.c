@@ -198,18 +198,7 @@ static void record_pending(const struct reload *r, const struct option_row *o, c
 
 static void queue_settings(struct node *n)
 {
-    const struct config *c = n->config;
-    struct lease_event e = {.type = LEASE_EVENT_SETTINGS,
-                            .settings = {.priority = config_priority(c),
-                                         .max_restarts = (uint32_t)c->max_restarts,
-                                         .max_check_failures = (uint32_t)c->max_check_failures,
-                                         .restart_window_ns = c->restart_window_ns,
-                                         .start_timeout_ns = c->start_timeout_ns,
-                                         .stop_timeout_ns = c->stop_timeout_ns,
-                                         .stall_timeout_ns = c->stall_timeout_ns,
-                                         .syncs = c->sync.count > 0,
-                                         .has_health_url = c->health_url[0] != '\0',
-                                         .require_match = c->require_match}};
+    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = config_lease_settings(n->config)};
 
     event_queue_push(&n->events, &e);
 }

@@ -50,7 +50,7 @@ static void collect_stall(const struct node *n, struct view *v)
 
     v->write_stall = stall_status_freshness(n);
     v->pulse_unreadable = !l->holding && l->watch.row_known && l->row.marked && l->row.pulse == 0;
-    v->stall_timeout_ns = l->config.stall_timeout_ns;
+    v->stall_timeout_ns = l->config.settings.stall_timeout_ns;
     v->stall_cover = lease_stall_cover(l);
     if (l->stall.deadline_ns > v->db_answered_fast_ns + valid_ns) /* a good round is an answer, too */
         v->db_answered_fast_ns = l->stall.deadline_ns - valid_ns;

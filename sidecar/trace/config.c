@@ -38,21 +38,22 @@ int trace_config_print(const struct lease_config *c, char *buf, size_t size)
     strbuf_add(&line,
                "config member=%s ttl=%" PRIu64
                "ms priority=%u restarts=%u check_failures=%u restart_window=%" PRIu64 "ms incarnation=",
-               c->member, c->timing.ttl_ns / NS_PER_MS, c->priority, c->max_restarts, c->max_check_failures,
-               c->restart_window_ns / NS_PER_MS);
+               c->member, c->timing.ttl_ns / NS_PER_MS, c->settings.priority, c->settings.max_restarts,
+               c->settings.max_check_failures, c->settings.restart_window_ns / NS_PER_MS);
     strbuf_add_hex(&line, c->incarnation.bytes, LEASE_NONCE_SIZE);
-    strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "", c->require_match ? " require_match" : "",
-               c->has_health_url ? " has_health_url" : "");
-    if (c->syncs)
+    strbuf_add(&line, "%s%s%s", c->prechecked ? " prechecked" : "",
+               c->settings.require_match ? " require_match" : "",
+               c->settings.has_health_url ? " has_health_url" : "");
+    if (c->settings.syncs)
         strbuf_add(&line, " syncs");
-    if (c->start_timeout_ns != 0)
-        strbuf_add(&line, " start_timeout=%" PRIu64 "ms", c->start_timeout_ns / NS_PER_MS);
-    if (c->stop_timeout_ns != 0)
-        strbuf_add(&line, " stop_timeout=%" PRIu64 "ms", c->stop_timeout_ns / NS_PER_MS);
+    if (c->settings.start_timeout_ns != 0)
+        strbuf_add(&line, " start_timeout=%" PRIu64 "ms", c->settings.start_timeout_ns / NS_PER_MS);
+    if (c->settings.stop_timeout_ns != 0)
+        strbuf_add(&line, " stop_timeout=%" PRIu64 "ms", c->settings.stop_timeout_ns / NS_PER_MS);
     if (c->endpoint_count != 0)
         strbuf_add(&line, " endpoints=%u", c->endpoint_count);
-    if (c->stall_timeout_ns != 0)
-        strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->stall_timeout_ns / NS_PER_MS);
+    if (c->settings.stall_timeout_ns != 0)
+        strbuf_add(&line, " stall_timeout=%" PRIu64 "ms", c->settings.stall_timeout_ns / NS_PER_MS);
     add_times(&line, &c->timing);
     return strbuf_length_or_error(&line);
 }

@@ -177,12 +177,12 @@ static void answer_probe(struct world *w, struct input *in, struct lease_event *
 static void take_settings(const struct world *w, struct input *in, struct lease_event *e)
 {
     e->type = LEASE_EVENT_SETTINGS;
-    e->settings.priority = w->config.priority;
-    e->settings.syncs = w->config.syncs;
-    e->settings.has_health_url = w->config.has_health_url;
-    e->settings.require_match = w->config.require_match;
-    e->settings.max_check_failures = w->config.max_check_failures;
-    e->settings.start_timeout_ns = w->config.start_timeout_ns;
+    e->settings.priority = w->config.settings.priority;
+    e->settings.syncs = w->config.settings.syncs;
+    e->settings.has_health_url = w->config.settings.has_health_url;
+    e->settings.require_match = w->config.settings.require_match;
+    e->settings.max_check_failures = w->config.settings.max_check_failures;
+    e->settings.start_timeout_ns = w->config.settings.start_timeout_ns;
     e->settings.stall_timeout_ns = take_duration(in, w->config.timing.ttl_ns);
 }
 
@@ -324,7 +324,7 @@ static void next_event(struct world *w, struct input *in, struct lease_event *e)
         break;
     default: e->type = LEASE_EVENT_TICK; break;
     }
-    if (w->config.syncs && what % 16 == 14 && what < 0x80)
+    if (w->config.settings.syncs && what % 16 == 14 && what < 0x80)
         answer_files(w, in, e);
     if (e->type == LEASE_EVENT_TICK && w->config.endpoint_count != 0)
         stall_event(w, in, what, e);
@@ -385,18 +385,18 @@ static void configure(struct world *w, struct input *in)
 
     lease_timing_defaults(ttls_s[b & 3] * LEASE_NS_PER_S, &w->config.timing);
     strcpy(w->config.member, "m1");
-    w->config.priority = b & 4 ? 0 : 100;
-    w->config.max_restarts = b >> 3 & 3;
-    w->config.max_check_failures = 1 + (b >> 5 & 1);
+    w->config.settings.priority = b & 4 ? 0 : 100;
+    w->config.settings.max_restarts = b >> 3 & 3;
+    w->config.settings.max_check_failures = 1 + (b >> 5 & 1);
     w->config.prechecked = b & 64;
-    w->config.require_match = b & 128;
-    w->config.restart_window_ns = LEASE_NS_PER_S * 30;
-    w->config.start_timeout_ns = c & 2 ? LEASE_NS_PER_S * 20 : 0;
-    w->config.has_health_url = c & 4;
-    w->config.stop_timeout_ns = c & 8 ? LEASE_NS_PER_S * 60 : 0;
+    w->config.settings.require_match = b & 128;
+    w->config.settings.restart_window_ns = LEASE_NS_PER_S * 30;
+    w->config.settings.start_timeout_ns = c & 2 ? LEASE_NS_PER_S * 20 : 0;
+    w->config.settings.has_health_url = c & 4;
+    w->config.settings.stop_timeout_ns = c & 8 ? LEASE_NS_PER_S * 60 : 0;
     w->config.endpoint_count = endpoints[c >> 4 & 3];
-    w->config.stall_timeout_ns = w->config.timing.ttl_ns * (c & 64 ? 1 : 360);
-    w->config.syncs = c & 128;
+    w->config.settings.stall_timeout_ns = w->config.timing.ttl_ns * (c & 64 ? 1 : 360);
+    w->config.settings.syncs = c & 128;
     if (c & 1)
         w->config.incarnation.bytes[0] = 1;
     w->row.ttl_ms = (uint32_t)(w->config.timing.ttl_ns / LEASE_NS_PER_MS);

@@ -5,7 +5,7 @@
 
 void member_init(struct member *m)
 {
-    struct lease_config config = {.member = "m1", .priority = 100, .incarnation = {{1, 2, 3}}};
+    struct lease_config config = {.member = "m1", .settings = {.priority = 100}, .incarnation = {{1, 2, 3}}};
 
     memset(m, 0, sizeof *m);
     lease_timing_defaults(20 * LEASE_NS_PER_S, &config.timing);

@@ -74,7 +74,7 @@ static void normalise_stall_times(struct lease *l, uint64_t fast)
     struct lease_stall s = l->stall;
 
     memset(&l->stall, 0, sizeof l->stall);
-    if (l->config.stall_timeout_ns == 0)
+    if (l->config.settings.stall_timeout_ns == 0)
         return;
     bool unconfirmed = l->writes.renewal_sent_fast_ns > s.confirmed_fast_ns;
 

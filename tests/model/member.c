@@ -172,14 +172,14 @@ void member_start(struct world *w, unsigned i, bool adopt)
     struct host *h = &w->hosts[i];
     struct lease_event e = {.type = LEASE_EVENT_START, .start = {.adopt = adopt}};
     struct lease_config config = {.timing = member_timing(),
-                                  .priority = 100,
-                                  .max_restarts = spec->max_restarts,
-                                  .max_check_failures = spec->max_check_failures,
-                                  .restart_window_ns = TTL_TICKS * TICK_NS,
-                                  .stop_timeout_ns = spec->stop_ticks * TICK_NS};
+                                  .settings = {.priority = 100,
+                                               .max_restarts = spec->max_restarts,
+                                               .max_check_failures = spec->max_check_failures,
+                                               .restart_window_ns = TTL_TICKS * TICK_NS,
+                                               .stop_timeout_ns = spec->stop_ticks * TICK_NS}};
 
     if (spec->nodes != 0 && !is_old_sidecar(i)) {
-        config.stall_timeout_ns = 3600 * TICK_NS;
+        config.settings.stall_timeout_ns = 3600 * TICK_NS;
         config.endpoint_count = spec->nodes + spec->budget[FAULT_JOIN];
     }
     h->alive = true;

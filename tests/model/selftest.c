@@ -155,7 +155,7 @@ static void exercise_l2(struct world *w, bool broken)
 static void exercise_reach(struct world *w, bool broken)
 {
     if (broken)
-        w->leases[0].config.stall_timeout_ns = 0;
+        w->leases[0].config.settings.stall_timeout_ns = 0;
     w->cluster.stalled = true;
     search_all(w);
 }

@@ -10,10 +10,10 @@ void play_init(struct play *p, FILE *out)
     memset(p, 0, sizeof *p);
     p->out = out;
     p->config = (struct lease_config){.member = "m1",
-                                      .priority = 100,
-                                      .max_restarts = 1,
-                                      .max_check_failures = 2,
-                                      .restart_window_ns = 600 * LEASE_NS_PER_S};
+                                      .settings = {.priority = 100,
+                                                   .max_restarts = 1,
+                                                   .max_check_failures = 2,
+                                                   .restart_window_ns = 600 * LEASE_NS_PER_S}};
     lease_timing_defaults(20 * LEASE_NS_PER_S, &p->config.timing);
     p->now = (struct lease_now){.fast_ns = LEASE_NS_PER_S, .slow_ns = LEASE_NS_PER_S};
     p->row_exists = true;

@@ -157,19 +157,8 @@ static int verb_precheck(struct play *p, char *words[], unsigned count, const ch
 static int verb_settings(struct play *p, char *words[], unsigned count, const char **ret_error)
 {
     static struct trace_event t;
-    struct lease_config *c = &p->lease.config;
 
-    t.event = (struct lease_event){.type = LEASE_EVENT_SETTINGS,
-                                   .settings = {.priority = c->priority,
-                                                .max_restarts = c->max_restarts,
-                                                .max_check_failures = c->max_check_failures,
-                                                .restart_window_ns = c->restart_window_ns,
-                                                .start_timeout_ns = c->start_timeout_ns,
-                                                .stop_timeout_ns = c->stop_timeout_ns,
-                                                .stall_timeout_ns = c->stall_timeout_ns,
-                                                .syncs = c->syncs,
-                                                .has_health_url = c->has_health_url,
-                                                .require_match = c->require_match}};
+    t.event = (struct lease_event){.type = LEASE_EVENT_SETTINGS, .settings = p->lease.config.settings};
     int r = verb_parse_over(&t, "settings", words, count, ret_error);
 
     if (r == 0)

@@ -10,10 +10,10 @@ static const struct {
     const char *name;
     size_t offset;
 } config_times[] = {
-    {"restart_window=", offsetof(struct lease_config, restart_window_ns)},
-    {"start_timeout=", offsetof(struct lease_config, start_timeout_ns)},
-    {"stop_timeout=", offsetof(struct lease_config, stop_timeout_ns)},
-    {"stall_timeout=", offsetof(struct lease_config, stall_timeout_ns)},
+    {"restart_window=", offsetof(struct lease_config, settings.restart_window_ns)},
+    {"start_timeout=", offsetof(struct lease_config, settings.start_timeout_ns)},
+    {"stop_timeout=", offsetof(struct lease_config, settings.stop_timeout_ns)},
+    {"stall_timeout=", offsetof(struct lease_config, settings.stall_timeout_ns)},
     {"renew=", offsetof(struct lease_config, timing.renew_ns)},
     {"demote_budget=", offsetof(struct lease_config, timing.demote_budget_ns)},
     {"kill_budget=", offsetof(struct lease_config, timing.kill_budget_ns)},
@@ -45,21 +45,21 @@ static int config_word(struct play *p, const char *word)
     if (strncmp(word, "ttl=", 4) == 0 && parse_duration_ns(word + 4, &value) == 0)
         lease_timing_defaults(value, &p->config.timing);
     else if (strncmp(word, "priority=", 9) == 0 && parse_u64(word + 9, &value) == 0)
-        p->config.priority = (uint32_t)value;
+        p->config.settings.priority = (uint32_t)value;
     else if (strncmp(word, "restarts=", 9) == 0 && parse_u64(word + 9, &value) == 0)
-        p->config.max_restarts = (uint32_t)value;
+        p->config.settings.max_restarts = (uint32_t)value;
     else if (strncmp(word, "check_failures=", 15) == 0 && parse_u64(word + 15, &value) == 0)
-        p->config.max_check_failures = (uint32_t)value;
+        p->config.settings.max_check_failures = (uint32_t)value;
     else if (strncmp(word, "endpoints=", 10) == 0 && parse_u64(word + 10, &value) == 0)
         p->config.endpoint_count = (uint32_t)value;
     else if (strcmp(word, "prechecked") == 0)
         p->config.prechecked = true;
     else if (strcmp(word, "syncs") == 0)
-        p->config.syncs = true;
+        p->config.settings.syncs = true;
     else if (strcmp(word, "require_match") == 0)
-        p->config.require_match = true;
+        p->config.settings.require_match = true;
     else if (strcmp(word, "has_health_url") == 0)
-        p->config.has_health_url = true;
+        p->config.settings.has_health_url = true;
     else if (strncmp(word, "incarnation=", 12) == 0)
         return parse_hex(word + 12, p->config.incarnation.bytes, strlen(word + 12) / 2);
     else

@@ -111,19 +111,9 @@ static bool replace_sidecar(struct world *w)
 /* An operator sets stall_timeout to 0, or back. */
 static bool reload(struct world *w, struct host *h)
 {
-    const struct lease_config *c = &h->sidecar.lease.config;
-    struct lease_event e = {
-        .type = LEASE_EVENT_SETTINGS,
-        .settings = {.priority = c->priority,
-                     .has_health_url = c->has_health_url,
-                     .require_match = c->require_match,
-                     .max_restarts = c->max_restarts,
-                     .max_check_failures = c->max_check_failures,
-                     .restart_window_ns = c->restart_window_ns,
-                     .start_timeout_ns = c->start_timeout_ns,
-                     .stop_timeout_ns = c->stop_timeout_ns,
-                     .stall_timeout_ns = c->stall_timeout_ns != 0 ? 0 : w->options.stall_timeout_ns}};
+    struct lease_event e = {.type = LEASE_EVENT_SETTINGS, .settings = h->sidecar.lease.config.settings};
 
+    e.settings.stall_timeout_ns = e.settings.stall_timeout_ns != 0 ? 0 : w->options.stall_timeout_ns;
     if (!h->sidecar.alive || h->sidecar.old_version || sidecar_blocked_until(h, w->now))
         return false;
     sidecar_feed(w, h, &e);

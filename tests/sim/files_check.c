@@ -22,7 +22,7 @@ void files_check_event(struct world *w, struct host *h, const struct lease_event
     k->check_good |= e->type == LEASE_EVENT_HOOK && e->hook.result == LEASE_HOOK_DONE &&
                      h->hooks[SLOT_SIDECAR].kind == LEASE_HOOK_CHECK;
     k->health_good |= e->type == LEASE_EVENT_HEALTH && e->health.healthy;
-    if (l->role == LEASE_LEADER && k->check_good && (k->health_good || !l->config.has_health_url))
+    if (l->role == LEASE_LEADER && k->check_good && (k->health_good || !l->config.settings.has_health_url))
         k->trusted_epoch = l->own.epoch;
     k->must_flush = l->holding && (k->must_flush || l->role == LEASE_PROMOTING || l->role == LEASE_LEADER);
 }

@@ -380,13 +380,13 @@ void sidecar_start(struct world *w, struct host *h)
     const struct options *o = &w->options;
     struct lease_config config = {.timing = options_timing(o, h->index),
                                   .endpoint_count = o->endpoints,
-                                  .priority = o->priority[h->name],
-                                  .max_restarts = o->max_restarts,
-                                  .max_check_failures = o->max_check_failures,
-                                  .restart_window_ns = o->restart_window_ns,
-                                  .start_timeout_ns = o->start_timeout_ns,
-                                  .has_health_url = o->answer_ns != 0,
-                                  .stop_timeout_ns = o->stop_timeout_ns};
+                                  .settings = {.priority = o->priority[h->name],
+                                               .max_restarts = o->max_restarts,
+                                               .max_check_failures = o->max_check_failures,
+                                               .restart_window_ns = o->restart_window_ns,
+                                               .start_timeout_ns = o->start_timeout_ns,
+                                               .has_health_url = o->answer_ns != 0,
+                                               .stop_timeout_ns = o->stop_timeout_ns}};
 
     if (s->alive || !h->up || h->no_restart)
         return;
@@ -396,7 +396,7 @@ void sidecar_start(struct world *w, struct host *h)
     }
     s->alive = true;
     s->old_version = (o->downgraded & 1u << h->index) && random_chance(w, 50);
-    config.stall_timeout_ns = s->old_version ? 0 : o->stall_timeout_ns;
+    config.settings.stall_timeout_ns = s->old_version ? 0 : o->stall_timeout_ns;
     s->gen++;
     s->clocks = (struct clocks){.fast_ns = S, .slow_ns = S};
     clock_sample(h, w->now, &s->clocks); /* the clocks count from the first sample */
@@ -410,7 +410,7 @@ void sidecar_start(struct world *w, struct host *h)
     random_nonce(w, s->incarnation.bytes);
     strcpy(config.member, host_name(h->name));
     config.incarnation = s->incarnation;
-    config.syncs = config.prechecked = files_host_syncs(w, h->index);
+    config.settings.syncs = config.prechecked = files_host_syncs(w, h->index);
     lease_init(&s->lease, &config);
     files_on_sidecar_start(w, h);
     h->hooks[SLOT_SIDECAR].active = false;

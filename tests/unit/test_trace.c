@@ -333,7 +333,7 @@ static void test_states_round_trip(void **state)
 {
     static struct lease lease, parsed;
     static char line[TRACE_STATE_MAX];
-    struct lease_config config = {.member = "m1", .priority = 100};
+    struct lease_config config = {.member = "m1", .settings = {.priority = 100}};
     struct trace_error error;
 
     (void)state;

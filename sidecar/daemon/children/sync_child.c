@@ -312,7 +312,7 @@ void sync_child_update(struct node *n)
     struct sync_child *c = &n->sync;
     struct lease_sync_order order = lease_sync_order(&n->lease);
 
-    if (!n->lease.config.syncs || lease_sync_order_equal(&order, &c->order))
+    if (!n->lease.config.settings.syncs || lease_sync_order_equal(&order, &c->order))
         return;
     if (c->order.task != LEASE_SYNC_NONE && c->report.answered_id == c->order.id && c->report.answered_ok)
         c->missed_flush =

@@ -130,11 +130,10 @@ void confirm_save(struct world *w)
 
 void start_sidecar(struct world *w, const struct lease_saved_state *saved_state)
 {
-    struct lease_config config = {.member = "m1",
-                                  .priority = 100,
-                                  .max_restarts = 1,
-                                  .max_check_failures = 2,
-                                  .restart_window_ns = 600 * S};
+    struct lease_config config = {
+        .member = "m1",
+        .settings = {
+            .priority = 100, .max_restarts = 1, .max_check_failures = 2, .restart_window_ns = 600 * S}};
     struct lease_event e = {.type = LEASE_EVENT_START};
 
     lease_timing_defaults(20 * S, &config.timing);
