@@ -148,9 +148,7 @@ static int send_request(struct blocking *db, struct blocking_request_args *reque
     int code = session_report_error("the request was refused", r, &error);
 
     /* The lease was released after our read: the procedure reports that it has no holder. */
-    return r == BLOCKING_FAILED && error.error == ER_SIGNAL_EXCEPTION && strstr(error.text, "nobody holds")
-               ? CLI_NO_LEADER
-               : code;
+    return blocking_request_found_no_holder(r, &error) ? CLI_NO_LEADER : code;
 }
 
 /* Refuses a --timeout that is too short to be sure that the holder is gone. */

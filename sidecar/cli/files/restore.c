@@ -120,7 +120,7 @@ static int submit(struct restore *t, enum action action, const char *target, uin
 
     if (action == ACTION_SWITCHOVER && error.error == ER_SIGNAL_EXCEPTION) /* the back-off has ended */
         return CLI_OK;
-    if (r == BLOCKING_OK || strstr(error.text, "nobody holds"))
+    if (r == BLOCKING_OK || blocking_request_found_no_holder(r, &error))
         return CLI_OK;
     return session_report_error("the next start applies the snapshot, but the restart failed", r, &error);
 }

@@ -144,6 +144,8 @@ struct blocking_request_args {
 };
 int blocking_submit_request(struct blocking *db, const struct blocking_request_args *args,
                             uint64_t *ret_request, struct blocking_error *ret_error);
+/* Did the database refuse that request because the lease is free? */
+bool blocking_request_found_no_holder(int result, const struct blocking_error *error);
 /* Calls stop, start or files_off. @reason may be NULL. */
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,
                            uint64_t *ret_changed, struct blocking_error *ret_error);

@@ -2,8 +2,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "db/blocking/blocking.h"
+#include "db/link/answer.h"
 #include "db/sql/statement.h"
 #include "util/cleanup.h"
 #include "util/utf8.h"
@@ -43,6 +45,13 @@ int blocking_submit_request(struct blocking *db, const struct blocking_request_a
     }
     strbuf_add(&s, ")");
     return statement_end(&s) < 0 ? statement_end(&s) : blocking_call(db, sql, ret_request, ret_error);
+}
+
+/* All refusals in sql/40_operator.sql have one error number, so only the text tells them apart. */
+bool blocking_request_found_no_holder(int result, const struct blocking_error *error)
+{
+    return result == BLOCKING_FAILED && error->error == ER_SIGNAL_EXCEPTION &&
+           strstr(error->text, "nobody holds");
 }
 
 int blocking_call_on_lease(struct blocking *db, const char *procedure, const char *lease, const char *reason,

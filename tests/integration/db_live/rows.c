@@ -30,6 +30,21 @@ static bool query_true(struct blocking *db, const char *sql)
     return answer == 1;
 }
 
+/* Asks for a switchover that the database must refuse. */
+static bool refusal_finds_no_holder(void)
+{
+    const struct blocking_request_args args = {
+        .action = ACTION_SWITCHOVER, .lease = "cmon", .target = "unknown", .reason = "test"};
+    struct blocking_error error;
+    struct blocking *op = open_as("op", "o", true, &error);
+    uint64_t request;
+    int r = blocking_submit_request(op, &args, &request, &error);
+
+    blocking_close(op);
+    assert_int_equal(r, BLOCKING_FAILED);
+    return blocking_request_found_no_holder(r, &error);
+}
+
 static void test_write_applies_only_to_the_expected_version(void **state)
 {
     struct statement_event acquired = {.number = 1, .at_ms = 1764028800123, .epoch = 43, .what = "acquired"};
@@ -120,7 +135,9 @@ static void test_write_applies_only_to_the_expected_version(void **state)
     wait_answer(client, &answers);
     assert_true(answers.last.member_count == 1 && answers.member.heartbeat == 1 && !answers.member.drifted);
 
+    assert_false(refusal_finds_no_holder());
     write_expect(client, &answers, LEASE_WRITE_RELEASE, &bumped.version, &released, LEASE_RESULT_OK);
+    assert_true(refusal_finds_no_holder());
     assert_true(client_queue_is_empty(client));
     client_free(client);
 }
