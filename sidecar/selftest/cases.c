@@ -1,6 +1,9 @@
 /*
  * One round of each case. The caller rolls back what a round leaves open. If the run has stopped, it ignores
  * the round, unless its finding is certain.
+ *
+ * A control takes the same steps as its case, but without the cause, and must get the opposite result. That
+ * shows that the case can fail. So both share one function, which judges the control first.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,11 +16,9 @@
 
 #define SQL(...) FORMAT(512, __VA_ARGS__)
 
-#define ARRIVAL_NS (2 * LEASE_NS_PER_S)
-#define SHORTLY_NS (100 * LEASE_NS_PER_MS)
-#define BLOCKED_NS                                                                                           \
-    (700 * LEASE_NS_PER_MS) /* a faulty node applies nothing meanwhile, so it must be short                  \
-                             */
+#define ARRIVAL_NS   (2 * LEASE_NS_PER_S)
+#define SHORTLY_NS   (100 * LEASE_NS_PER_MS)
+#define BLOCKED_NS   (700 * LEASE_NS_PER_MS) /* short, because a faulty node applies nothing meanwhile */
 #define AGE_WATCH_NS (5 * LEASE_NS_PER_S)
 
 __attribute__((format(printf, 3, 4))) static enum round found(struct run *run, enum round round,
@@ -122,14 +123,14 @@ static enum round play_race(struct run *run, struct test_node *a, struct test_no
 {
     const char *own_sql = SQL(SELFTEST_READ_SQL, run->id, b->number);
     uint64_t own = step_read(run, b->watcher, "%s", own_sql);
+    unsigned row = control ? b->number : SELFTEST_SHARED_ROW; /* the control avoids the row of A's write */
     uint64_t version =
         control ? own + 1 : step_read(run, b->watcher, SELFTEST_READ_SQL, run->id, SELFTEST_SHARED_ROW);
 
     if (!begin_with_savepoint(run, b) ||
         !step_commit_with_lag(run, a, SQL(SELFTEST_RAISE_SQL, run->id, SELFTEST_SHARED_ROW)) ||
-        !step_write(run, b->db, SELFTEST_RAISE_FROM_SQL, run->id, control ? b->number : SELFTEST_SHARED_ROW,
-                    version) ||
-        run->changed != 1 || !step_write(run, b->db, SELFTEST_UNDO_SQL))
+        !step_write(run, b->db, SELFTEST_RAISE_FROM_SQL, run->id, row, version) || run->changed != 1 ||
+        !step_write(run, b->db, SELFTEST_UNDO_SQL))
         return ROUND_VOID;
     bool committed = step_write(run, b->db, SELFTEST_COMMIT_SQL);
 
@@ -159,8 +160,10 @@ static enum round play_causal_read(struct run *run, struct test_node *a, struct 
         step_read(run, b->db, "%s", sql) != old || !step_query(run, b->db, !control, sql, &t) ||
         !table_u64(t, 0, 0, &value))
         return ROUND_VOID;
-    if (control || value > old)
-        return proved_if(control == (value == old));
+    if (control)
+        return proved_if(value == old);
+    if (value > old)
+        return ROUND_PROVED;
     return found(run, ROUND_BROKEN, "a causal read on node %u has missed a commit of node %u", b->number,
                  a->number);
 }
@@ -184,8 +187,10 @@ static enum round play_guard(struct run *run, struct test_node *a, struct test_n
         return ROUND_VOID;
     bool committed = step_write(run, b->db, SELFTEST_COMMIT_SQL);
 
-    if (control || !committed)
-        return proved_if(control ? committed : run->error == ER_LOCK_DEADLOCK);
+    if (control)
+        return proved_if(committed);
+    if (!committed)
+        return proved_if(run->error == ER_LOCK_DEADLOCK);
     return found(run, ROUND_BROKEN, "node %u has committed a guarded transaction after a takeover on node %u",
                  b->number, a->number);
 }
@@ -202,8 +207,10 @@ static enum round play_idle_guard(struct run *run, struct test_node *a, struct t
     bool applied = step_await(run, b, sql, epoch + 1, BLOCKED_NS);
     bool lives = step_write(run, b->db, SELFTEST_NOTHING_SQL);
 
-    if (control || !lives)
-        return proved_if(applied && (control ? lives : run->error == ER_LOCK_DEADLOCK));
+    if (control)
+        return proved_if(applied && lives);
+    if (!lives)
+        return proved_if(applied && run->error == ER_LOCK_DEADLOCK);
     if (applied)
         return found(run, ROUND_BROKEN, "a guarded transaction on node %u has survived a takeover",
                      b->number);
@@ -247,8 +254,10 @@ static enum round play_age(struct run *run, struct test_node *a, struct test_nod
     uint64_t rise = control ? sub_u64(last.bytes_sent, first->bytes_sent) : sub_u64(last.loops, first->loops);
     bool too_fast = rise > seconds + 1;
 
-    if (control || !too_fast)
-        return proved_if(control == too_fast);
+    if (control)
+        return proved_if(too_fast);
+    if (!too_fast)
+        return ROUND_PROVED;
     return found(run, ROUND_BROKEN,
                  "InnoDB's loop counters on node %u rose by %" PRIu64 " within %" PRIu64 " s", b->number,
                  rise, seconds);

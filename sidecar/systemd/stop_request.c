@@ -15,19 +15,39 @@ static bool systemd_stops_it_unasked(const struct unit_info *u)
            ((ran_too_long || timer_ends) && !unit_info_has_stop_job(u));
 }
 
+static bool stays_active_without_process(const struct unit_info *u)
+{
+    return !unit_name_has_type(u->id, "service") || u->remain_after_exit;
+}
+
+/* Did the end of its main process stop the unit? */
+static bool ended_by_itself(const struct unit_info *u)
+{
+    bool process_ended_first = u->exec_main_exit_us != 0 && u->exec_main_exit_us <= u->active_exit_us;
+
+    if (!process_ended_first)
+        return false;
+    if (stays_active_without_process(u)) /* only a failed process stops such a unit */
+        return unit_info_has_failed(u) && u->exec_main_status != 0;
+    return true;
+}
+
+/* The stop job may be over already. Can only such a job explain the unit's state? */
+static bool shows_past_stop_job(const struct unit_info *u)
+{
+    bool may_announce_end = u->notify_access[0] && strcmp(u->notify_access, "none") != 0;
+    bool unit_stopped_first = u->active_exit_us != 0 && u->exec_main_exit_us > u->active_exit_us;
+
+    if (may_announce_end) /* with STOPPING=1, it leaves the state "active" without a job */
+        return false;
+    return unit_stopped_first || (stays_active_without_process(u) && !unit_info_has_failed(u));
+}
+
 enum stop_request stop_request_of(const struct unit_info *u)
 {
-    if (unit_info_active(u) || systemd_stops_it_unasked(u))
+    if (unit_info_active(u) || systemd_stops_it_unasked(u) || ended_by_itself(u))
         return STOP_UNREQUESTED;
-    bool may_announce_end = u->notify_access[0] && strcmp(u->notify_access, "none") != 0; /* STOPPING=1 */
-    bool stays_active = !unit_name_has_type(u->id, "service") || u->remain_after_exit;
-    bool ended_first = u->exec_main_exit_us != 0 && u->exec_main_exit_us <= u->active_exit_us;
-    bool stopped_first = u->active_exit_us != 0 && u->exec_main_exit_us > u->active_exit_us;
-
-    if (ended_first && (!stays_active || (unit_info_has_failed(u) && u->exec_main_status != 0)))
-        return STOP_UNREQUESTED;
-    if (unit_info_has_stop_job(u) ||
-        (!may_announce_end && (stopped_first || (stays_active && !unit_info_has_failed(u)))))
+    if (unit_info_has_stop_job(u) || shows_past_stop_job(u))
         return STOP_REQUESTED;
     return STOP_REQUESTED_IF_JOB;
 }
