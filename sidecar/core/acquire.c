@@ -120,7 +120,8 @@ void acquire_decide(struct lease *l, struct lease_commands *out)
         return;
     }
     if (watch_barred(l)) { /* R16: the bar came after our claim, so start nothing */
-        l->handover.forced = l->config.settings.syncs; /* R18: a failed flush must not bring us back here */
+        /* R18.13: a failed flush must not bring us back here */
+        l->handover.forced = l->config.settings.syncs;
         leave_demote(l, out, LEASE_REASON_STEP_DOWN);
         return;
     }

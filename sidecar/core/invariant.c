@@ -9,7 +9,7 @@ static void check_promoting_or_leader(const struct lease *l)
         return;
     lease_assert(l->holding && l->guardian.armed && !l->controller.stopped);
     lease_assert(l->own.epoch != 0 && l->guardian.epoch == l->own.epoch);
-    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5 */
+    lease_assert(l->now.fast_ns < deadline_demote_fast_ns(l)); /* R5.1 */
     lease_assert(l->disk.epoch >= l->own.epoch);               /* R8: remembered before promote */
 }
 
@@ -28,7 +28,7 @@ static void check_holding_and_stop(const struct lease *l)
 static void check_write(const struct lease *l, const struct lease_command *c)
 {
     if (c->write.kind == LEASE_WRITE_RELEASE)
-        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6, R7 */
+        lease_assert(l->controller.stopped && l->disk.deadline_erased); /* R6.1, R7.5 */
     if (c->write.kind == LEASE_WRITE_ACQUIRE)
         lease_assert(!watch_barred(l)); /* R16 */
     lease_assert(c->write.wanted.version.counter == c->write.expected.counter + 1 &&

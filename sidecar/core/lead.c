@@ -167,7 +167,7 @@ void lead_decide_leader(struct lease *l, struct lease_commands *out)
         return;
     if (l->shutting_down)
         lead_begin_handover(l, LEASE_REASON_SHUTDOWN);
-    if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0) /* R19 */
+    if (l->address_lost && peers_other_can_lead(l) && lease_hold_left_ns(l) == 0) /* R19.7 */
         lead_begin_handover(l, LEASE_REASON_ADDRESS);
     hand_over_if_tracked_down(l);
     if (advance_handover(l)) {

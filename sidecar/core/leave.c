@@ -159,7 +159,7 @@ bool leave_start_to_others(const struct lease *l)
     return l->restart.impossible && peers_other_can_lead(l);
 }
 
-/* R18: the files could not be stored, so the controller starts again where they are. */
+/* R18.13: the files could not be stored, so the controller starts again where they are. */
 static void cancel_handover(struct lease *l)
 {
     l->handover = (struct lease_handover){0};

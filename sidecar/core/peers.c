@@ -207,7 +207,7 @@ unsigned lease_rank(const struct lease *l)
         return 0;
     for (uint32_t i = 0; i < l->peer_count; i++) {
         const struct lease_peer *p = &l->peers[i];
-        /* The last holder has failed or wants to leave, unless a stop ended its term. But see R18. */
+        /* The last holder has failed or wants to leave, unless a stop ended its term. But see R18.20. */
         bool last_holder = strcmp(p->member.name, l->row.holder) == 0 && l->watch.unbarred_slow_ns == 0 &&
                            sync_rank(l, p->member.name) == LEASE_PREFERRED_MAX;
         bool other = !is_our_name(l, p->member.name) && !last_holder;

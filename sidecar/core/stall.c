@@ -16,7 +16,7 @@ static bool stall_timed_out(const struct lease *l)
 }
 
 /*
- * R18: if the lease ran out before the last push, a claim could overtake that push after the stall. R25: a
+ * R18.12: if the lease ran out before the last push, a claim could overtake that push after the stall. R25: a
  * package's migration may be the cause of the stall.
  */
 static bool needs_lease(const struct lease *l)

@@ -32,7 +32,7 @@ void sync_apply_event(struct lease *l, const struct lease_event *e)
     }
 }
 
-/* Call once the epoch is visible. True: the promote hook may run. */
+/* R18.10: call once the epoch is visible. True: the promote hook may run. */
 bool sync_drive_prepare(struct lease *l)
 {
     if (!l->config.settings.syncs)
@@ -47,7 +47,7 @@ bool sync_prepare_failed(const struct lease *l)
     return l->sync.task == LEASE_SYNC_PREPARE && !task_pending(l) && !l->sync.ok;
 }
 
-/* Call once the stop is confirmed, and a release is to follow. False: the release must wait. */
+/* R18.12: call once the stop is confirmed, and a release is to follow. False: the release must wait. */
 bool sync_drive_flush(struct lease *l)
 {
     if (!l->config.settings.syncs || !l->sync.used)
@@ -94,7 +94,7 @@ void sync_pause_flush(struct lease *l, uint64_t pause_ns)
         l->sync.until_fast_ns = add_ns(l->sync.until_fast_ns, pause_ns);
 }
 
-/* Would this handover leave files behind, although nothing forces it? */
+/* R18.13: would this handover leave files behind, although nothing forces it? */
 bool sync_forbid_handover(const struct lease *l)
 {
     bool requested = l->reason == LEASE_REASON_STEP_DOWN || l->reason == LEASE_REASON_SWITCHOVER;

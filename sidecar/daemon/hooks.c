@@ -127,7 +127,7 @@ static void queue_result(struct node *n, uint32_t id, enum hook_outcome outcome)
 {
     struct lease_event e = {.type = LEASE_EVENT_HOOK, .hook = {.id = id, .result = LEASE_HOOK_FAILED}};
 
-    if (confirms_stop(n, outcome) && extra_hooks(n) && !n->hooks.extra_hooks_done) { /* R9 */
+    if (confirms_stop(n, outcome) && extra_hooks(n) && !n->hooks.extra_hooks_done) { /* R9.10 */
         log_warning("extra-hooks",
                     "The controller has stopped, but that counts only once the extra hooks have succeeded",
                     NULL, "lease=%s extra_hooks=%s", n->config->name, n->config->extra_hooks);

@@ -118,7 +118,7 @@ int files_push(const struct config *config, uint64_t timeout_ns, bool fixed);
 /* Has this host's last sidecar stopped its controller without storing the files? */
 bool files_flush_was_missed(const struct config *config);
 
-/* ------------------------------------------------------------------ files_access.c */
+/* ------------------------------------------------------------------ access.c */
 
 /* Prints what the next host would not get of the access to these files. @db NULL: there are no members. */
 int files_warn_of_access(struct files *files, struct blocking *db, const struct manifest *manifest);
