@@ -16,6 +16,7 @@ from sidecars import wait_for
 
 FOREIGN_PROCESSES = 2000  # processes of another lease's controller, with a similar environment
 BUSY_LOOPS = 30
+RAISED_NICE = -10
 
 
 @contextlib.contextmanager
@@ -67,12 +68,38 @@ def tmpfs_dir():
         yield pathlib.Path(directory)
 
 
+def parent_of(pid):
+    return int(re.search(r"^PPid:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text(), re.M)[1])
+
+
+def test_processes_that_stop_the_controller_have_priority(group):
+    """Without it, a stop on a busy host takes 0.4 to 0.9 s. That is too close to the usual time for a bound.
+    tests/unit/hook/contract.c tests the priority of the hooks."""
+    m = group.add(1)
+    m.prefix = ["nice", "-n", str(-os.nice(0))]  # a sidecar keeps any nice value but 0
+    group.init().start()
+    group.wait_leader()
+    controller = wait_for("a controller", m.starts, 5)[0][0]
+    supervisor = parent_of(controller)
+    urgent = {
+        "sidecar": m.process.pid,
+        "guardian": wait_for("the guardian", m.guardian, 5),
+        "supervisor": supervisor,
+        "standby": parent_of(supervisor),
+    }
+    for name, pid in urgent.items():
+        assert os.getpriority(os.PRIO_PROCESS, pid) == RAISED_NICE, f"the {name} has no priority"
+        session = pathlib.Path(f"/proc/{pid}/autogroup")
+        if session.exists():  # such a kernel can divide the CPU among sessions first
+            assert session.read_text().endswith(f" {RAISED_NICE}\n"), f"the {name}'s session has no priority"
+    assert os.getpriority(os.PRIO_PROCESS, controller) == 0
+
+
 @pytest.mark.deep
 @pytest.mark.full
 @pytest.mark.alone
 def test_stop_stays_fast_on_busy_host(tmpfs_dir, group, request):
-    """Regression test. A scan of all processes took minutes here, and no member could lead meanwhile. Waiting
-    for a CPU made a stop take 0.4 to 0.9 s."""
+    """A scan of all processes takes minutes here, and no member can lead meanwhile."""
     m = group.add(1, ttl="20s")
     m.run = tmpfs_dir
     group.init().start()

@@ -71,7 +71,8 @@ def test_release_waits_for_writable_state_dir(group, small_disk_member, damage):
     small_disk_member.cli("step-down", "--no-wait")
     wait_for("the stop", lambda: "event=stopped" in small_disk_member.log_text()[log_offset:], 10)
     time.sleep(TTL / 2)  # the lease does not run out by itself meanwhile
-    assert len(spans(group)) == 1 and group.leader() is None
+    assert len(spans(group)) == 1, "the lease has moved before its deadline was erased"
+    assert group.leader() is None
     assert "it can be written" in small_disk_member.log_text()
     problem = "full" if damage is fill_disk else "read-only"
     assert re.search(f"^FAIL  sidecar .*: state_dir is {problem}: ", checked.stdout, re.MULTILINE)
@@ -171,7 +172,10 @@ def test_promotion_waits_until_epoch_is_saved(group):
     member.start()
     wait_for("a failed save", lambda: "it can be written" in member.log_text() or member.process.poll(), 10)
     time.sleep(TTL / 2)
-    assert spans(group) == [] and member.process.poll() is None
+    # The core asserts this rule, too. So a sidecar that breaks it may abort before the start.
+    aborted = 'event=assert expression="l->disk.epoch' in member.log_text()
+    assert spans(group) == [] and not aborted, "a start has begun before its epoch was saved"
+    assert member.process.poll() is None
     (member.state / "state.tmp").rmdir()
     assert group.wait_leader(15) is member
 

@@ -86,7 +86,7 @@ def test_drifted_member_is_reported_and_ranked_last(group):
     assert second.log_text().count("event=drift") == 3
     third.signal(signal.SIGTERM)
     assert group.wait_leader(15, other_than=third) is second
-    assert max(m.status().get("loop_stall_own_max_us", 0) for m in group.members) < 300_000
+    assert max(m.status()["loop_stall_own_max_us"] for m in group.members) < 300_000
 
 
 @pytest.mark.deep

@@ -67,7 +67,7 @@ def test_hold_survives_sidecar_restart(running_group):
     time.sleep(1)
     leader.start()
     wait_for("the resume", lambda: leader.role() == "leader", TTL)
-    assert leader.status()["hold_left_ms"] > 40000
+    assert leader.status()["hold_left_ms"] > 40000, "the hold has ended with its sidecar"
     assert read_lease_row(running_group)[4].endswith(": new sidecar")
 
 

@@ -55,7 +55,7 @@ def row(test, how, expected, /, in_ci=False, **parameters):
 
 # Tests that a mutant in tests/mutants names as its driver are proven there, and are not repeated here.
 ROWS = [
-    row(test_sidecar.test_simultaneous_start_elects_one_leader, "r4-no-watch", "== 1"),
+    row(test_sidecar.test_simultaneous_start_elects_one_leader, "r4-no-watch", "a second controller"),
     row(
         test_sidecar.test_follower_restart_does_not_affect_leader,
         "restarted r4-no-watch",
@@ -152,7 +152,7 @@ ROWS = [
     row(
         test_disk.test_release_waits_for_writable_state_dir,
         sabotage.separate_state_dir,
-        "2 == 1",
+        "before its deadline was erased",
         damage=disks.fill_disk,
     ),
     row(test_disk.test_sidecar_exits_if_state_dir_is_read_only, sabotage.sidecar_hangs, "timed out"),
@@ -253,7 +253,9 @@ ROWS = [
         "is full",
     ),
     row(
-        test_disk.test_promotion_waits_until_epoch_is_saved, "r8-promote-before-epoch-is-on-disk", "is None)"
+        test_disk.test_promotion_waits_until_epoch_is_saved,
+        "r8-promote-before-epoch-is-on-disk",
+        "before its epoch was saved",
     ),
     row(test_history.test_edited_counter_counts_as_twin, "r2-twin-counts-as-ours", NOT_STOPPED),
     row(
@@ -262,7 +264,9 @@ ROWS = [
         "event=lost",
         in_ci=True,
     ),
-    row(test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "> 40000"),
+    row(
+        test_hold.test_hold_survives_sidecar_restart, "r12-a-hold-ends-with-its-sidecar", "the hold has ended"
+    ),
     row(test_hold.test_newcomer_with_duplicate_name_exits, "r10-newer-duplicate-keeps-running", "timed out"),
     row(
         test_hold.test_lease_is_released_after_host_reset_in_hold,

@@ -42,7 +42,7 @@ def test_simultaneous_start_elects_one_leader(group):
     spans = wait_for("a controller", group.observer.spans, 5)
     assert (spans[0][3] - started) / 1e9 < 2 + 2  # 2 s extra for a busy machine
     time.sleep(1.5)
-    assert len(group.observer.spans()) == 1
+    assert len(group.observer.spans()) == 1, "a second controller has started"
     assert sorted(m.role() for m in group.members) == ["follower", "follower", "leader"]
 
 
