@@ -345,7 +345,8 @@ CREATE TABLE IF NOT EXISTS galera_lease.file_snapshot (
     PRIMARY KEY (lease, number)
 ) ENGINE = InnoDB;
 
--- The last good start, and the snapshot with which it began (R24). If it crashes early, the previous one counts.
+-- The last good start, and the snapshot with which it began (R24). If it crashes early, the previous one
+-- counts.
 CREATE TABLE IF NOT EXISTS galera_lease.file_start (
     lease             VARCHAR(63) CHARACTER SET ascii COLLATE ascii_bin NOT NULL,
     epoch             BIGINT UNSIGNED NOT NULL,

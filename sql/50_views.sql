@@ -13,7 +13,8 @@ SELECT m.*, COALESCE(TIMESTAMPDIFF(MICROSECOND, m.seen_at, c.now) / 1000 - m.clo
           m.reason_code) AS reason
 FROM galera_lease.member m JOIN (SELECT galera_lease.shared_now() AS now FROM galera_lease.lease LIMIT 1) c;
 
--- One row for each lease whose writes do not arrive on this node. The same rules as sidecar/db/report/freshness.c.
+-- One row for each lease whose writes do not arrive on this node. The same rules as
+-- sidecar/db/report/freshness.c.
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.write_stalls AS
 SELECT p.lease AS lease, CAST(IF(p.pulsing, p.renewal_ms, p.newest_ms) / 1000 AS DECIMAL(12,1)) AS age_s,

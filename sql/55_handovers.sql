@@ -131,8 +131,8 @@ LEFT JOIN galera_lease.event kept
     ON kept.id = galera_lease.first_event(h.lease, 'files-kept', h.from_member, h.epoch, h.epoch)
     AND kept.alarm;
 
--- The downtime is an estimate unless the old leader began the stop itself, and the new one got healthy. Recent
--- files were stored at most 3 s before the old controller ended (R18.26).
+-- The downtime is an estimate unless the old leader began the stop itself, and the new one got healthy.
+-- Recent files were stored at most 3 s before the old controller ended (R18.26).
 CREATE OR REPLACE DEFINER = galera_lease_owner@localhost SQL SECURITY DEFINER
 VIEW galera_lease.handovers AS
 SELECT h.at AS at, h.lease AS lease, h.epoch AS epoch, h.from_member AS from_member, h.to_member AS to_member,

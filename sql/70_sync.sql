@@ -57,7 +57,8 @@ BEGIN
         SET chunk_id = SUBSTRING(old_chunks, byte_at, 16);
         SELECT size INTO chunk_size FROM galera_lease.file_chunk WHERE lease = lease_key AND id = chunk_id;
         DELETE FROM galera_lease.file_chunk WHERE lease = lease_key AND id = chunk_id;
-        SET used_bytes = used_bytes - LEAST(used_bytes, COALESCE(chunk_size + 128, 0)), byte_at = byte_at + 16;
+        SET used_bytes = used_bytes - LEAST(used_bytes, COALESCE(chunk_size + 128, 0)),
+            byte_at = byte_at + 16;
     END WHILE;
     IF old_snapshots <> '' THEN
         BEGIN
@@ -84,12 +85,14 @@ BEGIN
     END WHILE;
     IF new_head IS NOT NULL AND file_count IS NOT NULL THEN
         REPLACE INTO galera_lease.file_snapshot
-            (lease, number, epoch, member, stored_at, files, bytes, torn, sealed) VALUES (lease_key, head_number,
-            lease_epoch, member_key, UTC_TIMESTAMP(3), file_count, byte_count, is_torn, new_head);
+            (lease, number, epoch, member, stored_at, files, bytes, torn, sealed)
+            VALUES (lease_key, head_number, lease_epoch, member_key, UTC_TIMESTAMP(3), file_count, byte_count,
+                    is_torn, new_head);
         SELECT COUNT(*) INTO snapshots FROM galera_lease.file_snapshot WHERE lease = lease_key;
     END IF;
     IF used_bytes > 320 << 20 THEN -- replaced chunks were counted twice
-        SELECT COALESCE(SUM(size + 128), 0) INTO used_bytes FROM galera_lease.file_chunk WHERE lease = lease_key;
+        SELECT COALESCE(SUM(size + 128), 0) INTO used_bytes FROM galera_lease.file_chunk
+            WHERE lease = lease_key;
     END IF;
     IF (used_bytes > 320 << 20 AND new_chunks <> '') OR snapshots > 128 THEN
         SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
@@ -191,7 +194,8 @@ BEGIN
         SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT =
             'galera_lease.files_ask_restore: the head has changed: read it again';
     END IF;
-    CALL galera_lease.record_bar(lease_key, 'files-restore-asked', NULL, CONCAT('snapshot ', snapshot_number));
+    CALL galera_lease.record_bar(lease_key, 'files-restore-asked', NULL,
+        CONCAT('snapshot ', snapshot_number));
 END$$
 
 -- Each member leads with its own files from now on, until a host seeds again. The snapshots stay.
@@ -211,7 +215,8 @@ BEGIN
     attempt: LOOP BEGIN
         DECLARE EXIT HANDLER FOR 1213, 1020 CALL galera_lease.after_conflict(tries);
         SET @galera_lease_written = NULL;
-        UPDATE galera_lease.lease SET sync = (@galera_lease_written := 2) WHERE name = lease_key AND sync <> 2;
+        UPDATE galera_lease.lease SET sync = (@galera_lease_written := 2)
+            WHERE name = lease_key AND sync <> 2;
         SET has_changed = @galera_lease_written IS NOT NULL;
         LEAVE attempt;
     END; END LOOP;
