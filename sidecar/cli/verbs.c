@@ -10,6 +10,7 @@
 #include "util/build_version.h"
 #include "util/format.h"
 #include "util/macro.h"
+#include "util/spelling.h"
 #include "util/unreadable.h"
 
 #define CONFIG_FLAGS (FLAG_CONFIG | FLAG_LEASE)
@@ -186,29 +187,6 @@ static const struct cli_verb *find_verb(const char *name)
     return NULL;
 }
 
-/* The edit distance between @a and @b. */
-static size_t edit_distance(const char *a, const char *b)
-{
-    size_t row[WORD_MAX + 1], length = strlen(b);
-
-    for (size_t j = 0; j <= length; j++)
-        row[j] = j;
-    for (size_t i = 1; i <= strlen(a); i++) {
-        size_t diagonal = row[0];
-
-        row[0] = i;
-        for (size_t j = 1; j <= length; j++) {
-            size_t substitution = diagonal + (a[i - 1] != b[j - 1]);
-
-            diagonal = row[j];
-            row[j] = row[j] < row[j - 1] ? row[j] + 1 : row[j - 1] + 1;
-            if (substitution < row[j])
-                row[j] = substitution;
-        }
-    }
-    return row[length];
-}
-
 /* Guesses the verb. @word may be another program's name for it, a prefix, or a typo. */
 static const char *suggest_verb(const char *word)
 {
@@ -220,7 +198,7 @@ static const char *suggest_verb(const char *word)
             return aliases[i].verb;
     for (size_t i = 0; i < ARRAY_SIZE(verbs) && strlen(word) >= 3 && strlen(word) <= WORD_MAX; i++) {
         size_t edits =
-            strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : edit_distance(word, verbs[i].name);
+            strncmp(word, verbs[i].name, strlen(word)) == 0 ? 0 : spelling_distance(word, verbs[i].name);
 
         if (edits < min_edits) {
             min_edits = edits;
