@@ -3,10 +3,14 @@
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include "systemd/command_line.h"
 #include "systemd/drop_in.h"
 #include "util/cleanup.h"
+#include "util/format.h"
+#include "util/macro.h"
+#include "util/spelling.h"
 #include "util/wordlist.h"
 
 static bool is_inside(const char *path, const char *directory)
@@ -52,6 +56,42 @@ static void find_database_cgroup(struct manager *m, char ret[CGROUP_PATH_MAX])
     }
 }
 
+bool inspect_find_similar_unit(const char *name, char ret[UNIT_NAME_SIZE])
+{
+    static const char *const paths[] = {UNIT_DIRECTORIES, "/run/systemd/generator",
+                                        "/run/systemd/generator.late"};
+    size_t limit = strcspn(name, ".") < 5 ? 2 : 3; /* the distance must be below this */
+
+    ret[0] = '\0';
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+        _cleanup_(closedirp) DIR *directory = opendir(paths[i]);
+
+        for (const struct dirent *e; directory && (e = readdir(directory));) {
+            size_t distance = spelling_distance(name, e->d_name);
+            const char *template = strstr(e->d_name, "@.");
+
+            if (distance == 0 || distance >= limit ||
+                !unit_name_has_type(e->d_name, "service socket timer target path slice"))
+                continue;
+            limit = distance;
+            if (template)
+                format_text(ret, UNIT_NAME_SIZE, "%.*s@INSTANCE%s", (int)(template - e->d_name), e->d_name,
+                            template + 1);
+            else
+                format_text(ret, UNIT_NAME_SIZE, "%s", e->d_name);
+        }
+    }
+    return ret[0] != '\0';
+}
+
+/* A package gives its unit and its cron file the same name. This only chooses the advice. */
+static void find_cron_file(const struct unit_info *u, char *buf, size_t size)
+{
+    snprintf(buf, size, "/etc/cron.d/%.*s", (int)(strrchr(u->id, '.') - u->id), u->id);
+    if (!u->remain_after_exit || access(buf, F_OK) < 0)
+        buf[0] = '\0';
+}
+
 void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
 {
     char database_cgroup[CGROUP_PATH_MAX] = "", cgroup[CGROUP_PATH_MAX], main_cgroup[CGROUP_PATH_MAX];
@@ -77,5 +117,8 @@ void inspect_shape(struct shape *s, struct manager *m, const char *run_dir)
         f->reuses_container_name = command_line_reuses_container_name(u->exec_start);
         f->overridden_setting =
             drop_in_find_override(s->set, u, f->overriding_path, sizeof f->overriding_path);
+        find_cron_file(u, f->cron_file, sizeof f->cron_file);
+        if (s->unit_arguments && !unit_info_loaded(u))
+            inspect_find_similar_unit(u->id, f->similar_unit);
     }
 }

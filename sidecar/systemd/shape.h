@@ -15,6 +15,8 @@ struct shape_facts {
     const char *delegator;          /* command_line.h */
     const char *overridden_setting; /* drop_in_find_override() */
     char overriding_path[256];
+    char cron_file[UNIT_NAME_SIZE + 16]; /* the one that has the unit's name; or empty */
+    char similar_unit[UNIT_NAME_SIZE];   /* for a unit that is not found; or empty */
 };
 
 struct shape {
@@ -29,10 +31,12 @@ struct shape {
 
 struct shape_problem {
     bool is_acceptable_risk; /* with controller_accept_risk */
+    bool is_mistake;         /* it can be accepted, but that does not make the lease control the work */
     bool is_advice;          /* it is no reason to refuse */
     char unit[UNIT_NAME_SIZE];
     char reason[SHAPE_TEXT_SIZE]; /* follows the unit's name */
     char remedy[SHAPE_TEXT_SIZE];
+    char commands[SHAPE_TEXT_SIZE]; /* those that the user must judge, as indented lines; or empty */
 };
 
 /* If there are too many, the last entry is replaced by any later problem that is not acceptable. */

@@ -23,6 +23,18 @@ def through_su(name):
     return service(name, f"ExecStart=/bin/su - worker -c 'exec {WORK} {name}.main'")
 
 
+def like_munin(name):
+    """The init script starts nothing, and cron does the work."""
+    settings = "Type=forking\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/true"
+    return service(name, settings, {f"/etc/cron.d/{name}": f"*/5 * * * * root {WORK} {name}.main\n"})
+
+
+def like_wg_quick(name):
+    """The kernel does the work."""
+    commands = f"ExecStart=ip link add {name} type bridge\nExecStop=ip link delete {name}"
+    return service(name, f"Type=oneshot\nRemainAfterExit=yes\n{commands}")
+
+
 def job_without_timer(name):
     return dataclasses.replace(shapes.timer(name), options=f"--unit {name}.service")
 
@@ -51,7 +63,9 @@ RISKY = [
         "docker",
         "slice",
     ),
-    (through_su("login"), "login.service", "User="),
+    (through_su("login"), "login.service", "User=", "ExecStart=/bin/su - worker"),
+    (service("post", f"{IDLE}ExecStartPost=/bin/echo up"), "post.service", " ExecStartPost=/bin/echo up\n"),
+    (like_wg_quick("tunnel"), "network interface", " ExecStop=ip link delete tunnel\n"),
     (service("switch", "ExecStart=/sbin/runuser -l worker -c 'sleep 60'"), "switch.service", "User="),
     (service("pam", "User=worker\nPAMName=login\nExecStart=/bin/sleep 60"), "pam.service", "PAMName="),
     (
@@ -75,6 +89,16 @@ RISKY = [
     (units("spool", path="[Path]\nPathExists=/run/spool\n", service=IDLE), "spool.path"),
     (service("lxc", IDLE, LXC), "lxc.service", "LoadCredential="),
     (shapes.timer("eager", "OnCalendar=daily\n[Unit]\nRequires=eager.service"), "eager.timer", "Requires="),
+]
+# --accept-risk overrides these, too, but it does not help.
+MISTAKEN = [
+    (units("webserver", "--unit websrever", service=IDLE), "Did you mean webserver.service?"),
+    (units("template", "--unit serial-getty", service=IDLE), "Did you mean serial-getty@INSTANCE.service?"),
+    (units("unknown", "--unit like-no-other", service=IDLE), "is not installed here\n"),
+    (units("masked", service=""), "do: systemctl unmask masked.service\n"),
+    (units("broken", service="[Service]\n"), ": systemd-analyze verify broken.service\n"),
+    (service("one-way", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"), "an ExecStop="),
+    (like_munin("graphs"), "/etc/cron.d/graphs", "timer", "cron.service"),
 ]
 IMPOSSIBLE = [
     (job_without_timer("report"), "report.service", "report.timer"),
@@ -109,6 +133,7 @@ def assert_refused(lease, words, options=""):
     assert refused.returncode == 1, refused.stdout + refused.stderr
     assert [w for w in (*words, "Nothing was changed") if w not in refused.stderr] == [], refused.stderr
     assert snapshot(lease) == before
+    return refused.stderr
 
 
 def assert_hands_over(lease):
@@ -120,10 +145,29 @@ def assert_hands_over(lease):
 @cases(RISKY)
 def test_risky_shape_needs_accept_risk(install, shape, words):
     lease = install(shape)
-    if shape.name == "empty":
-        lease.start_by_hand()  # only a started unit shows that it leaves no process
     assert_refused(lease, [*words, "--accept-risk"])
     assert "controller_accept_risk = true" in lease.enable("--accept-risk --dry-run").stdout
+
+
+@cases(MISTAKEN)
+def test_accept_risk_is_not_offered_for_a_mistake(install, shape, words):
+    lease = install(shape)
+    if shape.name in ("one-way", "graphs"):
+        lease.start_by_hand()  # only a started unit shows that it leaves no process
+    assert "--accept-risk" not in assert_refused(lease, words)
+    lease.enable("--accept-risk --dry-run")
+
+
+@pytest.mark.full
+def test_accepted_unit_moves_its_interface(install):
+    lease = install(like_wg_quick("vpn"))
+    lease.start_by_hand()
+    assert_refused(lease, ["make sure that ExecStop= undoes it, and accept the risk"])
+    lease.enable("--accept-risk")
+    lease.join()
+    lease.move_to(lease.second)
+    lease.first.run("! ip link show vpn")
+    lease.second.run("ip link show vpn")
 
 
 @cases(IMPOSSIBLE)

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "systemd/inspect.h"
 #include "util/cleanup.h"
+#include "util/format.h"
 
 static void warn_unless_running(const struct unit_info *u)
 {
@@ -14,6 +16,18 @@ static void warn_unless_running(const struct unit_info *u)
         output_error("warning: %s does not start at boot, and galera-lease never starts it\n"
                      "      do: systemctl enable %s",
                      u->id, u->id);
+}
+
+static int refuse_unloaded(const struct unit_info *u)
+{
+    char similar[UNIT_NAME_SIZE];
+    bool misspelt = strcmp(u->load_state, "not-found") == 0 && inspect_find_similar_unit(u->id, similar);
+
+    return output_fail(
+        CLI_FAILED,
+        "%s is not installed here%s Nothing was changed\n"
+        "      do: correct --track-unit, or install that unit",
+        u->id, misspelt ? FORMAT(2 * UNIT_NAME_SIZE, ". Did you mean %s?", similar) : ", or is masked.");
 }
 
 int enable_tracking_check(const struct cli_options *o, const struct config *c, bool is_first_host)
@@ -32,10 +46,7 @@ int enable_tracking_check(const struct cli_options *o, const struct config *c, b
         return r;
     UNIT_SET_FOREACH (u, &units.set) {
         if (is_first_host && !unit_info_loaded(u))
-            return output_fail(CLI_FAILED,
-                               "%s is not installed here, or is masked. Nothing was changed\n"
-                               "      do: correct --track-unit, or install that unit",
-                               u->id);
+            return refuse_unloaded(u);
         warn_unless_running(u);
     }
     return CLI_OK;

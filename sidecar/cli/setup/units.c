@@ -34,7 +34,7 @@ static int update_names(struct units *units, const struct manager *m, int r)
 {
     if (r == 0 && unit_set_list_names(&units->set, units->names))
         return CLI_OK;
-    output_error("cannot read the controller's units: %s. Nothing was changed",
+    output_error("cannot read the units: %s. Nothing was changed",
                  r == 0 ? "their names are too long" : m->error);
     return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
 }
@@ -63,10 +63,15 @@ static void find_problems(struct shape *shape, const char *run_dir, struct shape
     shape_check(shape, ret);
 }
 
+static void print_problem(const char *prefix, const struct shape_problem *p)
+{
+    output_error("%s%s %s\n%s      do: %s", prefix, p->unit, p->reason, p->commands, p->remedy);
+}
+
 static void warn_about_problems(const struct shape_problems *problems)
 {
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++)
-        output_error("warning: %s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
+        print_problem("warning: ", p);
 }
 
 /* @override says how to accept the risk. */
@@ -77,14 +82,14 @@ static int refuse_problems(const struct shape_problems *problems, bool accept_ri
     for (const struct shape_problem *p = problems->list; p < problems->list + problems->count; p++) {
         if (p->is_advice || (p->is_acceptable_risk && accept_risk))
             continue;
-        output_error("%s %s.\n  To fix it: %s.", p->unit, p->reason, p->remedy);
+        print_problem("", p);
         refused = true;
-        acceptable = acceptable && p->is_acceptable_risk;
+        acceptable = acceptable && p->is_acceptable_risk && !p->is_mistake;
     }
     if (!refused)
         return CLI_OK;
     if (acceptable)
-        fprintf(stderr, "To accept the risk that the work runs twice, %s.\n", override);
+        fprintf(stderr, "To accept the risk that the work runs twice, %s\n", override);
     fprintf(stderr, "Nothing was changed. docs/controllers.md lists the units that work.\n");
     return CLI_FAILED;
 }

@@ -161,6 +161,26 @@ static void test_service_without_process_is_a_risk(void **state)
     assert_int_equal(verdict(), ACCEPTED);
 }
 
+static void test_problem_quotes_its_commands(void **state)
+{
+    static char endless[4 * SHAPE_TEXT_SIZE];
+    struct unit_info *u = add_unit("a.service");
+
+    (void)state;
+    u->exec_start = "/bin/a /bin/a";
+    u->exec_start_post = "/bin/b /bin/b -x\n/bin/c alias \033[2J";
+    assert_int_equal(verdict(), RISK);
+    assert_string_equal(problems.list[0].commands, "          ExecStartPost=/bin/b -x\n"
+                                                   "          ExecStartPost=/bin/c alias ?[2J\n");
+    u->exec_start = "/bin/a /bin/a\n/bin/d /bin/d"; /* the flag would accept both risks at once */
+    assert_int_equal(verdict(), RISK);
+    assert_non_null(strstr(problems.list[0].commands, "ExecStart=/bin/d\n"));
+    assert_non_null(strstr(problems.list[0].commands, "ExecStartPost=/bin/b"));
+    u->exec_start_post = memset(endless, 'x', sizeof endless - 1);
+    assert_int_equal(verdict(), RISK);
+    assert_non_null(strstr(problems.list[0].commands, "x ... (the unit file has the rest)\n"));
+}
+
 static void test_weakened_gate_is_a_risk(void **state)
 {
     static char paths[256];
@@ -284,6 +304,7 @@ int shape_tests(void)
         TEST(test_database_and_sidecar_are_refused),
         TEST(test_job_needs_its_timer),
         TEST(test_service_without_process_is_a_risk),
+        TEST(test_problem_quotes_its_commands),
         TEST(test_weakened_gate_is_a_risk),
         TEST(test_each_start_command_must_read_the_gate),
         TEST(test_early_releases_gate_only_the_first_line),
